@@ -52,7 +52,7 @@ extension Replica {
     /// - Parameter principal: Nil while it is unknown.
     func connectionLimitReason(for principal: Principal?) -> String? {
         let (count, limit) = (sessions.clientCount, configuration.maxClientConnections)
-        if count > limit { return "this node holds as many connections as it may; try another" }
+        if count > limit { return "this node has \(limit) clients, as many as --max-clients allows; try another" }
         switch principal?.kind {
         // Without identities, all clients are one.
         case .anonymous, .administrator, .node, .namedNode, .anyNode: return nil
@@ -61,11 +61,9 @@ extension Replica {
         if count > limit - min(ReplicaLimits.reservedConnections, limit / 2) {
             return "the last connections of this node are reserved for administrators; try another"
         }
-        // No principal can have more connections than there are.
-        guard let principal, count > ReplicaLimits.connectionsPerPrincipal,
-            sessions.connectionCount(of: principal) > ReplicaLimits.connectionsPerPrincipal
-        else { return nil }
-        return "\(principal) has as many connections to this node as one principal may have"
+        let share = configuration.maxConnectionsPerPrincipal ?? limit / 4 * 3
+        guard let principal, sessions.connectionCount(of: principal) > share else { return nil }
+        return "\(principal) has \(share) connections to this node, as many as --max-clients-per-identity allows"
     }
 
     /// Reports received bytes: all that have arrived on a connection and were not consumed before.

@@ -46,8 +46,11 @@ package struct ReplicaConfiguration: Sendable {
     package var processID: Int32 = 0
     /// The version of the program, shown in status responses.
     package var version = ProgramVersion.unknown
-    /// Client connections, at most ``ReplicaLimits/clientConnections``. Lower if the process may have few open files.
+    /// Client connections, at most ``ReplicaLimits/clientConnections``. Further ones are closed with
+    /// `too_many_connections`.
     package var maxClientConnections = ReplicaLimits.clientConnections
+    /// Client connections of one principal that is no administrator. Nil: three quarters of all.
+    package var maxConnectionsPerPrincipal: Int?
     /// How often a leader sends heartbeats.
     package var heartbeat: Nanoseconds = .milliseconds(50)
     /// The shortest election timeout. The longest is twice as long.
@@ -79,8 +82,8 @@ package struct ReplicaConfiguration: Sendable {
     package var auditPosition: AuditPosition?
     /// How many unacknowledged bytes of events a client is sent.
     package var watchWindowBytes = 192 << 10
-    /// The average time between two frames of events. The default limits them to 5,000 per second.
-    package var watchFrameInterval: Nanoseconds = .microseconds(200)
+    /// The longest average time between two frames of events. They are sent faster if that takes half of the time.
+    package var watchFrameInterval = ReplicaLimits.maxFrameInterval
     /// How much the node takes on.
     package var admissionLimits = AdmissionLimits()
     /// The highest command level that this node supports. Only tests of mixed versions change it.

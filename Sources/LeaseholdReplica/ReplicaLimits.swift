@@ -6,10 +6,10 @@ package import LeaseholdBase
 package enum ReplicaLimits {
     // MARK: Connections
 
-    /// Client connections. Further ones are closed with `too_many_connections`.
-    package static let clientConnections = 10_000
-    /// Client connections of one principal. Further ones are closed with `too_many_connections`.
-    package static let connectionsPerPrincipal = 2_500
+    /// The highest limit on client connections (``ReplicaConfiguration/maxClientConnections``).
+    package static let clientConnections = 1_000_000
+    /// The memory of one client connection with TLS and its buffers, in bytes.
+    package static let connectionBytes = 48 << 10
     /// The last client connections are reserved for administrators and nodes, but at most half of all.
     package static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
@@ -17,13 +17,25 @@ package enum ReplicaLimits {
     /// Unknown bearer tokens that are being checked, and as many denied watches. Further ones are refused with
     /// `not_ready`.
     package static let pendingRefusals = 1_024
+    /// Connections beyond the limit on clients that are accepted, so that the node can tell them why it refuses them.
+    package static let refusedConnections = 128
     /// File descriptors reserved for other nodes, files, and connections that are being refused.
-    package static let reservedDescriptors = 384
+    package static let reservedDescriptors = 384 + refusedConnections
 
-    /// How many client connections a process with this many file descriptors accepts, including those that it refuses.
+    /// How many client connections a process with this many file descriptors can hold.
     package static func clientConnections(descriptors: Int) -> Int {
-        min(clientConnections + peerConnections, max(descriptors - reservedDescriptors, 64))
+        min(clientConnections, max(descriptors - reservedDescriptors, 64))
     }
+
+    /// How many client connections fit into half of this memory. The rest is for the log and the leases.
+    package static func clientConnections(memoryBytes: Int) -> Int {
+        min(clientConnections, max(memoryBytes / 2 / connectionBytes, 64))
+    }
+
+    /// The connections that one turn tells about a new leader.
+    static let leaderNoticesPerTurn = 64
+    /// The longest average time between two notices or frames of events, however busy the node is.
+    package static let maxFrameInterval: Nanoseconds = .microseconds(200)
 
     /// How long a handshake may take.
     package static let handshakeTimeout: Nanoseconds = .seconds(5)
@@ -113,8 +125,6 @@ package enum ReplicaLimits {
     package static let watchesPerPrincipal = watches / 4
     /// How long a forwarded request waits for its response, even if its client would wait longer.
     package static let forwardingTimeout: Nanoseconds = .seconds(60)
-    /// The shortest time between two log lines about forwarding.
-    package static let forwardingLogInterval: Nanoseconds = .seconds(600)
 
     // MARK: Watches
 

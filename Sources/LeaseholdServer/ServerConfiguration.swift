@@ -20,6 +20,8 @@ package struct ServerConfiguration: Sendable {
     package var readNodeList: (@Sendable () -> NodeListWatch.Reading)?
     /// Peers that another thread discovers, if any.
     package var knownPeers: KnownPeers?
+    /// The limit on client connections, as far as there are file descriptors. Nil: it follows from the memory.
+    package var maxClients: Int?
     /// File descriptors that other threads of the process need. Fewer clients can connect then.
     package var reservedDescriptors = 0
     /// Called with the time until which the node is ready, whenever that changes. It must not block.

@@ -153,11 +153,14 @@ struct CommandTests {
     }
 
     @Test func clientLimitReservesDescriptors() {
-        for descriptors in [512, 1_024, 4_096, 10_240, 65_536] {
+        for descriptors in [600, 1_024, 4_096, 10_240, 65_536] {
             let clients = ReplicaLimits.clientConnections(descriptors: descriptors)
-            #expect(clients >= 64 && clients + ReplicaLimits.peerConnections + 200 <= descriptors)
+            #expect(
+                clients >= 64
+                    && clients + ReplicaLimits.refusedConnections + ReplicaLimits.peerConnections + 200 <= descriptors)
         }
-        #expect(ReplicaLimits.clientConnections(descriptors: 65_536) > ReplicaLimits.clientConnections)
+        #expect(ReplicaLimits.clientConnections(descriptors: .max) == ReplicaLimits.clientConnections)
+        #expect(ReplicaLimits.clientConnections(memoryBytes: 1 << 30) == 10_922)
     }
 
     @Test func invalidFrameClosesTheConnection() throws {

@@ -28,8 +28,9 @@ struct PrincipalTests {
         return try #require(try node.takeResponses().first)
     }
 
-    @Test func onePrincipalCannotUseAllConnections() throws {
-        var node = try SingleNode()
+    @Test(arguments: [(nil, 750), (100, 100)] as [(Int?, Int)])
+    func onePrincipalCannotUseAllConnections(configured: Int?, limit: Int) throws {
+        var node = try SingleNode { ($0.maxClientConnections, $0.maxConnectionsPerPrincipal) = (1_000, configured) }
         var slot = 10
         /// Opens connections, and returns how many were accepted.
         func open(_ count: Int, as principal: Principal) -> Int {
@@ -42,11 +43,10 @@ struct PrincipalTests {
         }
         let administrator = try #require(Principal("admin/ana"))
         let other = try #require(Principal("client/other"))
-        let limit = ReplicaLimits.connectionsPerPrincipal
         #expect(open(limit + 1, as: worker) == limit)
         #expect(open(1, as: other) == 1)
         // Clients without an identity have no limit of their own. The node has a client, too.
-        let rest = ReplicaLimits.clientConnections - ReplicaLimits.reservedConnections - limit - 2
+        let rest = 1_000 - ReplicaLimits.reservedConnections - limit - 2
         #expect(open(rest, as: .anonymous) == rest)
         #expect(open(1, as: other) == 0)
         #expect(open(ReplicaLimits.reservedConnections + 1, as: administrator) == ReplicaLimits.reservedConnections)

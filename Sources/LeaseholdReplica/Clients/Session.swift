@@ -130,6 +130,14 @@ struct SessionTable: Sendable {
     private(set) var clientCount = 0
     /// How many clients and nodes have connected to this node without an identity.
     private(set) var anonymousCount = 0
+    /// The number of connections of each principal but the anonymous one. Never iterated.
+    private var countByPrincipal: [Principal: Int] = [:]
+    /// The slots of the connections that other nodes keep to this one, in ascending order.
+    private var peerSlots: [Int] = []
+    /// The slots that may have a deadline, each once. Most connections have none.
+    private var timedSlots: [Int] = []
+    /// By slot: whether it is in ``timedSlots``.
+    private var isTimed: [Bool] = []
     /// When timeouts are checked next.
     private(set) var nextCheck: MonotonicTime
 
@@ -150,20 +158,39 @@ struct SessionTable: Sendable {
     mutating func insert(_ session: Session) {
         let slot = session.connection.slot
         precondition(slot <= 1 << 20, "a driver's table is no larger than its limit of connections")
-        while slots.count <= slot { slots.append(nil) }
+        while slots.count <= slot {
+            slots.append(nil)
+            isTimed.append(false)
+        }
         if let earlier = slots[slot] { remove(earlier.connection) }
         slots[slot] = session
-        if session.isClient { clientCount += 1 }
-        if session.isAnonymous { anonymousCount += 1 }
+        count(session, by: 1)
+    }
+
+    /// Adds a session to the counts and indices, or removes it from them.
+    /// - Parameter change: 1 or −1.
+    private mutating func count(_ session: Session, by change: Int) {
+        let slot = session.connection.slot
+        if session.isClient { clientCount += change }
+        if session.isAnonymous { anonymousCount += change }
+        if session.principal != .anonymous {
+            let count = connectionCount(of: session.principal) + change
+            countByPrincipal[session.principal] = count > 0 ? count : nil
+        }
+        if case .peer = session.role {
+            let position = peerSlots.firstIndex { $0 >= slot } ?? peerSlots.count
+            if change > 0 { peerSlots.insert(slot, at: position) } else { peerSlots.remove(at: position) }
+        }
+        if change > 0, session.deadline != .never, !exchange(&isTimed[slot], with: true) { timedSlots.append(slot) }
     }
 
     /// Changes a session, if it exists.
     mutating func update(_ connection: ConnectionID, _ change: (inout Session) -> Void) {
         guard connection.slot < slots.count, slots[connection.slot]?.connection == connection else { return }
         if var session = slots[connection.slot] {
-            let wasAnonymous = session.isAnonymous
+            count(session, by: -1)
             change(&session)
-            if session.isAnonymous != wasAnonymous { anonymousCount += wasAnonymous ? -1 : 1 }
+            count(session, by: 1)
             slots[connection.slot] = session
         }
     }
@@ -182,8 +209,7 @@ struct SessionTable: Sendable {
             clients.remove(UInt32(connection.slot), hash: hash(client.rawValue))
         }
         slots[connection.slot] = nil
-        if session.isClient { clientCount -= 1 }
-        if session.isAnonymous { anonymousCount -= 1 }
+        count(session, by: -1)
         return session
     }
 
@@ -200,34 +226,38 @@ struct SessionTable: Sendable {
     }
 
     /// How many connections a principal has to this node.
-    /// - Complexity: O(connections).
-    func connectionCount(of principal: Principal) -> Int { slots.count { $0?.principal == principal } }
+    /// - Complexity: O(1).
+    func connectionCount(of principal: Principal) -> Int { countByPrincipal[principal] ?? 0 }
+
+    /// The number of slots, used or not.
+    var slotCount: Int { slots.count }
+
+    /// The connection in a slot, if it is that of a client whose handshake is complete.
+    func clientConnection(at slot: Int) -> ConnectionID? {
+        if case .client? = slots[slot]?.role { slots[slot]?.connection } else { nil }
+    }
 
     /// The clients whose handshake is complete, in the order of slots.
-    var clientConnections: [ConnectionID] {
-        slots.compactMap { if case .client? = $0?.role { $0?.connection } else { nil } }
-    }
+    var clientConnections: [ConnectionID] { slots.indices.compactMap(clientConnection) }
 
     /// All connections, in the order of slots.
     var connections: [ConnectionID] { slots.compactMap { $0?.connection } }
 
     /// The connections that other nodes keep to this one, in the order of slots.
-    var peerConnections: [ConnectionID] {
-        slots.compactMap { if case .peer? = $0?.role { $0?.connection } else { nil } }
-    }
+    var peerConnections: [ConnectionID] { peerSlots.compactMap { slots[$0]?.connection } }
 
     /// The connection that another node keeps to this one. If there are several, the one in the last slot.
     func connection(fromPeer node: NodeID) -> ConnectionID? {
         var found: ConnectionID?
-        for session in slots {
-            if let session, case .peer(let sender) = session.role, sender.node == node { found = session.connection }
+        for slot in peerSlots {
+            if case .peer(let sender)? = slots[slot]?.role, sender.node == node { found = slots[slot]?.connection }
         }
         return found
     }
 
     /// Whether another node keeps a connection to this one that comes from a certain data directory.
     func isConnected(from sender: NodeIdentity) -> Bool {
-        slots.contains { if case .peer(sender)? = $0?.role { true } else { false } }
+        peerSlots.contains { if case .peer(sender)? = slots[$0]?.role { true } else { false } }
     }
 
     // MARK: Timeouts
@@ -249,8 +279,10 @@ struct SessionTable: Sendable {
     mutating func checkTimeouts(now: MonotonicTime) -> [(ConnectionID, ConnectionErrorCode)] {
         nextCheck = now + .seconds(1)
         var late: [(ConnectionID, ConnectionErrorCode)] = []
-        for session in slots {
-            guard let session, session.deadline <= now else { continue }
+        for slot in timedSlots { isTimed[slot] = slots[slot].map { $0.deadline != .never } ?? false }
+        timedSlots = timedSlots.filter { isTimed[$0] }
+        for slot in timedSlots {
+            guard let session = slots[slot], session.deadline <= now else { continue }
             switch session.role {
             // The node could not find out in time whether the client's bearer token is new.
             case .newClient where session.pendingHandshake != nil: late.append((session.connection, .notReady))

@@ -5,20 +5,6 @@ internal import Raft
 
 /// The follower's side of forwarding: requests to the leader, and responses to the clients.
 extension ForwardedRequests {
-    /// Records that requests of a client are forwarded. This node now tells the client about grants. The log
-    /// reports at long intervals that clients cannot reach the leader.
-    mutating func recordClient(
-        _ client: ConnectionID, to leader: NodeID, _ sessions: inout SessionTable, now: MonotonicTime,
-        _ output: inout TurnOutput
-    ) {
-        guard sessions[client]?.usesForwarding == false else { return }
-        sessions.update(client) { $0.usesForwarding = true }
-        guard logThrottle.allow(now: now) else { return }
-        output.log(
-            .info, "forwarding",
-            "clients of this node cannot reach the leader, node \(leader), directly; their requests are forwarded")
-    }
-
     /// Sends an admitted request to the leader.
     mutating func send(
         _ request: ClientRequestView, _ operation: RequestOperation, of requester: Requester, as principal: RawSpan,

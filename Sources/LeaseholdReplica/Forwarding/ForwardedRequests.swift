@@ -40,7 +40,6 @@ struct ForwardedRequests: Sendable {
     private(set) var nextCheck = MonotonicTime.never
     /// Whether some requests were sent over another route than the current one.
     private var hasOtherRoutes = false
-    var logThrottle = Throttle(interval: ReplicaLimits.forwardingLogInterval)
 
     /// The shortest time between two searches for expired requests.
     private static let checkInterval = Nanoseconds.milliseconds(100)

@@ -3,7 +3,7 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// Requests of clients that cannot reach the leader.
+/// Requests of clients that have no connection to the leader.
 ///
 /// A follower forwards such a request over the connection that it keeps to the leader, and passes the response on. This
 /// is safe because:
@@ -31,7 +31,9 @@ extension Replica {
             return true
         }
         #endif
-        forwarded.recordClient(requester.connection, to: route.leader, &sessions, now: now.monotonic, &output)
+        if sessions[requester.connection]?.usesForwarding == false {
+            sessions.update(requester.connection) { $0.usesForwarding = true }
+        }
         guard request.body.byteCount <= ReplicaLimits.commandBytes else {
             refuseRequest(requester, with: Refusal(.malformed, message: "the request is too long"))
             return true

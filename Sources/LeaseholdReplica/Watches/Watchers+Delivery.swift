@@ -8,16 +8,15 @@ extension Watchers {
 
     /// When events or progress are due.
     var deadline: MonotonicTime {
-        min(hasPendingEvents ? nextDelivery : .never, progressQueue.first?.at ?? .never)
+        min(hasPendingEvents ? pacer.deadline : .never, progressQueue.first?.at ?? .never)
     }
 
-    /// Sends some of the pending events. Each frame delays the next delivery, so that watches use only a part of what
-    /// the node can send.
+    /// Sends some of the pending events. Watches use only a part of the node's time (``SendPacer``).
     mutating func deliverEvents(
         from log: borrowing EventLog, now: MonotonicTime, into output: inout TurnOutput
     ) {
         (sentFrameCount, endedWatchCount) = (0, 0)
-        guard hasPendingEvents, now >= nextDelivery else { return }
+        guard hasPendingEvents, pacer.admitSlice(now: now) else { return }
         scannedCount = 0
         let limit = ReplicaLimits.watchSendsPerTurn
         catchUp(from: log, upTo: limit / 2, into: &output)
@@ -26,7 +25,7 @@ extension Watchers {
             continueRound(upTo: limit, into: &output)
         }
         catchUp(from: log, upTo: limit, into: &output)
-        nextDelivery = now + frameInterval * Int64(sentFrameCount)
+        pacer.recordSlice(frameCount: sentFrameCount, now: now)
     }
 
     // MARK: Rounds

@@ -77,8 +77,6 @@ struct Watchers: Sendable {
 
     /// How many unacknowledged bytes a client may have.
     let window: Int
-    /// The average time between two frames.
-    let frameInterval: Nanoseconds
 
     var watches = SlotPool<Watch>()
     var topics: [Topic] = []
@@ -104,8 +102,7 @@ struct Watchers: Sendable {
     var frame: [UInt8] = []
     /// Connections in the order in which their progress is due.
     var progressQueue = Deque<DueProgress>()
-    /// No events are sent before this time.
-    var nextDelivery = MonotonicTime.zero
+    var pacer: SendPacer
 
     /// How many events and watches are examined before the rest is left for the next turn.
     let scansPerTurn: Int
@@ -121,7 +118,7 @@ struct Watchers: Sendable {
     ) {
         self.window = window
         self.scansPerTurn = scansPerTurn
-        self.frameInterval = frameInterval
+        pacer = SendPacer(maxFrameInterval: frameInterval)
         hash = SeededHash(seed: hashSeed)
     }
 

@@ -52,8 +52,8 @@ package struct Server: ~Copyable {
         static let knownPeers = 4
     }
 
-    /// The maximum number of connections: clients, some that are being rejected, and peers.
-    static let maxConnections = ReplicaLimits.clientConnections + 256
+    /// With room for fewer clients, the node warns at its start, unless the operator has chosen the limit.
+    private static let usualClients = 10_000
     /// The output limit for a connection to a peer, in bytes: a full replication window.
     static let maxPeerOutputBytes = 32 << 20
     static var peerLimits: ConnectionLimits { ConnectionLimits(maxOutputBytes: maxPeerOutputBytes) }
@@ -100,10 +100,14 @@ package struct Server: ~Copyable {
             throw .ioError("\(error)")
         }
         // Reserve descriptors for the journal. Without them, the node would have to exit.
-        let maxClients = ReplicaLimits.clientConnections(
+        let openableClients = ReplicaLimits.clientConnections(
             descriptors: CurrentProcess.raiseDescriptorLimit() - configuration.reservedDescriptors)
+        let maxClients = min(
+            openableClients,
+            configuration.maxClients ?? ReplicaLimits.clientConnections(memoryBytes: CurrentProcess.memoryQuota()))
+        let maxAccepted = maxClients + ReplicaLimits.refusedConnections
         var configuration = configuration
-        configuration.replica.maxClientConnections = min(maxClients, ReplicaLimits.clientConnections)
+        configuration.replica.maxClientConnections = maxClients
         let audit = try auditFile(configuration.auditFile)
         let replica = try recover(configuration, lock.directory, audit?.position)
         let hasID = replica.isInitialized || replica.configuration.declaration == nil
@@ -111,10 +115,10 @@ package struct Server: ~Copyable {
         let isDirectoryLocked = lock.isDirectoryLocked
         do throws(SystemError) {
             let disk = try DiskDriver(lock, electionTimeout: configuration.replica.electionTimeout)
-            var loop = try ConnectionLoop(maxConnections: maxConnections)
+            var loop = try ConnectionLoop(maxConnections: maxAccepted + ReplicaLimits.peerConnections)
             let acceptsPlaintext = configuration.acceptsPlaintext
             try loop.listen(
-                clientListener, tag: Tag.clients, maxConnections: maxClients,
+                clientListener, tag: Tag.clients, maxConnections: maxAccepted,
                 security: security(of: Tag.clients, certificates, acceptsPlaintext: acceptsPlaintext), isShared: true)
             try loop.listen(
                 peerListener, tag: Tag.peers, limits: peerLimits, maxConnections: ReplicaLimits.peerConnections,
@@ -129,7 +133,7 @@ package struct Server: ~Copyable {
                     .info, "serving",
                     "node \(id) clients \(configuration.clientEndpoint) peers "
                         + "\(configuration.peerEndpoint) data \(configuration.directory)\(tlsNote(certificates))"))
-            if maxClients < ReplicaLimits.clientConnections {
+            if openableClients < configuration.maxClients ?? usualClients {
                 let message = "at most \(maxClients) clients can connect, because the limit for open files is too low"
                 server.log.write(LogLine(.warning, "few_descriptors", message))
             }

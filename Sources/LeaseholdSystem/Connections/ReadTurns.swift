@@ -2,7 +2,7 @@ internal import LeaseholdBase
 
 /// The connections that have data to read. Their owners take turns, and so do the connections of each owner.
 ///
-/// An owner with 2,500 connections gets as many reads as an owner with one. All operations take O(1), and allocate only
+/// An owner with thousands of connections gets as many reads as an owner with one. All operations take O(1), and allocate only
 /// when more connections wait than ever before.
 struct ReadTurns {
     private struct Node {

@@ -101,7 +101,7 @@ struct WatchersTests {
         // The frame is copied once per turn, and sent up to the limit of a turn.
         #expect(output.effects.count == ReplicaLimits.watchSendsPerTurn)
         #expect(output.bytes.count == bench.watches.watchers.frame.count)
-        #expect(bench.watches.watchers.nextDelivery > bench.now)
+        #expect(bench.watches.deadline == bench.now, "the next turn measures the time of this one")
     }
 
     @Test func slowReaderMustResync() throws {

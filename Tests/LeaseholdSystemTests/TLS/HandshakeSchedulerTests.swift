@@ -142,9 +142,18 @@ struct HandshakeSchedulerTests {
         #expect((0..<4).map { _ in scheduler.next(now: .zero) } == [.run(1), .run(3), .run(0), .idle])
     }
 
+    @Test(arguments: [("0::/a/b", "memory.max"), ("4:memory:/a/b", "memory/memory.limit_in_bytes")])
+    func memoryQuotaIsThatOfTheContainer(group: String, file: String) {
+        for (text, expected) in [("268435456\n", 268_435_456), ("max\n", nil)] as [(String, Double?)] {
+            let files = ["/proc/self/cgroup": group, "/sys/fs/cgroup/\(file)": text]
+            #expect(ControlGroups { Array((files[$0] ?? "").utf8) }.memoryQuota == expected)
+        }
+        #expect((1 << 20...1 << 50).contains(CurrentProcess.memoryQuota()))
+    }
+
     @Test func quotaIsTheLowestOfAllGroups() {
         func quota(_ files: [String: String]) -> Double? {
-            ControlGroups.processorQuota { Array((files[$0] ?? "").utf8) }
+            ControlGroups { Array((files[$0] ?? "").utf8) }.processorQuota
         }
         let unified = [
             "/proc/self/cgroup": "0::/a/b\n", "/sys/fs/cgroup/a/cpu.max": "50000 100000\n",

@@ -35,6 +35,8 @@ extension Subcommand {
             .value("backup-keep", "N", "how many of its backups the node keeps (default 12)"),
             .value("election-timeout", "TIME", "500ms to 30s; six round trips, if these exceed 250 ms (default 500ms)"),
             .value("heartbeat", "TIME", "the leader's heartbeat interval: 10ms to 100ms (default 50ms)"),
+            .value("max-clients", "N", "client connections (default: what memory and open files allow)"),
+            .value("max-clients-per-identity", "N", "client connections of one identity (default: three quarters)"),
             .value("snapshot-log", "BYTES", "log size between snapshots (default 268435456, less on a small volume)"),
         ],
         summary: "Run one node of a cluster.",
@@ -156,11 +158,14 @@ extension Subcommand {
         if let bytes = try arguments.integer("snapshot-log", in: 1 << 20...1 << 40) {
             replica.takeSnapshots(afterLogBytes: bytes)
         }
+        let clientCounts = 1...ReplicaLimits.clientConnections
+        replica.maxConnectionsPerPrincipal = try arguments.integer("max-clients-per-identity", in: clientCounts)
         var configuration = ServerConfiguration(
             replica: replica, directory: try DevClusterLayout.directory(try arguments.required("data")),
             clientEndpoint: client,
             peerEndpoint: peer)
         if declaration != nil { configuration.readNodeList = arguments.nodeListReader }
+        configuration.maxClients = try arguments.integer("max-clients", in: clientCounts)
         configuration.auditFile = arguments.text("audit")
         try setSecurity(of: &configuration, arguments)
         return configuration

@@ -37,7 +37,9 @@ enum ResourceLimits {
                 name: "bytes of forwarded requests", value: replica.forwardedByteCount,
                 limit: ReplicaLimits.forwardedBytes),
             Gauge(name: "snapshot downloads", value: replica.pendingDownloadCount, limit: Replica.maxPendingDownloads),
-            Gauge(name: "clients", value: replica.clientConnectionCount, limit: ReplicaLimits.clientConnections),
+            Gauge(
+                name: "clients", value: replica.clientConnectionCount, limit: replica.configuration.maxClientConnections
+            ),
             Gauge(
                 name: "remembered directories", value: replica.rememberedDirectoryCount, limit: Membership.memberLimit),
             Gauge(name: "watches", value: replica.watchCount, limit: ReplicaLimits.watches),

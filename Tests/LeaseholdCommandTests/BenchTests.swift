@@ -1,5 +1,6 @@
 import CommandLineToolkit
 import LeaseholdBase
+import LeaseholdClientCore
 import LeaseholdCommand
 import Testing
 
@@ -84,6 +85,22 @@ struct BenchReportTests {
         for line in ["", "--workload aquire", "--workload read --depth 0", "--workload read --ttl 5"] {
             #expect(throws: CommandError.self) { try plan(line) }
         }
+    }
+
+    @Test func fleetReportsTheSmallestMarginAndEachLossOnce() {
+        func at(_ seconds: Int64) -> MonotonicTime { .zero + .seconds(seconds) }
+        var fleet = FleetStatistics(clients: 2)
+        for client in 0..<2 { fleet.recordGrant(to: client, until: at(15)) }
+        fleet.record(.held(until: at(20)), of: 0, now: at(5))
+        fleet.record(.atRisk(until: at(15)), of: 1, now: at(6))
+        fleet.record(.held(until: at(23)), of: 1, now: at(8))
+        func text(at seconds: Int64) -> String {
+            fleet.report(dials: [0, 3], since: at(0), now: at(seconds)).json.text
+        }
+        #expect(text(at: 9).contains(#""lost": 0, "dials": 3, "dials_max": 3, "margin_ms_min": 7000"#))
+        #expect(text(at: 19).contains(#""margin_ms_min": 1000"#), "a lease that waits for its renewal counts")
+        for _ in 0..<2 { fleet.record(.lost(.expiredLocally), of: 0, now: at(20)) }
+        #expect(text(at: 21).contains(#""lost": 1, "dials": 3, "dials_max": 3, "margin_ms_min": 0"#))
     }
 
     @Test func namesHaveOneLengthAndSortByNumber() {

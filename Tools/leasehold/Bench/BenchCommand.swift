@@ -7,7 +7,7 @@ extension Subcommand {
         name: "bench",
         flags: [
             .value(
-                "workload", "WORKLOAD", "acquire, renew, cycle, read, failover or watch",
+                "workload", "WORKLOAD", "acquire, renew, cycle, read, failover, watch or fleet",
                 choices: BenchOptions.Workload.allCases.map(\.rawValue)),
             .value("connections", "N", "number of clients, each with one connection (default 64)"),
             .value("depth", "N", "requests in flight per connection (default 1)"),
@@ -37,6 +37,11 @@ extension Subcommand {
             resynchronize. The times are those from sending a change to its delivery. If a node stops, its watchers
             continue at another one.
 
+            fleet holds one lease for each of --connections clients, which connect as clients of the SDK do. The
+            duration begins when all hold their leases. Stop or kill a node meanwhile to test a failover. The result has
+            the lost leases, the dials since then, and the smallest margin: the least time that a lease had left when
+            it was renewed. The leases expire after the end.
+
             --through-sdk generates the load of acquire, cycle and read as applications do: each connection is a client
             of the SDK. The leases are renewed, and released at the end.
 
@@ -53,6 +58,11 @@ extension Subcommand {
         let report: BenchReport
         if plan.workload == .watch {
             let report = try WatchLoad.run(plan, endpoints: endpoints)
+            try arguments.output.write(report.json) { report.table }
+            return 0
+        }
+        if plan.workload == .fleet {
+            let report = try FleetLoad.run(plan, endpoints: endpoints)
             try arguments.output.write(report.json) { report.table }
             return 0
         }

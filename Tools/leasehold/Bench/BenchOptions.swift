@@ -18,6 +18,8 @@ package struct BenchOptions: Sendable {
         case failover
         /// Changes leases that all connections watch.
         case watch
+        /// Holds one lease for each of many clients.
+        case fleet
     }
 
     /// The kind of load.
@@ -64,7 +66,7 @@ package struct BenchOptions: Sendable {
                 .usage, "--workload takes \(words.joined(separator: ", ")), not '\(text)'\(hint)")
         }
         self.init(workload, prefix: arguments.text("prefix") ?? Self.freshPrefix())
-        connections = try arguments.integer("connections", in: 1...10_000) ?? connections
+        connections = try arguments.integer("connections", in: 1...100_000) ?? connections
         depth = try arguments.integer("depth", in: 1...1_024) ?? depth
         count = try arguments.integer("count", in: 1...1_000_000_000)
         if let seconds = try arguments.integer("seconds", in: 1...86_400) {

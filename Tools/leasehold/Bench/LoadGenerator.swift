@@ -53,6 +53,8 @@ struct LoadGenerator: ~Copyable {
         CurrentProcess.raiseDescriptorLimit()
         var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
         configuration.requestTimeout = plan.timeout
+        // Busy clients move to the leader anyway. The first second would measure that move.
+        configuration.prefersLeader = true
         // Leaves room for the cancellation of acquires.
         configuration.maxConcurrentRequests = max(1_024, plan.depth * 4)
         var cores: [ClientCore] = []
@@ -191,7 +193,7 @@ struct LoadGenerator: ~Copyable {
             submit(lane, .acquiring, at: now)
         case .renew: submit(lane, .renewing, at: now)
         case .read: submit(lane, .reading, at: now)
-        case .watch: break
+        case .watch, .fleet: break
         }
     }
 

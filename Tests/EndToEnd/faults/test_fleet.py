@@ -1,0 +1,99 @@
+"""Many clients through the death of the leader. A failover must not cause the next one."""
+
+import contextlib
+import os
+import time
+
+import pytest
+
+from harness.access import write_rules
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.fleet import Fleet, processor_limit
+from harness.secure_cluster import SecureCluster
+from harness.timing import say, wait_for
+
+#: Within two TTLs each client has its second connection again. A node with little processor time needs a little longer.
+SECONDS_BETWEEN_KILLS = 45
+
+
+def worker(cluster):
+    """The command line of an ordinary client that may hold the leases of a benchmark."""
+    cluster.admin.value(None, "rights", "set", write_rules(cluster.stage, "client/worker hold bench/\n"))
+    return cluster.line(cluster.client_identity("worker"))
+
+
+def leader_changes(cluster):
+    """How often the running nodes have logged a new leader since their start, by node."""
+    return {node.id: node.said().count(" leads in term ") for node in cluster.running}
+
+
+def kill_leaders(cluster, kills, pause, before=lambda node: ()):
+    """Kills the leader and restarts it, several times. Returns for each kill how many leaders were elected."""
+    elections = []
+    for _ in range(kills):
+        victim = cluster.leader(60)
+        victim.kill()
+        earlier = leader_changes(cluster)
+        cluster.leader(60, other_than=victim.id)
+        victim.start(before=before(victim))
+        cluster.ready(60)
+        time.sleep(pause)
+        elections.append(max(leader_changes(cluster)[number] - count for number, count in earlier.items()))
+    return elections
+
+
+def test_only_the_clients_of_a_dead_node_connect_again(stage):
+    cluster = Cluster(stage, "fleet")
+    leader = cluster.start()
+    fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), 300, "60s")
+    sockets = {node.id: len(os.listdir(f"/proc/{node.pid}/fd")) for node in cluster.running}
+    assert min(sockets.values()) > 50, "the clients spread over all nodes"
+    leader.kill()
+    wait_for(lambda: sum(len(os.listdir(f"/proc/{node.pid}/fd")) for node in cluster.running) > 300, 30, "all clients again")
+    cluster.leader(other_than=leader.id)
+    report = fleet.stop()
+    assert report["clients"] == 300 and report["lost"] == 0
+    assert 50 < report["dials"] <= sockets[leader.id] + 10 and report["dials_max"] <= 2
+
+
+def test_limits_on_clients_can_be_configured(stage):
+    cluster = SecureCluster(stage, nodes=1, max_clients=200, max_clients_per_identity=3)
+    cluster.start()
+    for line, clients, flag in ((worker(cluster), 4, "--max-clients-per-identity"), (cluster.admin, 201, "--max-clients")):
+        status, _, error = line.run("bench", "--workload", "fleet", "--connections", str(clients), "--timeout", "3s")
+        assert status != 0 and f"as many as {flag} allows" in error, error
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+@pytest.mark.timeout(900)
+@pytest.mark.skipif(os.geteuid() != 0, reason="control groups need root")
+@pytest.mark.parametrize(("cores", "kills"), [(0.5, 5), (0.25, 1)], ids=["half", "quarter"])
+def test_ten_thousand_tls_clients_lose_no_lease_on_slow_nodes(stage, cores, kills):
+    cluster = SecureCluster(stage)
+    with contextlib.ExitStack() as stack:
+        limits = {number: stack.enter_context(processor_limit(number, cores)) for number in cluster.nodes}
+        stack.callback(lambda: [node.kill() for node in cluster.running])
+        for node in cluster.nodes.values():
+            node.start(before=limits[node.id])
+        cluster.ready()
+        fleet = Fleet(worker(cluster), 10_000, "15s")
+        time.sleep(SECONDS_BETWEEN_KILLS / (2 * cores))
+        elections = kill_leaders(cluster, kills, SECONDS_BETWEEN_KILLS, lambda node: limits[node.id])
+        report = fleet.stop()
+    say(f"{cores} cores a node, {kills} kills: elections {elections}, {report}")
+    assert report["lost"] == 0 and elections == [1] * kills
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+@pytest.mark.timeout(600)
+def test_thirty_thousand_clients_lose_no_lease(stage):
+    cluster = Cluster(stage, "fleet")
+    cluster.start()
+    fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), 30_000, "15s")
+    elections = kill_leaders(cluster, 1, 20)
+    report = fleet.stop()
+    say(f"elections {elections}, {report}")
+    assert report["lost"] == 0 and elections == [1]

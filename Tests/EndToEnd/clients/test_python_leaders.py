@@ -13,6 +13,7 @@ import pytest
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.connections import is_connected
 from harness.gateway import API, Caller
 from harness.python_client import environment
 from harness.timing import boot_time, milliseconds, say, wait_for
@@ -53,10 +54,8 @@ client.lead("python/leader", work, ttl=float(sys.argv[2]))
 class Worker:
     """A process that leads or waits."""
 
-    def __init__(self, cluster, ttl, first=None):
-        """The worker tries the node `first` before the others."""
-        nodes = sorted(cluster.running, key=lambda node: node is not first)
-        endpoints = ",".join(f"http://{node.http_address}" for node in nodes)
+    def __init__(self, cluster, ttl):
+        endpoints = ",".join(f"http://{node.http_address}" for node in cluster.running)
         self.path = f"{cluster.directory}/worker-{time.monotonic_ns()}"
         with open(self.path, "wb") as output, open(f"{self.path}.log", "wb") as log:
             self.process = processes.start(
@@ -89,11 +88,11 @@ def leading_process(node):
     return int(holders[0]["holder"].rsplit(":", 1)[1]) if holders else None
 
 
-def start_workers(cluster, ttl, first=None):
+def start_workers(cluster, ttl):
     """Returns a worker that leads with this TTL, and a standby."""
-    leader = Worker(cluster, ttl, first)
+    leader = Worker(cluster, ttl)
     leader.wait_for_work()
-    standby = Worker(cluster, LONG if ttl != TTL else TTL, first)
+    standby = Worker(cluster, LONG if ttl != TTL else TTL)
     wait_for(lambda: lease(cluster.running[0])["waiter_count"] == 1, 30, "a leading worker and a standby")
     return leader, standby
 
@@ -115,10 +114,10 @@ def end_reasons(node):
 
 
 @pytest.mark.nightly
-def test_lease_is_kept_and_passed_on_while_the_node_of_the_workers_is_silent(cluster):
-    silent = cluster.leader()
+def test_lease_is_kept_and_passed_on_while_the_node_of_the_leading_worker_is_silent(cluster):
+    leader, standby = start_workers(cluster, TTL)
+    silent = next(node for node in cluster.running if is_connected(leader.process, node.http_address))
     other = next(node for node in cluster.running if node is not silent)
-    leader, standby = start_workers(cluster, TTL, first=silent)
     silent.process.send_signal(signal.SIGSTOP)
     time.sleep(TTL)
     assert (leading_process(other), leader.tenures) == (leader.process.pid, []), "the leading worker while its node is silent"
@@ -132,7 +131,7 @@ def test_lease_is_kept_and_passed_on_while_the_node_of_the_workers_is_silent(clu
 
 
 def test_lease_is_kept_while_leaders_of_the_cluster_are_killed(cluster):
-    leader, _ = start_workers(cluster, TTL, first=cluster.leader())
+    leader, _ = start_workers(cluster, TTL)
     for _ in range(KILLS):
         time.sleep(random.uniform(0.1, 0.5))
         victim = cluster.leader()

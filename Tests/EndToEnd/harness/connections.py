@@ -6,7 +6,7 @@ import socket
 import ssl
 import threading
 
-from harness import wire
+from harness import processes, wire
 from harness.client import Connection
 
 WATCHES_PER_NODE = 20_000
@@ -32,6 +32,13 @@ def is_readable(plain, seconds=0):
     poll = select.poll()
     poll.register(plain, select.POLLIN)
     return bool(poll.poll(seconds * 1000))
+
+
+def is_connected(process, address):
+    """Whether a process has a TCP connection to an address."""
+    status, output, error = processes.run(["ss", "-Htnp", "state", "established", "dst", address], 30)
+    assert status == 0, error
+    return f"pid={process.pid}," in output
 
 
 class Impostor:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import math
 import os
+import random
 from typing import Any, Callable, Sequence, TypeVar, Union
 
 from . import _exit, _system
@@ -56,7 +57,9 @@ class Session:
     """A client in one process. Each way to wait has a form for threads, and one for tasks."""
 
     def __init__(self, runtime: Runtime, endpoints: Sequence[Endpoint], credentials: Credentials) -> None:
-        self.runtime, self.endpoints, self.credentials = runtime, endpoints, credentials
+        self.runtime, self.credentials = runtime, credentials
+        #: In random order, so that clients spread over the nodes, also when one fails. Programs can seed `random`.
+        self.endpoints = random.SystemRandom().sample(endpoints, len(endpoints))
         #: Whether new calls and activities are refused.
         self.is_closed = False
         #: The tickets that are not completed. Only the thread of the runtime uses this and the core.

@@ -21,8 +21,8 @@ from ._core.requests import LANE_WIDTH
 
 #: The most idle connections to one address. Enough for both lanes of a client.
 _MAX_IDLE_CONNECTIONS = 2 * LANE_WIDTH
-#: For how many seconds a connection gets new requests. The next one reads the certificates and the DNS record again.
-_CONNECTION_LIFETIME = 30.0
+#: After how many seconds an idle connection is closed, before a node, a proxy or a firewall drops it.
+_IDLE_TIMEOUT = 30.0
 #: The most reads from one connection before the others and the timers have their turn.
 _READS_PER_TURN = 16
 
@@ -75,7 +75,7 @@ class _Connection:
     def __init__(self, stream: socket.socket, exchange: _Exchange) -> None:
         self.stream, self.key = stream, exchange.key
         self.exchange: _Exchange | None = exchange
-        self.expires_at = _system.now() + _CONNECTION_LIFETIME
+        self.expires_at = math.inf
         self.is_connected = self.is_established = False
         self.wants_write = True
 
@@ -209,7 +209,9 @@ class Transport:
     def _find_connection(self, exchange: _Exchange, bearer_token: str | None) -> None:
         exchange.output = exchange.endpoint.encode(exchange.attempt, bearer_token)
         endpoint, idle = exchange.endpoint, self._idle.get(exchange.key)
-        if idle and not exchange.attempt.needs_new_connection:
+        while idle and exchange.attempt.needs_new_connection:
+            self._close(idle[0])
+        if idle:
             exchange.connection = connection = idle.pop()
             connection.exchange = exchange
             self._advance(connection, exchange)
@@ -331,25 +333,15 @@ class Transport:
     def _end(self, exchange: _Exchange, outcome: Response | LeaseholdError) -> None:
         del self._exchanges[exchange.attempt]
         connection = exchange.connection
-        # A new connection may reach a better node behind a load balancer, or have a newer certificate.
-        is_healthy = (
-            isinstance(outcome, Response)
-            and outcome.status < 500
-            and outcome.status != 401
-            and (exchange.attempt.fields.get("Leasehold-Cluster") in (None, outcome.fields.get("leasehold-cluster")))
-        )
         if connection:
             idle = self._idle.setdefault(connection.key, [])
-            if (
-                is_healthy
-                and exchange.parser.is_reusable
-                and len(idle) < _MAX_IDLE_CONNECTIONS
-                and (_system.now() < connection.expires_at)
-            ):
+            is_suitable = isinstance(outcome, Response) and _suits_client(exchange.attempt, outcome)
+            self._failures[exchange.key] += not is_suitable or (isinstance(outcome, Response) and outcome.status >= 500)
+            if is_suitable and exchange.parser.is_reusable and len(idle) < _MAX_IDLE_CONNECTIONS:
                 connection.exchange, connection.wants_write = None, False
+                connection.expires_at = _system.now() + _IDLE_TIMEOUT
                 idle.append(connection)
             else:
-                self._failures[exchange.key] += not is_healthy
                 self._close(connection)
         exchange.on_end(exchange.attempt, outcome)
 
@@ -364,6 +356,16 @@ class Transport:
         except OSError:
             pass
         connection.stream.close()
+
+
+def _suits_client(attempt: Attempt, response: Response) -> bool:
+    """Whether a node of the client's cluster accepts the connection. One without a leader does, and will have one soon.
+
+    Otherwise, a new connection may have a newer certificate, or reach another server behind a load balancer.
+    """
+    own, reported = attempt.fields.get("Leasehold-Cluster"), response.fields.get("leasehold-cluster")
+    is_other_cluster = bool(own and reported and own != reported)
+    return "leasehold-api" in response.fields and response.status != 401 and not is_other_cluster
 
 
 def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> LeaseholdError:

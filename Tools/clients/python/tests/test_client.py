@@ -110,6 +110,12 @@ class BlockTests(ClientTest):
         self.assertEqual(len({request.client_address for request in self.requests}), 1)
         self.assertEqual({request.headers["Accept-Encoding"] for request in self.requests}, {"identity"})
 
+    def test_connection_in_use_is_not_replaced(self):
+        for pause in (0, 29, 29, 29):
+            self.now += pause
+            self.client.get("a")
+        self.assertEqual(len({request.client_address for request in self.requests}), 1)
+
     def test_loss_wakes_sleepers_and_calls_each_handler_although_a_log_and_a_handler_block(self):
         gate, losses, logger = threading.Event(), queue.Queue(), logging.getLogger("leasehold")
         self.addCleanup(gate.set)

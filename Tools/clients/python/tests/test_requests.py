@@ -160,6 +160,38 @@ class RetryTests(WorldTest):
         self.assertLess(self.call("GET", "cluster").time, 1001.1)
         self.assertEqual([attempt.needs_new_connection for attempt in self.world.attempts], [False, True])
 
+    def test_only_a_return_to_a_silent_endpoint_needs_a_new_connection(self):
+        self.world.nodes = [self.world.silent, self.world.failing(503, "unreachable"), self.world.silent]
+        self.call("GET", "cluster")
+        self.assertEqual([one.needs_new_connection for one in self.world.attempts[:6]], [0, 0, 0, 1, 0, 1])
+
+    def test_node_without_a_leader_keeps_its_connection_unless_it_may_be_a_load_balancer(self):
+        for endpoints in (1, 3):
+            self.world = World(endpoints)
+            self.world.set_all(self.world.failing(503, "unreachable"))
+            self.call("GET", "cluster")
+            self.assertEqual({one.needs_new_connection for one in self.world.attempts[1:]}, {endpoints == 1})
+
+    def gaps(self, path):
+        times = [attempt.started_at for attempt in self.sent(path)]
+        return [round(later - earlier, 6) for earlier, later in zip(times, times[1:])]
+
+    def test_attempts_at_silent_nodes_back_off_with_jitter(self):
+        self.world.set_all(self.world.silent)
+        self.finish(self.start(ttl=60, timeout=30), 31)
+        first, second, third, *later = self.gaps("cluster")
+        self.assertEqual((first, second), (1, 1))
+        self.assertTrue(1 < third < 2 and all(2 < gap < 4 for gap in later), (third, later))
+        self.assertGreater(len(set(later)), 3)
+
+    def test_backoff_of_a_renewal_stays_within_a_tenth_of_the_ttl(self):
+        for node in ("silent", "refusing"):
+            self.setUp()
+            self.hold(ttl=15)
+            self.world.set_all(getattr(self.world, node))
+            self.world.run(15)
+            self.assertLessEqual(max(self.gaps("renew")), 1.5)
+
     def test_flood_of_requests_takes_turns_and_delays_neither_a_renewal_nor_a_release(self):
         kept, released = self.hold("kept", ttl=3), self.hold("released")
         self.world.set_all(lambda attempt, end: attempt.path == "acquire" or self.world.healthy(attempt, end))
@@ -179,6 +211,15 @@ class RetryTests(WorldTest):
         self.world.set_all(self.world.failing(421, "host_unknown"))
         error = self.finish(self.start(wait=math.inf, is_standby=True), 0.1).error
         self.assertEqual((error.code, len(self.world.attempts)), ("host_unknown", 3))
+
+    def test_standby_waits_through_lasting_errors_of_the_servers(self):
+        for code in ("internal", "tls_unavailable", "of_a_later_version"):
+            self.setUp()
+            self.world.set_all(self.world.failing(500, code))
+            standby = self.start(wait=math.inf, is_standby=True)
+            self.world.run(60)
+            self.world.set_all(self.world.healthy)
+            self.assertIsNone(self.finish(standby, 5).error)
 
     def test_misconfigured_endpoint_does_not_hide_that_others_may_recover(self):
         for first in range(3):

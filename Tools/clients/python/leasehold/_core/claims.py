@@ -217,6 +217,7 @@ class ClaimTable:
                 is_change=True,
                 is_cancellable=True,
                 silence=min(claim.silence, options.timeout / 4),
+                ttl=options.ttl,
             )
         )
 
@@ -244,6 +245,7 @@ class ClaimTable:
                 cluster=claim.cluster,
                 silence=claim.silence,
                 hold=claim.hold,
+                ttl=claim.options.ttl,
                 retry_body=body(0.001),
                 lane=None,
             )

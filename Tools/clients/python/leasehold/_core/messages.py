@@ -28,7 +28,7 @@ class Attempt:
     body: bytes | None
     #: A time before the first byte is sent. The validity of a lease counts from here.
     started_at: float
-    #: True after silence: what has cut one connection may have cut the idle ones too.
+    #: Whether the driver closes the idle connections first. What has cut one connection may have cut those too.
     needs_new_connection: bool = False
     #: The driver sets this before it sends the first byte.
     is_sent: bool = False

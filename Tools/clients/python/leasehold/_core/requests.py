@@ -19,14 +19,24 @@ MAX_ATTEMPTS_IN_FLIGHT = 3
 LANE_WIDTH = 64
 #: The range of seconds for which a node can be silent before the next attempt starts.
 MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
+#: The most seconds to which that time grows while all nodes are silent.
+MAX_SILENCE_BACKOFF = 4.0
 
 #: Errors that pass. Another node may succeed, or the same one a moment later.
 TRANSIENT_CODES = frozenset(
     {"unreachable", "not_ready", "overloaded", "too_many_connections", "request_timeout", "outcome_unknown"}
 )
-#: Errors of one endpoint that do not pass, apart from those with a status of 500 or more.
+#: Errors of one endpoint that do not pass.
 _ENDPOINT_CODES = frozenset(
-    {"host_unknown", "tls_required", "tls_not_spoken", "untrusted_node", "certificate_invalid", "wrong_cluster"}
+    {
+        "host_unknown",
+        "tls_required",
+        "tls_not_spoken",
+        "untrusted_node",
+        "certificate_invalid",
+        "wrong_cluster",
+        "not_supported",
+    }
 )
 #: Errors with a status of 500 or more that every node reports.
 _CLUSTER_CODES = frozenset({"disk_low", "quarantined"})
@@ -85,6 +95,8 @@ class Request:
     cluster: str | None = None
     #: After how many seconds without a response the next attempt starts.
     silence: float = MAX_SILENCE
+    #: The shortest TTL of the claims that an attempt renews. Backoff stays within a tenth of it.
+    ttl: float = math.inf
     #: For how many seconds the node may hold the first attempt.
     hold: float = 0.0
     #: The body of later attempts, if it differs.
@@ -103,6 +115,9 @@ class Request:
     next_attempt_at: float = -math.inf
     last_endpoint: int | None = None
     failures: int = 0
+    silent_attempts: int = 0
+    #: The endpoints at which the next attempt needs a new connection.
+    suspect_endpoints: set[int] = field(default_factory=set)
     #: The latest failure. One that can pass takes precedence.
     last_error: LeaseholdError | None = None
     unusable_endpoints: set[int] = field(default_factory=set)
@@ -246,6 +261,8 @@ class RequestTable:
     def _start_attempt(self, request: Request, now: float) -> None:
         if request.attempts and request.attempts[-1].endpoint == request.last_endpoint:
             request.last_error = self._silence_error(request)
+            request.silent_attempts += 1
+            request.suspect_endpoints.add(request.attempts[-1].endpoint)
             self.avoid(request.attempts[-1].endpoint)
         if len(request.attempts) == MAX_ATTEMPTS_IN_FLIGHT:
             # The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
@@ -272,14 +289,24 @@ class RequestTable:
             body = request.body if is_first else request.retry_body or request.body
             path = request.path if is_first else request.retry_path or request.path
             attempt = Attempt(endpoint, request.method, path, fields, body, now)
-        attempt.needs_new_connection = bool(request.attempts)
+        attempt.needs_new_connection = endpoint in request.suspect_endpoints
+        request.suspect_endpoints.discard(endpoint)
         request.attempts.append(attempt)
-        self._schedule(request, now + max(MIN_SILENCE, request.silence) + (request.hold if is_first else 0.0))
+        self._schedule(request, now + self._next_silence(request) + (request.hold if is_first else 0.0))
         self._request_by_attempt[attempt] = request
         self._effects.append(attempt)
 
+    def _next_silence(self, request: Request) -> float:
+        """Backs off once each further attempt would close another one. The nodes may be slow because of handshakes."""
+        shortest = max(MIN_SILENCE, request.silence)
+        doublings = min(max(0, request.silent_attempts + 2 - MAX_ATTEMPTS_IN_FLIGHT), 16)
+        longest = max(shortest, min(shortest * 2**doublings, MAX_SILENCE_BACKOFF, request.ttl / 10))
+        return self.random.uniform(max(shortest, longest / 2), longest)
+
     def _assign_number(self, request: Request) -> None:
         self._abort_attempts(request)
+        request.silent_attempts = 0
+        request.suspect_endpoints.clear()
         self._instance.last_sequence += 1
         self._instance.unanswered[self._instance.last_sequence] = None
         request.sequence, request.last_endpoint = self._instance.last_sequence, None
@@ -370,6 +397,9 @@ class RequestTable:
         if error.code in ("unreachable", "outcome_unknown"):
             # The advice of the node is for callers that retry by hand.
             error = LeaseholdError("unreachable", f"{self.endpoints[attempt.endpoint]} has no answer from a leader")
+        elif status >= 500 and error.code not in TRANSIENT_CODES | _CLUSTER_CODES | _ENDPOINT_CODES:
+            # A fault of a server is an outage, which a waiter sits out.
+            error = LeaseholdError("unreachable", f"{self.endpoints[attempt.endpoint]} fails with {error}")
         if error.code in _CONCLUSIVE_CODES:
             self.preferred_endpoint = attempt.endpoint
             self._complete(request, Result(None, error, attempt.started_at), now)
@@ -383,7 +413,10 @@ class RequestTable:
             self._assign_number(request)
             request.is_renumbered = True
             self._schedule(request, now)
-        elif error.code in TRANSIENT_CODES | _ENDPOINT_CODES or (status >= 500 and error.code not in _CLUSTER_CODES):
+        elif error.code in TRANSIENT_CODES | _ENDPOINT_CODES:
+            if status >= 500 and len(self.endpoints) == 1:
+                # Behind a load balancer, only a new connection can reach another node.
+                request.suspect_endpoints.add(attempt.endpoint)
             self._retry(request, attempt, error, now)
         else:
             if error.code == "request_expired":

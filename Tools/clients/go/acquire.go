@@ -178,6 +178,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 		parse:    decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
 		slots:    c.requestSlots,
 		silence:  silenceFor(a.TTL),
+		ttl:      a.TTL,
 		isChange: true, keepsNumber: true,
 	}
 	if a.wasAccepted && a.Wait > 0 {

@@ -71,11 +71,14 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		inFlight []*attempt
 		latest   *attempt
 		started  int
+		silent   int
 		first    = c.cluster.preferredEndpoint()
 		count    = len(c.endpoints)
 		failures = make(endpointFailures, count)
-		ended    = make(chan *attempt)
-		timer    = time.NewTimer(r.silence + r.hold)
+		// The next attempt at a suspect endpoint needs a new connection.
+		isSuspect = make([]bool, count)
+		ended     = make(chan *attempt)
+		timer     = time.NewTimer(r.silence + r.hold)
 	)
 	if r.firstEndpoint != nil {
 		first = *r.firstEndpoint
@@ -94,7 +97,12 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		if len(inFlight) == maxAttemptsInFlight {
 			finish(inFlight[1], false) // The oldest stays, so that a slow cluster has the whole timeout to answer.
 		}
-		latest = c.startAttempt(ctx, (first+started)%count, c.nextMessage(r, started == 0), ended)
+		index := (first + started) % count
+		if isSuspect[index] {
+			isSuspect[index] = false
+			c.endpoints[index].transport(r.message).CloseIdleConnections()
+		}
+		latest = c.startAttempt(ctx, index, c.nextMessage(r, started == 0), ended)
 		inFlight = append(inFlight, latest)
 		started++
 	}
@@ -114,13 +122,14 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		case <-timer.C:
 			if slices.Contains(inFlight, latest) {
 				// If this connection is dead, the idle ones may be dead too.
-				c.endpoints[latest.endpoint].closeIdleConnections()
+				isSuspect[latest.endpoint] = true
+				silent++
 				if fail(latest, c.endpoints[latest.endpoint].silenceError()); failures.isHopeless() {
 					return failures.summary()
 				}
 			}
 			start()
-			timer.Reset(r.silence)
+			timer.Reset(nextSilence(r.silence, r.ttl, silent))
 		case a := <-ended:
 			if !slices.Contains(inFlight, a) {
 				continue
@@ -146,6 +155,9 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			if verdict == unusable {
 				c.endpoints[a.endpoint].closeIdleConnections() // The next connection reads the certificates again.
 			}
+			if count == 1 && a.response != nil && a.response.StatusCode >= 500 {
+				isSuspect[0] = true // Behind a load balancer, only a new connection can reach another node.
+			}
 			if failures.isHopeless() {
 				return failures.summary()
 			}
@@ -169,7 +181,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isResolved bool) {
 	if a.failure != nil {
 		// A node that refuses the TLS handshake reads no request.
-		return a.failure, classify(a.failure.Code, 0), a.failure.Code == ErrUnauthenticated
+		return a.failure, classify(a.failure.Code), a.failure.Code == ErrUnauthenticated
 	}
 	resp, endpoint := a.response, c.endpoints[a.endpoint]
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusAccepted {
@@ -199,8 +211,10 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 	case failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown:
 		// The message of the node advises callers that retry by hand.
 		failure = newError(ErrUnreachable, "%s has no answer from a leader", endpoint.url)
+	case resp.StatusCode >= 500 && !isOutage(failure.Code):
+		failure = newError(ErrUnreachable, "%s fails with %s: %s", endpoint.url, failure.Code, failure.Message)
 	}
-	return failure, classify(failure.Code, resp.StatusCode), isResolved
+	return failure, classify(failure.Code), isResolved
 }
 
 // hasLeftCluster moves to a replacement of the cluster if that is due, and reports whether r was made for the old one.

@@ -2,8 +2,11 @@ package leasehold
 
 import (
 	"context"
+	"math/rand/v2"
 	"net"
 	"os"
+	"reflect"
+	"slices"
 	"sync"
 )
 
@@ -51,6 +54,9 @@ func New(config Config) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Clients spread over the nodes, also when one fails.
+	config.Endpoints = slices.Clone(config.Endpoints)
+	rand.Shuffle(len(config.Endpoints), reflect.Swapper(config.Endpoints))
 	return newClient(config, newClock(), new(net.Dialer).DialContext)
 }
 

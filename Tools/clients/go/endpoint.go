@@ -42,6 +42,9 @@ type response struct {
 	body []byte
 }
 
+// abandonedKey is the key of a context that ends when the request that has started a connection fails.
+type abandonedKey struct{}
+
 // newEndpoint returns an endpoint that stops connecting when running ends.
 func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFunc) *endpoint {
 	// A transport goes on connecting after its request has ended, so connecting needs a timeout of its own.
@@ -49,6 +52,7 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		ctx, cancel := context.WithTimeout(ctx, max(config.RequestTimeout, defaultTimeout))
 		defer cancel()
 		defer context.AfterFunc(running, cancel)()
+		defer context.AfterFunc(ctx.Value(abandonedKey{}).(context.Context), cancel)()
 		if u.Scheme == "http" {
 			return dial(ctx, network, address)
 		}
@@ -84,6 +88,13 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		general:   newTransport(),
 		renewals:  newTransport(),
 	}
+}
+
+func (e *endpoint) transport(m message) *http.Transport {
+	if m.isRenewal {
+		return e.renewals
+	}
+	return e.general
 }
 
 func (e *endpoint) closeIdleConnections() {
@@ -123,11 +134,7 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 		}
 		req.Header.Set("Authorization", "Bearer "+token)
 	}
-	transport := e.general
-	if m.isRenewal {
-		transport = e.renewals
-	}
-	resp, err := transport.RoundTrip(req)
+	resp, err := roundTrip(e.transport(m), req)
 	if err != nil {
 		return nil, e.describe(err)
 	}
@@ -144,6 +151,18 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 		return nil, failure
 	}
 	return resp, nil
+}
+
+// roundTrip spares the node a handshake that nobody waits for. If the request has succeeded on a connection that became
+// idle first, its own handshake continues: otherwise a busy client would start and abandon handshakes without end.
+func roundTrip(transport *http.Transport, req *http.Request) (resp *http.Response, err error) {
+	abandoned, abandon := context.WithCancel(context.Background())
+	defer func() {
+		if err != nil {
+			abandon()
+		}
+	}()
+	return transport.RoundTrip(req.WithContext(context.WithValue(req.Context(), abandonedKey{}, abandoned)))
 }
 
 // read reads the body of a response, and closes it.

@@ -44,6 +44,9 @@ type fakeCluster struct {
 	start     time.Time
 	isDown    atomic.Bool
 	suspended atomic.Int64
+	// While dialsHang is set, connecting never ends by itself.
+	dialsHang           atomic.Bool
+	dials, pendingDials atomic.Int64
 
 	mu       sync.Mutex
 	rule     func(fakeRequest) *fakeReply
@@ -52,9 +55,13 @@ type fakeCluster struct {
 
 // simulate runs a test in virtual time. It fails if a goroutine outlives Close.
 func simulate(t *testing.T, test func(*testing.T, *Client, *fakeCluster)) {
+	simulateAt(t, []string{"a", "b", "c"}, test)
+}
+
+func simulateAt(t *testing.T, endpoints []string, test func(*testing.T, *Client, *fakeCluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeCluster{start: time.Now()}
-		config, _ := Config{Endpoints: []string{"a", "b", "c"}, Logger: slog.New(slog.DiscardHandler)}.
+		config, _ := Config{Endpoints: endpoints, Logger: slog.New(slog.DiscardHandler)}.
 			withDefaults(func(string) string { return "" })
 		client, err := newClient(config, func() instant { return f.elapsed() + instant(f.suspended.Load()) }, f.dial)
 		if err != nil {
@@ -94,7 +101,14 @@ func (f *fakeCluster) received(route string) (found []fakeRequest) {
 	return found
 }
 
-func (f *fakeCluster) dial(context.Context, string, string) (net.Conn, error) {
+func (f *fakeCluster) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+	f.dials.Add(1)
+	if f.dialsHang.Load() {
+		f.pendingDials.Add(1)
+		defer f.pendingDials.Add(-1)
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
 	if f.isDown.Load() {
 		return nil, errors.New("connection refused")
 	}

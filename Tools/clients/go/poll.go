@@ -29,6 +29,7 @@ func (a *acquisition) poll(ctx context.Context) claimStatus {
 		parse:       decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
 		timeout:     max(time.Millisecond, min(a.hold()+renewalTimeout, a.timeLeft())),
 		silence:     silenceFor(a.TTL),
+		ttl:         a.TTL,
 		onlyCluster: a.cluster,
 	}
 	if !a.isGranted {

@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"cmp"
 	"container/heap"
 	"encoding/json"
 	"slices"
@@ -181,10 +182,12 @@ func (r *renewer) send(batch []*renewal, claims []json.RawMessage, deadline inst
 	}
 	var result resultJSON
 	c := r.client
+	ttl := slices.MinFunc(batch, func(a, b *renewal) int { return cmp.Compare(a.ttl, b.ttl) }).ttl
 	req := &request{
 		message:     post("renew", map[string]any{"claims": claims}),
 		timeout:     max(minSilence, min(renewalTimeout, deadline-c.now())),
-		silence:     maxSilence,
+		silence:     silenceFor(ttl),
+		ttl:         ttl,
 		onlyCluster: batch[0].cluster,
 		parse: decodeInto(&result, func(result *resultJSON) bool {
 			return slices.EqualFunc(result.Claims, batch, func(status statusJSON, entry *renewal) bool {
@@ -193,9 +196,6 @@ func (r *renewer) send(batch []*renewal, claims []json.RawMessage, deadline inst
 		}),
 	}
 	req.isRenewal = true
-	for _, entry := range batch {
-		req.silence = min(req.silence, silenceFor(entry.ttl))
-	}
 	err := c.send(c.running, req)
 	if c.running.Err() != nil {
 		return

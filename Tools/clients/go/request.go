@@ -20,6 +20,8 @@ type request struct {
 	timeout time.Duration
 	// silence is the time without a response after which the next attempt starts. The default is maxSilence.
 	silence time.Duration
+	// ttl is the shortest TTL of the claims that an attempt renews, or 0. Backoff stays within a tenth of it.
+	ttl time.Duration
 	// held, if set, is the first attempt, which the node may hold for the time hold. Retries are not held, so that a
 	// second silent node is noticed quickly.
 	held *message

@@ -8,6 +8,8 @@ import (
 const (
 	// The range of times for which a node can be silent before the next attempt starts.
 	minSilence, maxSilence = 50 * time.Millisecond, time.Second
+	// maxSilenceBackoff limits how far that time grows while all nodes are silent.
+	maxSilenceBackoff = 4 * time.Second
 	// The range of pauses between the requests of a waiter, a service member or a watch.
 	minPause, maxPause = 100 * time.Millisecond, 2 * time.Second
 )
@@ -21,6 +23,16 @@ func silenceFor(ttl time.Duration) time.Duration {
 func backoff(failures int, shortest, longest time.Duration) time.Duration {
 	limit := min(longest, shortest<<min(max(failures-1, 0), 16))
 	return limit/2 + rand.N(limit/2+1)
+}
+
+// nextSilence returns how long an attempt may be silent after others were. It backs off once each further attempt would
+// close another one, because handshakes may be what slows the nodes. The ttl is that of a renewal, or 0.
+func nextSilence(shortest, ttl time.Duration, silentAttempts int) time.Duration {
+	longest := min(maxSilenceBackoff, shortest<<min(max(silentAttempts+2-maxAttemptsInFlight, 0), 16))
+	if ttl > 0 {
+		longest = max(shortest, min(longest, ttl/10))
+	}
+	return longest - rand.N(min(longest/2, longest-shortest)+1)
 }
 
 // A verdict says what the error of one attempt means for its request.
@@ -37,8 +49,8 @@ const (
 	unusable
 )
 
-// classify returns the verdict on an error. The status is 0 without a response.
-func classify(code Code, status int) verdict {
+// classify returns the verdict on an error.
+func classify(code Code) verdict {
 	switch {
 	case isInvalid(code):
 		return conclusive
@@ -50,11 +62,6 @@ func classify(code Code, status int) verdict {
 	switch code {
 	case ErrHeld, ErrEnded, "claim_unknown", ErrVersionMismatch, ErrCapacityMismatch, "budget_exceeded":
 		return conclusive
-	case "disk_low", "quarantined":
-		return refused
-	}
-	if status >= 500 {
-		return unusable
 	}
 	return refused
 }

@@ -1,0 +1,107 @@
+//go:build go1.25
+
+package leasehold
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+var noLeader = fakeReply{status: 503, body: `{"error": "unreachable"}`}
+
+func gaps(requests []fakeRequest) (gaps []time.Duration) {
+	for i, r := range requests[1:] {
+		gaps = append(gaps, r.at-requests[i].at)
+	}
+	return gaps
+}
+
+func TestNodeWithoutALeaderKeepsItsConnection(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("cluster", noLeader)
+		expectError(t, client.call(t.Context(), clusterRequest()), ErrUnreachable)
+		expect(t, "connections", f.dials.Load(), 3)
+	})
+}
+
+func TestOnlyEndpointGetsANewConnectionBecauseItMayBeALoadBalancer(t *testing.T) {
+	simulateAt(t, []string{"a"}, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("cluster", noLeader)
+		expectError(t, client.call(t.Context(), clusterRequest()), ErrUnreachable)
+		expect(t, "connections", int(f.dials.Load()), len(f.received("cluster")))
+	})
+}
+
+func TestSlowAnswersLeaveTheConnectionOfRenewalsOpen(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, _ *Lease) error {
+			time.Sleep(5*time.Second + 1)
+			f.on("cluster", fakeReply{status: 200, delay: 4500 * time.Millisecond})
+			expectError(t, client.call(ctx, clusterRequest()), nil)
+			dials := f.dials.Load()
+			time.Sleep(time.Second)
+			expect(t, "renewals", len(f.received("renew")), 2)
+			expect(t, "connections", f.dials.Load(), dials)
+			return nil
+		})
+	})
+}
+
+func TestAbandonedHandshakesEndAtOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.dialsHang.Store(true)
+		time.AfterFunc(9*time.Second, func() {
+			synctest.Wait()
+			expect(t, "handshakes during the request", f.pendingDials.Load(), maxAttemptsInFlight)
+		})
+		expectError(t, client.call(t.Context(), clusterRequest()), ErrUnreachable)
+		synctest.Wait()
+		expect(t, "handshakes after the request", f.pendingDials.Load(), 0)
+	})
+}
+
+func TestAttemptsAtSilentNodesBackOffWithJitter(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		f.on("cluster", fakeReply{})
+		r := clusterRequest()
+		r.timeout = time.Minute
+		client.call(t.Context(), r)
+		got := gaps(f.received("cluster"))
+		shortest, longest := slices.Min(got[3:]), slices.Max(got[3:])
+		if got[0] != time.Second || got[1] != time.Second || shortest < 2*time.Second || longest > 4*time.Second || shortest == longest {
+			t.Errorf("times between attempts: %v", got)
+		}
+	})
+}
+
+func TestBackoffOfARenewalStaysWithinATenthOfTheTTL(t *testing.T) {
+	for _, reply := range []fakeReply{{}, noLeader} {
+		simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+			f.on("renew", reply)
+			expectError(t, client.Hold(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
+			if longest := slices.Max(gaps(f.received("renew"))); longest > 1500*time.Millisecond {
+				t.Errorf("two attempts are %v apart", longest)
+			}
+		})
+	}
+}
+
+func TestCandidateWaitsThroughLastingErrorsOfTheServers(t *testing.T) {
+	for _, code := range []string{"internal", "tls_unavailable", "of_a_later_version"} {
+		simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+			f.setRule(func(r fakeRequest) *fakeReply {
+				switch {
+				case r.route == "acquire":
+					return &fakeReply{status: 202, body: `{"name": "x", "claim": "7", "position": 1}`}
+				case r.route == "renew" && r.at < time.Minute:
+					return &fakeReply{status: 500, body: `{"error": "` + code + `"}`}
+				}
+				return nil
+			})
+			expectError(t, client.Lead(t.Context(), "x", Options{}, noWork), nil)
+		})
+	}
+}

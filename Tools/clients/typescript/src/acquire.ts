@@ -170,6 +170,7 @@ export class Acquisition {
       change: "once",
       deadline: now + Math.min(requests.timeoutMs, this.#wasAccepted ? Math.max(waitMs, 1000) : Infinity),
       silenceMs: silenceFor(ttlMs),
+      ttlMs,
       signal: this.#signal,
       parse: (response) => parseStatus(parseBody(response), name),
       undo: (requestID, cluster) => {

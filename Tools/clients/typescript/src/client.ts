@@ -7,6 +7,7 @@ import { HTTPEndpoint } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { logWarning } from "./log.js";
 import { PartitionWorker } from "./partition-worker.js";
+import { shuffled } from "./policy.js";
 import { getLease, getMembers, listLeases, listRecords } from "./reads.js";
 import { readRecord, writeRecord } from "./records.js";
 import { register } from "./registration.js";
@@ -60,7 +61,8 @@ export class Client {
   constructor(options: ClientOptions = {}) {
     checkOptions(options, ["endpoints", "tls", "bearerTokenFile", "timeoutMs", "holder", "onWarning"]);
     const settings = resolveSettings(options, process.env);
-    const endpoints = settings.endpoints.map((url) => new HTTPEndpoint(url, settings));
+    // Clients spread over the nodes, also when one fails.
+    const endpoints = shuffled(settings.endpoints).map((url) => new HTTPEndpoint(url, settings));
     this.#session = new Session(new SystemClock(), endpoints, {
       timeoutMs: checkNumber("timeoutMs", options.timeoutMs ?? 10_000, 1, DAY_MS),
       holder: options.holder ?? `${hostname()}:${process.pid}`,

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from "./clock.js";
 import type { ClusterView } from "./cluster.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
-import { backoff, classify, codeOf, messageOf } from "./policy.js";
+import { backoff, classify, codeOf, isOutage, messageOf, silenceBackoff } from "./policy.js";
 import { doNothing, onAbort } from "./signals.js";
 import { asBigInt, asString, optional, parseBody, parseError, type Response } from "./wire.js";
 
@@ -22,6 +22,8 @@ export interface ExchangeOptions<T> {
   readonly deadline: number;
   /** After how long without a response the next attempt starts. */
   readonly silenceMs: number;
+  /** The shortest TTL of the claims that an attempt renews. Backoff stays within a tenth of it. */
+  readonly ttlMs?: number | undefined;
   /** For how much longer a node may hold the first attempt. */
   readonly holdMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -58,9 +60,12 @@ export class Exchange<T> {
   readonly #network: Network;
   readonly #options: ExchangeOptions<T>;
   readonly #refusals = new Set<number>();
+  /** The endpoints at which the next attempt needs a new connection. */
+  readonly #suspects = new Set<number>();
   #flights: Flight[] = [];
   #latest: Flight | undefined;
   #failures = 0;
+  #silentAttempts = 0;
   #lastError: LeaseholdError | undefined;
   #cancelTimer: Cancel = doNothing;
   #unsubscribe: Cancel = doNothing;
@@ -89,7 +94,10 @@ export class Exchange<T> {
     const { clock, cluster, endpoints } = this.#network;
     const previous = this.#latest;
     if (previous && this.#flights.includes(previous)) {
-      this.#avoid(previous);
+      cluster.recordFailure(previous.index);
+      // What has cut one connection has often cut the idle ones too.
+      this.#suspects.add(previous.index);
+      this.#silentAttempts++;
       this.#lastError = new LeaseholdError("unreachable", `${previous.endpoint.address} did not answer in time`);
     }
     const sentAt = clock.now();
@@ -101,11 +109,15 @@ export class Exchange<T> {
     }
     // The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
     if (this.#flights.length === MAX_ATTEMPTS_IN_FLIGHT) this.#abort(this.#flights.splice(1, 1));
+    if (this.#suspects.delete(index)) endpoint.closeIdleConnections();
+    // Backs off once each further attempt would close another one. The nodes may be slow because of handshakes.
+    const doublings = this.#silentAttempts + 2 - MAX_ATTEMPTS_IN_FLIGHT;
+    const silenceMs = silenceBackoff(doublings, this.#options.silenceMs, this.#options.ttlMs);
     try {
       const flight = { attempt: endpoint.send(this.#options.message(!previous)), endpoint, index, sentAt };
       this.#latest = flight;
       this.#flights.push(flight);
-      this.#schedule(sentAt + this.#options.silenceMs + (previous ? 0 : (this.#options.holdMs ?? 0)));
+      this.#schedule(sentAt + silenceMs + (previous ? 0 : (this.#options.holdMs ?? 0)));
       flight.attempt.response.then(
         (response) => this.#land(flight) && this.#handleResponse(flight, response),
         (error) => this.#land(flight) && this.#handleFailure(flight, error),
@@ -126,6 +138,7 @@ export class Exchange<T> {
     // Even a connection that the server has closed while it was idle may have delivered the message.
     this.mayTakeEffect ||= flight.attempt.isSent;
     const known = error instanceof LeaseholdError ? error : new LeaseholdError("unreachable", messageOf(error));
+    flight.endpoint.closeIdleConnections();
     this.#retry(flight, known);
   }
 
@@ -162,19 +175,27 @@ export class Exchange<T> {
     if (kind === "conclusive" || kind === "final") {
       this.#fail(error);
       if (kind === "conclusive") this.mayTakeEffect = false;
-      if (error.code === "request_expired") this.#avoid(flight);
+      if (error.code === "request_expired") this.#network.cluster.recordFailure(flight.index);
       else this.#network.cluster.preferred = flight.index;
-    } else if (error.code === "unreachable" || error.code === "outcome_unknown") {
+      return;
+    }
+    // A new connection may have a newer certificate. Behind a load balancer, it may also reach another node.
+    const isOnlyEndpoint = this.#network.endpoints.length === 1;
+    if (kind === "endpoint" || (status >= 500 && isOnlyEndpoint)) flight.endpoint.closeIdleConnections();
+    const { address } = flight.endpoint;
+    if (error.code === "unreachable" || error.code === "outcome_unknown") {
       // The node's advice is for callers that retry by hand.
-      this.#retry(flight, new LeaseholdError("unreachable", `${flight.endpoint.address} has no answer from a leader`));
+      this.#retry(flight, new LeaseholdError("unreachable", `${address} has no answer from a leader`));
+    } else if (status >= 500 && !isOutage(error.code)) {
+      this.#retry(flight, new LeaseholdError("unreachable", `${address} fails with ${error.code}: ${error.message}`));
     } else {
       this.#retry(flight, error);
     }
   }
 
   #retry(flight: Flight, error: LeaseholdError): void {
-    const { clock, endpoints } = this.#network;
-    this.#avoid(flight);
+    const { clock, cluster, endpoints } = this.#network;
+    cluster.recordFailure(flight.index);
     const isRefusal = classify(error.code) === "endpoint";
     // An old connection may have presented a certificate that has been replaced since.
     const isStale = error.code === "unauthenticated" && flight.attempt.isReused;
@@ -190,12 +211,6 @@ export class Exchange<T> {
     const rounds = ++this.#failures / endpoints.length;
     if (Number.isInteger(rounds)) this.#schedule(clock.now() + backoff(rounds, 50, this.#options.silenceMs));
     else this.#startAttempt();
-  }
-
-  #avoid(flight: Flight): void {
-    this.#network.cluster.recordFailure(flight.index);
-    // What has broken one connection has often broken the idle ones too.
-    flight.endpoint.closeIdleConnections();
   }
 
   #abort(flights: Flight[]): void {

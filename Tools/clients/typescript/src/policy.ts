@@ -38,6 +38,8 @@ const SETTINGS = new Set([
   "certificate_invalid",
   "unauthenticated",
 ]);
+/** How far the time for an attempt grows while all nodes are silent. */
+const MAX_SILENCE_BACKOFF_MS = 4000;
 /** Every node reports these, although their status is 503. */
 const CLUSTER_STATES = new Set(["disk_low", "quarantined"]);
 
@@ -97,4 +99,18 @@ export function silenceFor(ttlMs: number): number {
 /** Returns a random pause that doubles with each failure (rule 6). */
 export function backoff(failures: number, shortestMs: number, longestMs: number, random = Math.random): number {
   return Math.min(longestMs, shortestMs * 2 ** (failures - 1)) * (0.5 + random() / 2);
+}
+
+/** Returns for how long an attempt may be silent after that time has doubled, up to a tenth of the TTL (rule 6). */
+export function silenceBackoff(doublings: number, shortestMs: number, ttlMs = Infinity): number {
+  const longestMs = Math.min(shortestMs * 2 ** doublings, MAX_SILENCE_BACKOFF_MS, ttlMs / 10);
+  const fromMs = Math.max(shortestMs, longestMs / 2);
+  return fromMs + Math.random() * Math.max(0, longestMs - fromMs);
+}
+
+/** Returns the items in random order (rule 22). */
+export function shuffled<T>(items: readonly T[]): T[] {
+  const result: T[] = [];
+  for (const item of items) result.splice(Math.floor(Math.random() * (result.length + 1)), 0, item);
+  return result;
 }

@@ -36,6 +36,7 @@ export function batches<T extends { claim: Claim }>(items: Iterable<T>, maxClaim
 
 /** The parts of a request that renews claims. The result has a status or an error for each claim. */
 export function renewal(claims: readonly Claim[], wait?: string) {
+  const ttlMs = Math.min(...claims.map((claim) => claim.ttlMs));
   return {
     method: "POST",
     path: "renew",
@@ -43,7 +44,8 @@ export function renewal(claims: readonly Claim[], wait?: string) {
     lane: "none",
     isBackground: true,
     cluster: claims[0]?.cluster,
-    silenceMs: silenceFor(Math.min(...claims.map((claim) => claim.ttlMs))),
+    silenceMs: silenceFor(ttlMs),
+    ttlMs,
     parse(response: Response): (ClaimStatus | LeaseholdError)[] {
       const elements = asArray(parseBody(response).claims);
       return claims.map(({ name, claim }, index) => {

@@ -50,13 +50,17 @@ export function healthy({ path, body }) {
   return { released: true, version: "1" };
 }
 
-/** Returns a session with three endpoints. `answer` gets each attempt except probes, and `sent` lists them. */
-export function fakeSession(answer = healthy, options = {}) {
+/**
+ * Returns a session with fake endpoints. `answer` gets each attempt except probes, and `sent` lists them. `closed` lists
+ * the nodes whose idle connections were closed.
+ */
+export function fakeSession(answer = healthy, { nodes = [0, 1, 2], ...options } = {}) {
   const clock = new FakeClock();
   const sent = [];
-  const endpoints = [0, 1, 2].map((node) => ({
+  const closed = [];
+  const endpoints = nodes.map((node) => ({
     address: `node-${node}`,
-    closeIdleConnections() {},
+    closeIdleConnections: () => void closed.push(node),
     close() {},
     send({ path, headers, body }) {
       const attempt = { node, path, headers, body: typeof body === "string" && JSON.parse(body), at: clock.now() };
@@ -70,7 +74,8 @@ export function fakeSession(answer = healthy, options = {}) {
       return { isSent: result !== REFUSED, isReused: false, response, abort() {} };
     },
   }));
-  return { clock, sent, session: new Session(clock, endpoints, { timeoutMs: 10_000, holder: "test", ...options }) };
+  const session = new Session(clock, endpoints, { timeoutMs: 10_000, holder: "test", ...options });
+  return { clock, sent, closed, session };
 }
 
 /** Returns an object that gets the `value` or the `error` of a promise. */

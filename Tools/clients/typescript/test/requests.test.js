@@ -4,6 +4,7 @@ import { createServer } from "node:net";
 import { test } from "node:test";
 import { ClusterView } from "../dist/cluster.js";
 import { HTTPEndpoint } from "../dist/endpoint.js";
+import { renewal } from "../dist/renewer.js";
 import { parseBody } from "../dist/wire.js";
 import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.js";
 
@@ -38,6 +39,53 @@ test("later requests go to the node that has answered", async () => {
     sent.map(({ node }) => node),
     [0, 1, 1],
   );
+});
+
+test("a node without a leader keeps its connection, unless it may be a load balancer", async () => {
+  for (const nodes of [[0], [0, 1, 2]]) {
+    const { clock, sent, closed, session } = fakeSession(() => refusal(503, "unreachable"), { nodes });
+    observe(session.requests.send(change));
+    await clock.advance(10_000);
+    assert.equal(closed.length, nodes.length === 1 ? sent.length : 0);
+  }
+});
+
+test("only a return to a silent endpoint needs a new connection", async () => {
+  const { clock, closed, session } = fakeSession(() => SILENT);
+  observe(session.requests.send(change));
+  await clock.advance(2999);
+  assert.deepEqual(closed, []);
+  await clock.advance(1001);
+  assert.deepEqual(closed, [0]);
+});
+
+/** Returns the times between the attempts of a request that gets no answer for a minute. */
+async function gapsBetweenAttempts(request, answer) {
+  const { clock, sent, session } = fakeSession(() => answer);
+  observe(session.requests.send({ ...request, deadline: 60_000 }));
+  await clock.advance(60_000);
+  return sent.slice(1).map(({ at }, index) => at - sent[index].at);
+}
+
+test("attempts at silent nodes back off with jitter", async () => {
+  const [first, second, , ...later] = await gapsBetweenAttempts(change, SILENT);
+  assert.deepEqual([first, second], [1000, 1000]);
+  assert.ok(Math.min(...later) >= 2000 && Math.max(...later) <= 4000 && new Set(later).size > 1, String(later));
+});
+
+test("the backoff of a renewal stays within a tenth of the TTL", async () => {
+  for (const answer of [SILENT, REFUSED]) {
+    const gaps = await gapsBetweenAttempts(renewal([{ name: "a", claim: "1", ttlMs: 15_000 }]), answer);
+    assert.ok(Math.max(...gaps) <= 1500, String(gaps));
+  }
+});
+
+test("a lasting error of the servers is an outage", async () => {
+  const { clock, session } = fakeSession(() => refusal(503, "tls_unavailable"));
+  const outcome = observe(session.requests.send(change));
+  await clock.advance(10_000);
+  assert.equal(outcome.error.code, "unreachable");
+  assert.match(outcome.error.message, /tls_unavailable/);
 });
 
 test("a setting that all endpoints refuse fails at once", async () => {

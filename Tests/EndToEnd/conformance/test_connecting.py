@@ -1,14 +1,19 @@
-"""Rules 19 to 21: the environment, TLS, credentials, nginx, and other clusters."""
+"""Rules 19 to 22: the environment, TLS, credentials, nginx, other clusters, and handshakes."""
 
+import contextlib
 import os
 import pathlib
 import shutil
+import socket
 import time
 
 import pytest
 
 from harness import network
 from harness.access import WRONG, new_token
+from harness.connections import is_connected, is_readable
+from harness.driver import TIMEOUT
+from harness.fault_proxy import Fault, response
 from harness.gateway import SecureCluster, start_gateway, start_http
 from harness.ports import free_base
 from harness.proxy import PREFIX, Proxy
@@ -43,7 +48,7 @@ def token_file(lab, secret):
 
 def test_rule19_endpoints_of_the_command_line_are_enough(lab):
     host, ports = "127.0.0.1", [address.split(":")[1] for address in lab.cluster.addresses]
-    # Nothing listens at the first address.
+    # Nothing listens at port 9.
     lab.start([], LEASE_ENDPOINTS=f"{host}:9,{','.join(ports)}", LEASE_HTTP_ENDPOINTS="", LEASE_TLS="").hold(lab.name).started()
 
 
@@ -168,3 +173,42 @@ def test_rule21_candidate_moves_to_a_reinstalled_cluster(lab):
     shutil.rmtree(node.data)
     lab.cluster.start()
     call.started(2, seconds=45)
+
+
+def test_rule22_clients_begin_at_different_nodes(lab):
+    proxy = lab.proxy()
+    proxy.silence()
+    first_nodes = set()
+    # Correct clients miss a node with a probability of 10^-8.
+    for _ in range(48):
+        count, driver = len(proxy.connections), lab.start(proxy.addresses)
+        driver.send("get", name=lab.name)
+        first_nodes.add(wait_for(lambda: proxy.connections[count:], TIMEOUT, "a connection")[0].node)
+        driver.kill()
+        if len(first_nodes) == 3:
+            return
+    raise AssertionError(f"all clients begin at the nodes {first_nodes}")
+
+
+@speaks_http
+def test_rule22_node_without_a_leader_keeps_its_connection(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=60)
+    no_leader = response(503, '{"error": "unreachable", "message": "no leader"}', "Leasehold-API: 1", connection="keep-alive")
+    proxy.rule = lambda request: Fault(answer=no_leader)
+    call = driver.send("get", name=lab.name)
+    wait_for(lambda: len(proxy.requests) >= 15, TIMEOUT, "five rounds of attempts")
+    proxy.heal()
+    call.result()
+    # Three are enough, unless the machine stalls for a second.
+    assert len(proxy.connections) <= 7, f"{len(proxy.connections)} connections for {len(proxy.requests)} attempts"
+
+
+@speaks_http
+def test_rule22_abandoned_handshakes_are_closed(lab, secure):
+    with contextlib.ExitStack() as stack:
+        listeners = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
+        addresses = [f"127.0.0.1:{listener.getsockname()[1]}" for listener in listeners]
+        driver = lab.start(addresses, timeout=1, LEASE_TLS=secure.trust)
+        driver.send("get", name=lab.name).error("unreachable")
+        assert any(map(is_readable, listeners)), "the client has not connected"
+        wait_for(lambda: not any(is_connected(driver.process, address) for address in addresses), 5, "the end of the handshakes")

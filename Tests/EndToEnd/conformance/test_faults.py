@@ -6,6 +6,7 @@ import time
 import pytest
 
 from harness.cluster import Cluster
+from harness.connections import is_connected
 from harness.driver import TIMEOUT
 from harness.fault_proxy import DROP, DROP_RESPONSE, RESET_AT_RESPONSE, Fault
 from harness.gateway import paused, start_http
@@ -15,8 +16,14 @@ TTL = 8
 
 
 def start_at(lab, node):
-    """Starts a driver whose first endpoint is the node."""
-    return lab.start(lab.addresses(sorted(lab.cluster.nodes.values(), key=lambda other: other is not node)))
+    """Starts drivers until one has chosen the node. All miss it with a probability of 10^-9."""
+    for _ in range(50):
+        driver = lab.start(lab.addresses(sorted(lab.cluster.nodes.values(), key=lambda other: other is not node)))
+        driver.send("get", name=lab.name).result()
+        if is_connected(driver.process, *lab.addresses([node])):
+            return driver
+        driver.kill()
+    raise AssertionError(f"no client has chosen node {node.id}")
 
 
 def hold_wait_and_watch(lab, node):

@@ -70,11 +70,11 @@ def test_rule05_holder_finds_the_last_node_that_answers(lab):
         tenure.check_held(6.5)
 
 
-@pytest.mark.parametrize("node", [1, 2, 3])
-def test_rule05_first_request_passes_a_silent_node(lab, node):
+def test_rule05_first_request_passes_a_silent_node(lab):
     proxy = lab.proxy()
-    proxy.silence(node)
+    proxy.silence()
     call = lab.start(proxy.addresses).hold(lab.name, ttl=10)
+    proxy.silence(wait_for(lambda: proxy.connections, TIMEOUT, "the first connection")[0].node)
     assert call.started().started_at - call.sent_at < 5, "the grant is late"
 
 
@@ -86,7 +86,7 @@ def attempt_times(lab, seconds):
     driver.send("lead", name=lab.name, ttl_ms=10_000)
     time.sleep(seconds)
     driver.kill()
-    return proxy.connection_times
+    return [connection.time for connection in proxy.connections]
 
 
 def test_rule06_attempts_slow_down_in_an_outage(lab):
@@ -104,6 +104,26 @@ def test_rule06_two_clients_pause_for_different_times(lab):
     first, second = ([gap for gap in gaps(attempt_times(lab, 5)) if gap > 0.03] for _ in range(2))
     difference = statistics.median(abs(a - b) / max(a, b) for a, b in zip(first, second))
     assert difference > 0.02, f"the pauses of two clients differ by only {difference:.1%}"
+
+
+def test_rule06_attempts_at_silent_nodes_slow_down(lab):
+    proxy = lab.proxy()
+    proxy.silence()
+    lab.start(proxy.addresses, timeout=30).send("get", name=lab.name)
+    # A busy machine can only lower the count. An attempt each second gives 20.
+    time.sleep(20)
+    assert len(proxy.connections) < 17, f"{len(proxy.connections)} connections in 20 s"
+
+
+def test_rule06_pauses_of_a_renewal_stay_within_a_tenth_of_the_ttl(lab):
+    driver, proxy = lab.start_behind_proxy()
+    tenure = driver.hold(lab.name, ttl=15).started()
+    proxy.refuse()
+    end = tenure.wait_for_interruption()["time"]
+    # The renewal is due 10 s before the end. The limit of 1.5 s is doubled for a busy machine.
+    times = [connection.time for connection in proxy.connections if end - 9 < connection.time < end]
+    longest = max(gaps([end - 9, *times, end]))
+    assert longest < 3, f"a renewal has paused for {longest:.1f} s"
 
 
 def test_rule07_blocked_log_handler_delays_neither_renewals_nor_a_loss(lab):

@@ -6,14 +6,10 @@ import time
 import pytest
 
 from harness.driver import TIMEOUT
-from harness.fault_proxy import DROP, DROP_RESPONSE, RESET_AT_RESPONSE, Fault
+from harness.fault_proxy import DROP, DROP_RESPONSE, RESET_AT_RESPONSE, Fault, response
 from harness.timing import wait_for
 
 NO_ANSWER = ("unreachable", "outcome_unknown")
-
-
-def response(status, body, *fields):
-    return "\r\n".join([f"HTTP/1.1 {status} X", f"Content-Length: {len(body)}", "Connection: close", *fields, "", body]).encode()
 
 
 def test_rule08_requests_to_silent_nodes_end_at_the_timeout(lab):

@@ -154,7 +154,6 @@ WRONG_CLIENTS = [
         "rule05_first_request_passes_a_silent_node",
         "the grant is late",
         [(CLAIMS, "silence=min(claim.silence, options.timeout / 4)", "silence=6.0")],
-        case="1",
     ),
     WrongClient(
         "rule06_retries_without_backoff",
@@ -173,6 +172,18 @@ WRONG_CLIENTS = [
         "rule06_two_clients_pause_for_different_times",
         "the pauses of two clients differ by only",
         [(REQUESTS, PAUSE, "min(request.silence, rounds)")],
+    ),
+    WrongClient(
+        "rule06_tries_silent_nodes_without_backoff",
+        "rule06_attempts_at_silent_nodes_slow_down",
+        "connections in 20 s",
+        [(REQUESTS, "request.silent_attempts += 1", "pass")],
+    ),
+    WrongClient(
+        "rule06_lets_backoff_delay_a_renewal",
+        "rule06_pauses_of_a_renewal_stay_within_a_tenth_of_the_ttl",
+        "a renewal has paused for",
+        [(REQUESTS, PAUSE, "5.0 if rounds else 0.0"), (REQUESTS, "min(request.next_attempt_at, now + pause)", "now + pause")],
     ),
     WrongClient(
         "rule07_logs_before_it_signals",
@@ -467,5 +478,23 @@ WRONG_CLIENTS = [
         "rule21_candidate_moves_to_a_reinstalled_cluster",
         "timeout after 45 s: the start of the work",
         [("_core/core.py", "if cluster.is_replaced(now) and", "if False and")],
+    ),
+    WrongClient(
+        "rule22_begins_at_the_first_endpoint",
+        "rule22_clients_begin_at_different_nodes",
+        "all clients begin at the nodes",
+        [("_session.py", "random.SystemRandom().sample(endpoints, len(endpoints))", "endpoints")],
+    ),
+    WrongClient(
+        "rule22_reconnects_after_503",
+        "rule22_node_without_a_leader_keeps_its_connection",
+        "connections for",
+        [("_transport.py", "response.status != 401", "response.status not in (401, 503)")],
+    ),
+    WrongClient(
+        "rule22_continues_abandoned_handshakes",
+        "rule22_abandoned_handshakes_are_closed",
+        "the end of the handshakes",
+        [("_transport.py", "if exchange.connection:\n", "if exchange.connection and exchange.connection.is_established:\n")],
     ),
 ]

@@ -27,6 +27,14 @@ class Request:
 
 
 @dataclasses.dataclass(frozen=True)
+class Connection:
+    """A connection that the proxy has accepted."""
+
+    time: float
+    node: int
+
+
+@dataclasses.dataclass(frozen=True)
 class Fault:
     """What happens to a request. A fault of the response also affects what follows it on the connection."""
 
@@ -41,12 +49,20 @@ class Fault:
     resets_at_response: bool = False
     #: Bytes that the client gets instead of the response.
     substitute: bytes | None = None
+    #: Bytes with which the proxy answers by itself. The node gets nothing, and the connection stays usable.
+    answer: bytes | None = None
 
 
 NO_FAULT = Fault()
 DROP = Fault(drops=True)
 DROP_RESPONSE = Fault(response_delay=math.inf)
 RESET_AT_RESPONSE = Fault(resets_at_response=True)
+
+
+def response(status, body, *fields, connection="close"):
+    """The bytes of an HTTP response."""
+    head = [f"HTTP/1.1 {status} X", f"Content-Length: {len(body)}", f"Connection: {connection}", *fields]
+    return "\r\n".join([*head, "", body]).encode()
 
 
 class FaultProxy:
@@ -61,8 +77,7 @@ class FaultProxy:
         #: For HTTP: bytes of the nodes, and as many bytes that the client sees and sends instead.
         self.replacement = (b"", b"")
         self.requests = []
-        #: When each connection was accepted.
-        self.connection_times = []
+        self.connections = []
         self._targets = {id: node.client_address if is_native else node.http_address for id, node in cluster.nodes.items()}
         self.addresses = [f"{host}:{target.split(':')[1]}" for target in self._targets.values()]
         self._silent_nodes, self._is_resetting = frozenset(), False
@@ -153,7 +168,7 @@ class FaultProxy:
             _reset(writer)
 
     async def _serve(self, node, client_reader, client_writer):
-        self.connection_times.append(time.monotonic())
+        self.connections.append(Connection(time.monotonic(), node))
         if self._is_resetting:
             return _reset(client_writer)
         self._client_writers.add(client_writer)
@@ -163,12 +178,12 @@ class FaultProxy:
                 with contextlib.closing(node_writer):
                     faults = []
                     self._spawn(self._pass_responses(node, node_reader, client_writer, faults))
-                    await self._pass_requests(node, client_reader, node_writer, faults)
+                    await self._pass_requests(node, client_reader, client_writer, node_writer, faults)
         finally:
             self._client_writers.discard(client_writer)
             _reset(client_writer)
 
-    async def _pass_requests(self, node, reader, writer, faults):
+    async def _pass_requests(self, node, reader, client_writer, writer, faults):
         with contextlib.suppress(OSError, asyncio.IncompleteReadError):
             while True:
                 data = await (_read_frame(reader) if self.is_native else _read_http_request(reader))
@@ -176,7 +191,8 @@ class FaultProxy:
                 if not self.is_native or data[9] in (wire.REQUEST, wire.FORWARDABLE_REQUEST):
                     self.requests.append(Request(time.monotonic(), node, data))
                     fault = self.rule(self.requests[-1]) or NO_FAULT
-                if fault.drops:
+                client_writer.write(fault.answer or b"")
+                if fault.drops or fault.answer:
                     continue
                 await _wait(fault.delay)
                 await self._wait_while_silent(node)

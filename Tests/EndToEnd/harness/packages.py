@@ -97,7 +97,8 @@ def _install_from_conda_forge(folder, packages):
     subprocess.run(["micromamba", "create", "-q", "-y", "-p", folder, "-c", "conda-forge", *packages], check=True)
 
 
-def _install_programs(name, packages, what):
+def install_programs(name, packages, what):
+    """Installs packages from conda-forge in `.build/NAME`, unless they are there already."""
     if _is_installed(name, packages):
         return
     if not shutil.which("micromamba"):
@@ -133,7 +134,7 @@ def _install_node_types():
 if __name__ == "__main__":
     for entry in (REQUIRED | NIGHTLY if "--nightly" in sys.argv else REQUIRED).items():
         install(*entry)
-    _install_programs("languages", LANGUAGES, "Go and TypeScript")
+    install_programs("languages", LANGUAGES, "Go and TypeScript")
     _install_node_types()
     if "--nightly" in sys.argv:
-        _install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")
+        install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")

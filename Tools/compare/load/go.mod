@@ -1,0 +1,3 @@
+module leasehold.invalid/load
+
+go 1.25

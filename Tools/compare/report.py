@@ -1,0 +1,136 @@
+"""Turns the results into a table and a chart. Each figure is the median of the rounds."""
+
+import statistics
+import textwrap
+
+from harness.paths import TOP
+
+#: The kinds of rows.
+LEASEHOLD, BEFORE, REPLICATED, SINGLE = "leasehold", "before", "replicated", "single"
+HEADINGS = {
+    LEASEHOLD: "Leasehold, three nodes",
+    BEFORE: "The earlier build",
+    REPLICATED: "Others, three nodes",
+    SINGLE: "Others, one node",
+}
+WORKLOADS = {"acquire": "Acquire", "cycle": "Acquire and release"}
+
+PAGE, CHART = TOP / "Tools/manual/reference/comparison.md", TOP / "Tools/manual/diagrams/comparison.svg"
+BEGIN, END = "<!-- Tools/compare/run --write replaces the text from here. -->", "<!-- To here. -->"
+
+
+def median(row, workload, key="per_second"):
+    return statistics.median(result[key] for result in row[workload])
+
+
+def ratio(row, other, workload):
+    """Divides the rates of the same round, which has had the same conditions."""
+    return statistics.median(a["per_second"] / b["per_second"] for a, b in zip(row[workload], other[workload]))
+
+
+def format_rate(rate):
+    return f"{float(f'{rate:.3g}'):,.0f}"
+
+
+def format_ratio(value):
+    return f"{value:.{0 if value >= 10 else 1 if value >= 2 else 2}f}"
+
+
+def table(rows):
+    lines = ["| System | Acquires/s | Ratio | Servers, µs | Load, µs | Pairs/s | Ratio | Servers, µs | Load, µs |"]
+    lines.append("|---|" + "--:|" * 8)
+    for row in rows:
+        cells = [row["name"]]
+        for workload in WORKLOADS:
+            cells += [format_rate(median(row, workload)), format_ratio(ratio(rows[0], row, workload))]
+            cells += [f"{median(row, workload, key):,.0f}" for key in ("server_us", "load_us")]
+        lines.append(f"| {' | '.join(cells)} |")
+    return "\n".join(lines)
+
+
+def findings(rows):
+    by_name = {row["name"]: row for row in rows}
+    for workload, title in WORKLOADS.items():
+        faster = [row["name"] for row in rows if row["kind"] in (REPLICATED, SINGLE) and ratio(rows[0], row, workload) < 1]
+        verdict = f"Leasehold is slower than {' and '.join(faster)}" if faster else "no other system is faster than Leasehold"
+        https = format_ratio(ratio(by_name["Leasehold (HTTPS)"], by_name["Leasehold (TLS)"], workload))
+        yield f"- {title}: {verdict}. Its rate over HTTPS is {https} times that of the native protocol with TLS."
+    for row in rows:
+        if row["kind"] == BEFORE:
+            present = by_name[row["name"].replace("Before", "Leasehold")]
+            gains = " and ".join(format_ratio(ratio(present, row, workload)) for workload in WORKLOADS)
+            yield f"- {present['name']}: {gains} times the rates of the earlier build."
+
+
+def summary(results):
+    """Returns the conditions, the table and what follows from it, as Markdown."""
+    rows = results["rows"]
+    versions = {row["name"].partition(" (")[0]: row["version"] for row in rows if row["kind"] != BEFORE}
+    conditions = (
+        f"Measured on {results['date']} with {results['clients']} clients, on a machine with {results['machine']}. "
+        f"Each figure is the median of {results['rounds']} rounds of {results['seconds']:g} s. "
+        f"The versions were {', '.join(f'{name} {version}' for name, version in versions.items())}."
+    )
+    legend = (
+        "*Ratio* is the rate in the first row divided by the rate in this row: above 1, Leasehold is faster. *Servers* is the "
+        "processor time of all server processes for one acquire or pair, and *Load* is that of the load generator."
+    )
+    items = "\n".join(textwrap.fill(item, 140, subsequent_indent="  ") for item in findings(rows))
+    return "\n\n".join([textwrap.fill(conditions, 140), table(rows), textwrap.fill(legend, 140), items])
+
+
+STYLE = """\
+    svg { --paper: #fff; --ink: #1f2328; --line: #59636e; --own: #0969da; --other: #afb8c1 }
+    @media (prefers-color-scheme: dark) {
+      svg { --paper: #161b22; --ink: #f0f6fc; --line: #9ea7b3; --own: #4493f8; --other: #59636e }
+    }
+    text { font: 14px system-ui, sans-serif; fill: var(--ink) }
+    text.name { font-weight: 600; font-size: 15px }
+    text.note { font-size: 13px; fill: var(--line) }
+    rect { fill: var(--other) }
+    rect.paper { fill: var(--paper) }
+    rect.leasehold { fill: var(--own) }
+    path { stroke: var(--ink) }"""
+WIDTH, MARGIN, LINE, BAR_WIDTH = 780, 16, 24, 205
+PANELS = {"acquire": 220, "cycle": 500}
+
+
+def chart(results):
+    """Returns an SVG image with a bar for each row and workload. Both workloads have the same scale."""
+    rows = results["rows"]
+    scale = BAR_WIDTH / max(result["per_second"] for row in rows for workload in WORKLOADS for result in row[workload])
+    y = 30
+    parts = [f'<text x="{x}" y="{y}" class="name">{WORKLOADS[workload]}</text>' for workload, x in PANELS.items()]
+    for row, previous in zip(rows, [{}, *rows]):
+        if row["kind"] != previous.get("kind"):
+            y += LINE + 4
+            parts.append(f'<text x="{MARGIN}" y="{y}" class="note">{HEADINGS[row["kind"]]}</text>')
+        y += LINE
+        parts.append(f'<text x="{MARGIN}" y="{y}">{row["name"]}</text>')
+        for workload, x in PANELS.items():
+            rate, ends = median(row, workload), [x + result["per_second"] * scale for result in row[workload]]
+            parts.append(f'<rect x="{x}" y="{y - 13}" width="{rate * scale:.1f}" height="16" class="{row["kind"]}"/>')
+            parts.append(f'<path d="M{min(ends):.1f} {y - 5}H{max(ends):.1f}"/>')
+            parts.append(f'<text x="{max(ends) + 6:.1f}" y="{y}">{format_rate(rate)}</text>')
+    y += LINE + 8
+    note = (
+        f"Operations per second with {results['clients']} clients. A bar is the median of the rounds, and a line is their range."
+    )
+    parts.append(f'<text x="{MARGIN}" y="{y}" class="note">{note}</text>')
+    height = y + MARGIN
+    head = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" width="{WIDTH}" height="{height}" role="img">',
+        "<title>Rates of Leasehold and other lock services</title>",
+        f"<style>\n{STYLE}\n  </style>",
+        f'<rect width="{WIDTH}" height="{height}" rx="6" class="paper"/>',
+    ]
+    return "\n  ".join(head + parts) + "\n</svg>\n"
+
+
+def write_to_manual(results):
+    results = results | {"rows": [row for row in results["rows"] if row["kind"] != BEFORE]}
+    page = PAGE.read_text()
+    image = f"![Bars with the rates in the table below](../diagrams/{CHART.name})"
+    parts = [page[: page.index(BEGIN)] + BEGIN, "## Results", image, summary(results), page[page.index(END) :]]
+    CHART.write_text(chart(results))
+    PAGE.write_text("\n\n".join(parts))

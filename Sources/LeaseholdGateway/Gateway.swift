@@ -1,4 +1,3 @@
-internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdHTTP
@@ -35,7 +34,7 @@ package struct Gateway: ~Copyable {
         }
         let settings = configuration.settings
         let client = try Self.makeClient(settings)
-        driver = SocketDriver(try Self.makeLoop(configuration, listener, security, credentials), configuration)
+        driver = SocketDriver(try Self.makeLoop(configuration, listener, security), credentials, configuration)
         core = GatewayCore(settings, client: client, driver: driver)
         currentCredentials = configuration.credentials
     }
@@ -52,9 +51,8 @@ package struct Gateway: ~Copyable {
     }
 
     private static func makeLoop(
-        _ configuration: GatewayConfiguration, _ listener: consuming Listener, _ security: ListenerSecurity?,
-        _ credentials: DialCredentials?
-    ) throws(GatewayError) -> ClientLoop {
+        _ configuration: GatewayConfiguration, _ listener: consuming Listener, _ security: ListenerSecurity?
+    ) throws(GatewayError) -> ConnectionLoop {
         let accepted = configuration.maxConnections + HTTPLimits.refusedConnections
         var limits = ConnectionLimits(maxOutputBytes: GatewayCore.maxOutputBytes)
         // The parser needs a whole line. The body of a caller that is not identified yet waits in the kernel.
@@ -62,10 +60,9 @@ package struct Gateway: ~Copyable {
         limits.outputHighWatermark = GatewayCore.highWatermark
         limits.outputLowWatermark = GatewayCore.highWatermark / 4
         do throws(SystemError) {
-            var loop = try ClientLoop(
-                maxConnections: accepted + configuration.maxNodeConnections, credentials: credentials)
-            (loop.loop.bufferBudget, loop.loop.outputTimeout) = (bufferBudget, HTTPLimits.unreadTime)
-            try loop.loop.listen(
+            var loop = try ConnectionLoop(maxConnections: accepted + ClientMultiplexer.maxConnections)
+            (loop.bufferBudget, loop.outputTimeout) = (bufferBudget, HTTPLimits.unreadTime)
+            try loop.listen(
                 listener, tag: tag, limits: limits, maxConnections: accepted, security: security, isShared: true)
             return loop
         } catch { throw .system(error) }
@@ -73,16 +70,16 @@ package struct Gateway: ~Copyable {
 
     /// Lets a signal end the wait, so that ``run(while:)`` evaluates its condition.
     package mutating func watch(_ signals: borrowing SignalQueue) throws(SystemError) {
-        try driver.loop.watch(signals)
+        try driver.loop.watch(signals, tag: 0)
     }
 
     /// Lets another thread end the wait, so that ``run(while:)`` evaluates its condition.
-    package mutating func watch(_ wakeUp: WakeUp) throws(SystemError) { try driver.loop.watch(wakeUp) }
+    package mutating func watch(_ wakeUp: WakeUp) throws(SystemError) { try driver.loop.watch(wakeUp, tag: 0) }
 
     /// Serves clients while the condition is true. Then cancels the acquires of callers, and returns.
     package mutating func run(while isRunning: () throws(SystemError) -> Bool) throws(SystemError) {
         while try isRunning() { try runTurn(until: nextReload) }
-        driver.loop.loop.stopListening()
+        driver.loop.stopListening()
         core.beginStop(SystemClocks.monotonic)
         let deadline = SystemClocks.monotonic + Self.stopTimeout
         while core.hasRequestsInFlight, SystemClocks.monotonic < deadline { try runTurn(until: deadline) }
@@ -92,10 +89,10 @@ package struct Gateway: ~Copyable {
     private mutating func runTurn(until limit: MonotonicTime) throws(SystemError) {
         if core.hasUnfinishedRequests { driver.loop.flush() }
         let deadline = min(core.deadline, limit)
-        try driver.loop.runTurn(until: deadline)
+        try driver.runTurn(until: deadline)
         let now = SystemClocks.monotonic
-        core.handleClientEvents(driver.loop.coreEvents.map { ($0.core, $0.effect) }, used: driver.loop.usedCores, now)
-        for event in driver.loop.connectionEvents { handle(event, now) }
+        core.handleClientEvents(driver.clients.events, used: driver.clients.usedClients, now)
+        for event in driver.httpEvents { handle(event, now) }
         core.endTurn(now)
         driver.reportHeldBack(now: now)
         if now >= nextReload { reloadCertificate(now) }
@@ -127,7 +124,7 @@ package struct Gateway: ~Copyable {
     private mutating func reloadCertificate(_ now: MonotonicTime) {
         guard let current = currentCredentials?() else { return nextReload = .never }
         nextReload = now + Self.reloadInterval
-        driver.loop.loop.replaceContext(current.accepting, ofListener: Self.tag)
-        driver.loop.credentials = DialCredentials(current.dialing)
+        driver.loop.replaceContext(current.accepting, ofListener: Self.tag)
+        driver.credentials = DialCredentials(current.dialing)
     }
 }

@@ -43,12 +43,8 @@ package struct GatewayConfiguration: Sendable {
     package var requestTimeout = Nanoseconds.seconds(10)
     package var maxConnections = HTTPLimits.connections
 
-    /// The limit on identities with connections to the nodes. It shrinks with the limit on connections.
-    var maxCallers: Int { max(4, HTTPLimits.callers * maxConnections / HTTPLimits.connections) }
-    /// The limit on connections to nodes. Over time, a caller's client can connect to each of five nodes.
-    var maxNodeConnections: Int { 64 + 5 * maxCallers }
     /// The most file descriptors that the gateway needs, including those for refused clients, nodes and itself.
-    package var neededDescriptors: Int { maxConnections + maxNodeConnections + 72 }
+    package var neededDescriptors: Int { maxConnections + ClientMultiplexer.maxConnections + 72 }
 
     package init(endpoint: Endpoint, cluster: [Endpoint], version: String) {
         self.endpoint = endpoint
@@ -63,7 +59,7 @@ package struct GatewayConfiguration: Sendable {
         var settings = GatewaySettings(
             endpoints: cluster.map(\.description), policy: policy, version: version, describe: LeaseholdError.describe)
         (settings.isInNode, settings.isDirect, settings.requestTimeout) = (node != nil, isDirect, requestTimeout)
-        (settings.maxConnections, settings.maxCallers) = (maxConnections, maxCallers)
+        settings.maxConnections = maxConnections
         return settings
     }
 

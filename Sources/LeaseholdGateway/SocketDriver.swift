@@ -1,4 +1,3 @@
-internal import Leasehold
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdHTTP
@@ -7,37 +6,46 @@ internal import LeaseholdWire
 
 /// Connects a ``GatewayCore`` to the kernel.
 final class SocketDriver: GatewayDriver {
-    var loop: ClientLoop
+    var loop: ConnectionLoop
+    var clients: ClientMultiplexer
+    /// How connections to nodes prove who the gateway is. Nil: they do not use TLS.
+    var credentials: DialCredentials?
+    /// The events of the last turn on connections of HTTP clients, in order.
+    var httpEvents: [LoopEvent] = []
+    /// The events of the last wait.
+    var loopEvents: [LoopEvent] = []
+    /// The connections to nodes that are not established yet.
+    var dials: [(tag: UInt64, connection: ConnectionID, isShared: Bool)] = []
+    /// Why the last connection to a node could not be protected. Nil if a node has answered since.
+    var tlsFailure: TLSFailure?
     private let configuration: GatewayConfiguration
 
-    init(_ loop: consuming ClientLoop, _ configuration: GatewayConfiguration) {
+    init(_ loop: consuming ConnectionLoop, _ credentials: DialCredentials?, _ configuration: GatewayConfiguration) {
         self.loop = loop
+        self.credentials = credentials
         self.configuration = configuration
+        clients = ClientMultiplexer(endpoints: configuration.settings.endpoints)
     }
 
     // MARK: Clients of the cluster
 
     subscript(client: Int) -> ClientCore {
-        _read { yield loop.cores[client] }
-        _modify { yield &loop.cores[client] }
+        _read { yield clients.cores[client] }
+        _modify { yield &clients.cores[client] }
     }
 
     func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) {
-        if client < loop.cores.count {
-            loop.replace(client, with: core, as: credential)
-        } else {
-            _ = loop.add(core, as: credential)
-        }
+        clients.start(core, at: client, as: credential)
     }
 
-    func scheduleTurn(of client: Int) { loop.scheduleTurn(of: client) }
+    func scheduleTurn(of client: Int) { clients.scheduleTurn(of: client) }
 
-    var dialFailure: String? { loop.tlsFailure.map { "\($0)" } }
+    var dialFailure: String? { tlsFailure.map { "\($0)" } }
 
     // MARK: Connections of HTTP clients
 
     func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress {
-        Self.parse(id, from: &loop.loop, by: &parser)
+        Self.parse(id, from: &loop, by: &parser)
     }
 
     /// Parses the input in the buffer of the loop, without a copy.
@@ -49,26 +57,26 @@ final class SocketDriver: GatewayDriver {
         return progress
     }
 
-    func hasInput(_ id: ConnectionID) -> Bool { Self.hasInput(id, in: loop.loop) }
+    func hasInput(_ id: ConnectionID) -> Bool { Self.hasInput(id, in: loop) }
 
     private static func hasInput(_ id: ConnectionID, in loop: borrowing ConnectionLoop) -> Bool {
         loop.input(of: id).byteCount > 0
     }
 
-    @discardableResult func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool { loop.loop.send(bytes, to: id) }
+    @discardableResult func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool { loop.send(bytes, to: id) }
 
-    func queuedBytes(for id: ConnectionID) -> Int { loop.loop.queuedBytes(for: id) }
+    func queuedBytes(for id: ConnectionID) -> Int { loop.queuedBytes(for: id) }
 
-    func close(_ id: ConnectionID) { loop.loop.close(id) }
+    func close(_ id: ConnectionID) { loop.close(id) }
 
-    func abort(_ id: ConnectionID) { loop.loop.abort(id) }
+    func abort(_ id: ConnectionID) { loop.abort(id) }
 
-    func isPrivate(_ id: ConnectionID) -> Bool { loop.loop.isPrivate(id) }
+    func isPrivate(_ id: ConnectionID) -> Bool { loop.isPrivate(id) }
 
-    func address(of id: ConnectionID) -> String { loop.loop.remoteAddress(of: id) }
+    func address(of id: ConnectionID) -> String { loop.remoteAddress(of: id) }
 
     func principal(of id: ConnectionID) throws(HTTPError) -> Principal {
-        switch loop.loop.identity(of: id) {
+        switch loop.identity(of: id) {
         case .verified(let principal): return principal
         case .unproved(let reason):
             throw .unauthenticated("\(reason); send 'Authorization: Bearer SECRET' or a valid certificate")
@@ -97,14 +105,14 @@ final class SocketDriver: GatewayDriver {
     func processMetrics() -> MetricsPage {
         var page = configuration.node?.metrics() ?? MetricsPage()
         configuration.writeMetrics(&page)
-        loop.loop.writeMetrics(to: &page, prefix: "leasehold_http")
+        loop.writeMetrics(to: &page, prefix: "leasehold_http")
         HandshakeThread.shared.writeMetrics(to: &page)
         CurrentProcess.writeMetrics(to: &page)
         return page
     }
 
     func reportHeldBack(now: MonotonicTime) {
-        if let notice = loop.loop.takeHeldBackNotice(now: now) { configuration.reportHeldBack(notice) }
+        if let notice = loop.takeHeldBackNotice(now: now) { configuration.reportHeldBack(notice) }
     }
 
     func reportRefusal(of address: String, _ reason: String) { configuration.reportRefusal(address, reason) }

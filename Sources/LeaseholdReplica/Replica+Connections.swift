@@ -83,12 +83,23 @@ extension Replica {
                 refuseConnection(connection, code, "what was sent is no frame of this protocol")
                 return bytes.byteCount
             case .frame(let header, let body, let length):
-                consumed += length
                 guard header.group == 0 else {
                     refuseConnection(connection, .group, "this node knows group 0 only")
                     return bytes.byteCount
                 }
-                handleFrame(header.kind, rest.extracting(body), session, now: now)
+                if header.kind == .channel, mayCarryChannels(session) {
+                    let following = rest.extracting(length..<rest.byteCount)
+                    guard
+                        let count = handleChannelHeader(rest.extracting(body), following: following, session, now: now)
+                    else {
+                        sessions.trackFrame(session, isPartial: true, isNew: consumed > 0, now: now.monotonic)
+                        return consumed
+                    }
+                    consumed += count
+                } else {
+                    handleFrame(header.kind, rest.extracting(body), session, now: now)
+                }
+                consumed += length
             }
         }
         return bytes.byteCount
@@ -106,20 +117,18 @@ extension Replica {
     /// that does not read.
     package mutating func setBackpressure(on connection: ConnectionID, _ hasBackpressure: Bool) {
         sessions.update(connection) { $0.hasBackpressure = hasBackpressure }
-        if !hasBackpressure { reads.resume { $0 == connection } }
+        output.channels.setBackpressure(on: connection, hasBackpressure)
+        if !hasBackpressure { resumeReads(of: connection) }
     }
 
     /// Reports that a connection has ended, for whatever reason. The end of a connection that this node closed is not
     /// reported.
     package mutating func closed(_ connection: ConnectionID, now: TimeReading) {
-        guard let session = sessions.remove(connection) else { return }
-        if session.hasBackpressure { reads.resume { $0 == connection } }
+        guard let session = removeSession(connection) else { return }
         switch session.role {
-        case .newClient, .newPeer, .discovery: break
+        case .newClient, .client: output.channels.remove(connection)
+        case .newPeer, .discovery: break
         case .discoveryLink: automation?.value.discovery.recordLoss(of: connection)
-        case .client:
-            snapshots.downloads.removeClient(connection)
-            watches.removeConnection(connection)
         case .peer(let identity):
             // The node may have opened another connection since.
             if !sessions.isConnected(from: identity) { reportLostConnection(to: identity.node, now: now) }
@@ -185,10 +194,7 @@ extension Replica {
 
     /// Closes a connection after what is queued on it was sent.
     mutating func closeConnection(_ connection: ConnectionID) {
-        let session = sessions.remove(connection)
-        if session?.hasBackpressure == true { reads.resume { $0 == connection } }
-        snapshots.downloads.removeClient(connection)
-        watches.removeConnection(connection)
+        let session = removeSession(connection)
         output.append(.close(connection))
         // The driver does not report the end of a connection that was closed here.
         if case .peer = session?.role { forgetPeers(on: connection) }

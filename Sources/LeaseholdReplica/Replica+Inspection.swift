@@ -23,6 +23,8 @@ extension Replica {
     package var forwardedByteCount: Int { admission.used(.forwarding) }
     /// The number of connected clients, also those whose handshake is not complete.
     package var clientConnectionCount: Int { sessions.clientCount }
+    /// The number of channels within the connections of clients.
+    package var channelCount: Int { output.channels.count }
     /// Whether a connection belongs to a client whose handshake is complete.
     package func isClient(_ connection: ConnectionID) -> Bool {
         if case .client? = sessions[connection]?.role { true } else { false }

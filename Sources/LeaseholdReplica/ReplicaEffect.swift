@@ -7,9 +7,11 @@ package enum ReplicaEffect: Sendable {
     case send(ConnectionID, Range<Int>)
     /// Send what is queued on a connection, then close it.
     case close(ConnectionID)
+    /// Let this many bytes be queued on a connection before it is closed, because it carries channels.
+    case raiseOutputLimit(ConnectionID, bytes: Int)
     /// Hash the bearer token in these bytes of ``Replica/outgoing`` with SHA-256, and report the result with
     /// ``Replica/bearerTokenHashed(_:_:)``. If the network could have read the token, or there is no OpenSSL, report
-    /// ``Replica/bearerTokenRefused(_:_:_:)``.
+    /// ``Replica/bearerTokenRefused(_:_:_:)``. The token has arrived over ``Replica/transport(of:)``.
     case hashBearerToken(ConnectionID, Range<Int>)
     /// Write to the operator's log that a client was refused, with its address. Any client can cause this, so limit the
     /// number of lines.

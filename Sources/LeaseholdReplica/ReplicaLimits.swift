@@ -46,6 +46,26 @@ package enum ReplicaLimits {
     /// The delay after which a refused client may retry.
     package static let retryDelay: Nanoseconds = .milliseconds(100)
 
+    // MARK: Channels
+
+    /// Channels within client connections. The connections of one principal get at most three quarters. Further ones are
+    /// refused with `too_many_connections`.
+    package static let channels = 100_000
+    /// Channels that were opened in this turn, or whose bearer token is being checked, shared in the same way. Further
+    /// ones are refused with `not_ready`. They leave half of ``pendingRefusals`` to connections.
+    package static let channelHandshakes = pendingRefusals / 2
+    /// The bytes of a channel that its client has not acknowledged. Beyond this, its reads are paused, and its stale and
+    /// forwarded reads are refused with `overloaded`.
+    package static let channelWindowBytes = 256 << 10
+    /// The output for the channels of one connection, in one turn or while it stays under backpressure. Beyond this, a
+    /// channel that has had more than ``channelBurstBytes`` of it is closed.
+    package static let carrierBurstBytes = 8 << 20
+    /// The part of such a burst that each channel may have in any case.
+    package static let channelBurstBytes = 16 << 10
+    /// The output that may be queued on a connection with channels. A driver reports backpressure only after
+    /// ``turnsPerPoll`` turns.
+    package static let carrierOutputBytes = 2 * turnsPerPoll * carrierBurstBytes
+
     // MARK: Commands
 
     /// The estimated ``Work`` of unapplied entries, in nanoseconds: this much for urgent commands, and as much for all

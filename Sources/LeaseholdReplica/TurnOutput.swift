@@ -18,8 +18,44 @@ struct TurnOutput: Sendable {
     /// The counters for Prometheus.
     var metrics = Boxed(ReplicaMetrics())
     private(set) var marks = MarkSet<ReplicaMark>()
+    /// Where the effects for channels go. Drivers know only their carriers.
+    var channels = ChannelTable()
 
-    mutating func append(_ effect: ReplicaEffect) { effects.append(effect) }
+    /// Adds an effect. One that sends to a channel, or closes it, appends a header to ``bytes``.
+    mutating func append(_ effect: ReplicaEffect) {
+        switch effect {
+        case .send(let channel, let range) where channel.isChannel:
+            if let route = channels.admitOutput(range.count, to: channel) { send(range, along: route) }
+        case .close(let channel) where channel.isChannel:
+            if let route = channels.route(of: channel) { sendHeader(.close, along: route) }
+            channels.remove(channel)
+        case .logRefusal(let connection, let reason):
+            effects.append(.logRefusal(channels.transport(of: connection), reason))
+        default: effects.append(effect)
+        }
+    }
+
+    private mutating func send(_ frame: Range<Int>, along route: ChannelTable.Route) {
+        sendHeader(.data, byteCount: frame.count, along: route)
+        effects.append(.send(route.carrier, frame))
+    }
+
+    private mutating func sendHeader(
+        _ action: ChannelHeader.Action, byteCount: Int = 0, along route: ChannelTable.Route
+    ) {
+        let start = bytes.count
+        ChannelHeader(action, number: route.number, byteCount: byteCount).encodeFrame(into: &bytes)
+        effects.append(.send(route.carrier, start..<bytes.count))
+    }
+
+    /// Refuses a channel that was not opened.
+    mutating func refuseChannel(at route: ChannelTable.Route, _ code: ConnectionErrorCode, _ message: String) {
+        counters.connectionsRefused &+= 1
+        let start = bytes.count
+        ConnectionErrorMessage(code: code, message: message).encodeFrame(into: &bytes)
+        send(start..<bytes.count, along: route)
+        sendHeader(.close, along: route)
+    }
 
     /// Sends the bytes that `encode` appends, if any.
     mutating func send(to connection: ConnectionID, _ encode: (inout [UInt8]) -> Void) {
@@ -30,7 +66,8 @@ struct TurnOutput: Sendable {
 
     /// Sends everything in ``bytes`` from an offset on. For frames whose contents a closure cannot capture.
     mutating func send(from start: Int, to connection: ConnectionID) {
-        effects.append(.send(connection, start..<bytes.count))
+        let range = start..<bytes.count
+        if connection.isChannel { append(.send(connection, range)) } else { effects.append(.send(connection, range)) }
     }
 
     /// Refuses one attempt of a client. A denial has to be audited too, so it goes through the replica.
@@ -76,6 +113,7 @@ struct TurnOutput: Sendable {
 
     /// Removes all effects and bytes that the driver has seen.
     mutating func clear() {
+        channels.beginTurn()
         guard !effects.isEmpty || !bytes.isEmpty else { return }
         effects.removeAll(keepingCapacity: true)
         bytes.removeAll(keepingCapacity: true)

@@ -10,9 +10,12 @@ struct CallerTableTests {
         for (client, identity) in identities.enumerated() { table.add(identity, client: client, now: .zero) }
         for client in [0, 1, 1] { table.beginUse(of: client) }
         for client in [0, 1] { table.endUse(of: client, now: .zero + .seconds(5)) }
-        #expect(table.isFull && table.clients(idleFor: .zero, now: .zero + .seconds(9)) == [2, 0])
-        #expect(table.clients(idleFor: .seconds(5), now: .zero + .seconds(9)) == [2])
+        #expect(table.isFull && table.clients(idleFor: .zero, limit: 3, now: .zero + .seconds(9)) == [2, 0])
+        #expect(table.clients(idleFor: .seconds(5), limit: 3, now: .zero + .seconds(9)) == [2])
+        #expect(table.clients(idleFor: .zero, limit: 1, now: .zero + .seconds(9)) == [2])
         table.remove(2)
+        table.endUse(of: 1, now: .zero + .seconds(6))
+        #expect(table.clients(idleFor: .zero, limit: 3, now: .zero + .seconds(9)) == [0, 1])
         #expect(!table.isFull && identities.map(table.client) == [0, 1, nil])
     }
 }

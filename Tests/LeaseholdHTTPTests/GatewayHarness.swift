@@ -22,11 +22,11 @@ final class GatewayHarness: GatewayDriver {
     private var clients: [ClientCore] = []
     private var gateway: GatewayCore?
 
-    init(maxConnections: Int = 10_000) {
+    init(maxConnections: Int = 10_000, maxCallers: Int = HTTPLimits.callers) {
         var settings = GatewaySettings(
             endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "",
             describe: { $0.code })
-        (settings.isInNode, settings.maxConnections) = (true, maxConnections)
+        (settings.isInNode, settings.maxConnections, settings.maxCallers) = (true, maxConnections, maxCallers)
         gateway = GatewayCore(settings, client: settings.makeClient(instance: 1, seed: 1, now: now), driver: self)
     }
 

@@ -33,6 +33,19 @@ struct GatewaySharingTests {
         #expect(gateway.connections[caller].statuses == [status])
     }
 
+    @Test func newCallerReplacesOnlyAnIdleOne() {
+        let gateway = GatewayHarness(maxCallers: 2)
+        let read = GatewayHarness.request("GET /leasehold/v1/leases/a")
+        gateway.introduce("client/busy", "client/idle")
+        let callers = ["client/busy", "client/second", "client/third"].map { name in
+            let caller = gateway.connect(name, sending: read)
+            gateway.turn()
+            gateway.answerChecks(.accepted)
+            return caller
+        }
+        #expect(callers.map { gateway.connections[$0].statuses } == [[], [], [429]])
+    }
+
     @Test(arguments: ["client/tenant", nil]) func floodDoesNotDelayAnotherCaller(attacker: String?) {
         let gateway = GatewayHarness()
         gateway.introduce("client/tenant", "client/victim")

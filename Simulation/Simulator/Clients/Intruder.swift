@@ -82,7 +82,19 @@ final class Intruder: SimulatedProcess {
         let start = header.begin(in: &bytes, isForwardable: true)
         command.encode(into: &bytes)
         FrameWriter.finish(at: start, in: &bytes)
+        if let victim = Principal(command.header.principal), victim != .anonymous, victim.description != Self.principal
+        {
+            bytes += channel(asserting: victim, with: bytes)
+        }
         world.send(from: processIndex, connection, bytes)
+    }
+
+    /// Opens a channel in the name of another client, as only a member may, and sends a request in it.
+    private func channel(asserting victim: Principal, with request: [UInt8]) -> [UInt8] {
+        var (header, hello): ([UInt8], [UInt8]) = ([], [])
+        ClientHello(instance: Self.instance, credential: .verifiedByMember(victim)).encodeFrame(into: &hello)
+        ChannelHeader(.open, number: attackCount, byteCount: hello.count + request.count).encodeFrame(into: &header)
+        return header + hello + request
     }
 
     /// Chooses a command about another client. Nil if that client has done nothing yet.

@@ -10,19 +10,9 @@ import LeaseholdWire
 ///
 /// The gateway of a node shares its fate: it starts, pauses and ends with it.
 final class SimulatedGateway: SimulatedProcess, GatewayDriver {
-    /// A client of the cluster, for the gateway itself or for one of its callers.
-    private struct Client {
-        var core: ClientCore
-        let credential: ClientCredential?
-        var isScheduled = true
-        /// How many of its effects have been carried out.
-        var performedEffects = 0
-    }
-
     private struct Connection {
         let id: ConnectionID
-        /// The client that has opened it. Nil for a connection of an HTTP client.
-        var client: Int?
+        var isOfHTTPClient = false
         /// What the certificate of an HTTP client proves.
         var principal = Principal.anonymous
         /// The input that is not consumed.
@@ -34,13 +24,10 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     let node: SimulatedNode?
     /// Nil while the process does not run.
     private(set) var gateway: GatewayCore?
-    private var clients: [Client] = []
-    private var events: [GatewayCore.ClientEvent] = []
+    private var clients = ClientMultiplexer(endpoints: [])
     private var connections: [Connection] = []
     /// The blocking acquires without a response, each with the last true time at which the node was not cut off.
     private var blockingAcquires: [(id: ConnectionID, since: UInt64)] = []
-    private var dials: [(tag: UInt64, client: Int, endpoint: EndpointID)] = []
-    private var lastDialTag: UInt64 = 0
     private var randomSource = RandomSource(seed: 0)
 
     /// The address at which it listens.
@@ -61,9 +48,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
 
     override var deadline: MonotonicTime {
         guard let gateway else { return .never }
-        return clients.indices.reduce(gateway.deadline) {
-            min($0, clients[$1].isScheduled ? .zero : clients[$1].core.deadline)
-        }
+        return min(gateway.deadline, clients.deadline)
     }
 
     func start() {
@@ -81,15 +66,15 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         (settings.isInNode, settings.isDirect) = (node != nil, world.plan.http?.hasProxies == false)
         let client = settings.makeClient(
             instance: randomSource.next() >> 1 | 1, seed: randomSource.next(), now: reading(at: world.now).monotonic)
+        clients = ClientMultiplexer(endpoints: settings.endpoints)
         gateway = GatewayCore(settings, client: client, driver: self)
         world.scheduleTurn(self)
     }
 
     func stop(notifiesPeers: Bool = true) {
         guard isUp else { return }
-        for client in clients { world.endedProcessCoverage.client |= client.core.marks.bits }
-        (isUp, gateway, clients, events, connections, dials) = (false, nil, [], [], [], [])
-        blockingAcquires = []
+        for core in clients.cores { world.endedProcessCoverage.client |= core.marks.bits }
+        (isUp, gateway, connections, blockingAcquires) = (false, nil, [], [])
         world.closeConnections(of: processIndex, notifiesPeers: notifiesPeers)
     }
 
@@ -110,18 +95,11 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     override func beginTurn(_ world: World) {
         guard var gateway = gateway.take() else { return }
         let now = reading(at: world.now).monotonic
-        for client in clients.indices {
-            // Calls of the last turn may have had effects at once, for example an abandoned request.
-            performEffects(of: client)
-            clients[client].core.clearEffects()
-            (clients[client].performedEffects, clients[client].isScheduled) = (0, false)
-        }
+        clients.beginTurn(now: now)
         let httpInputs = exchange(&inbox, with: []).filter { !handleInputOfClient($0, now) }
-        for client in clients.indices {
-            clients[client].core.endTurn(now: now)
-            performEffects(of: client)
-        }
-        gateway.handleClientEvents(exchange(&events, with: []), used: Array(clients.indices), now)
+        clients.run(now: now)
+        performEffects()
+        gateway.handleClientEvents(clients.events, used: clients.usedClients, now)
         for input in httpInputs {
             switch input {
             case .accepted(let id, _, _): gateway.accept(id, from: "", now)
@@ -134,8 +112,8 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         }
         gateway.endTurn(now)
         self.gateway = gateway
-        for client in clients.indices {
-            guard let broken = clients[client].core.brokenInvariant else { continue }
+        for client in clients.usedClients {
+            guard let broken = clients.cores[client].brokenInvariant else { continue }
             world.violate(0, by: label, broken, "an invariant of its client")
         }
     }
@@ -144,60 +122,42 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     private func handleInputOfClient(_ input: ProcessInput, _ now: MonotonicTime) -> Bool {
         switch input {
         case .accepted(let id, _, let principal):
-            connections.append(Connection(id: id, principal: principal))
+            connections.append(Connection(id: id, isOfHTTPClient: true, principal: principal))
             return false
         case .dialed(let tag, let id, _):
-            guard let position = dials.firstIndex(where: { $0.tag == tag }) else {
-                world.close(from: processIndex, id)
-                break
-            }
-            let (_, client, endpoint) = dials.remove(at: position)
-            let credential = clients[client].credential
-            connections.append(Connection(id: id, client: client))
-            clients[client].core.connected(endpoint, id, credential: credential, now: now)
-        case .dialFailed(let tag):
-            guard let position = dials.firstIndex(where: { $0.tag == tag }) else { break }
-            let (_, client, endpoint) = dials.remove(at: position)
-            clients[client].core.dialFailed(endpoint, now: now)
+            connections.append(Connection(id: id))
+            clients.dialEnded(tag: tag, with: id, now: now)
+        case .dialFailed(let tag): clients.dialEnded(tag: tag, with: nil, now: now)
         case .received(let id, let arrived):
             guard let position = position(of: id),
                 let bytes = world.read(processIndex, id, arrived, unconsumed: connections[position].input.count)
             else { break }
             connections[position].input += bytes
-            guard let client = connections[position].client else { return false }
+            guard !connections[position].isOfHTTPClient else { return false }
             let input = connections[position].input
-            let consumed = unsafe clients[client].core.received(id, input.span.bytes, now: now)
+            let consumed = unsafe clients.received(id, input.span.bytes, now: now)
             connections[position].input.removeFirst(consumed)
         case .closed(let id):
             guard let position = position(of: id) else { break }
-            guard let client = connections[position].client else { return false }
+            guard !connections[position].isOfHTTPClient else { return false }
             connections.remove(at: position)
-            clients[client].core.closed(id, now: now)
+            clients.closed(id, now: now)
         case .writable(let id): world.resumeWriting(processIndex, id)
         case .disk, .listChanged, .stopRequested, .readingPaused: break
         }
         return true
     }
 
-    private func performEffects(of client: Int) {
-        while clients[client].performedEffects < clients[client].core.effects.count {
-            let effect = clients[client].core.effects[clients[client].performedEffects]
-            clients[client].performedEffects += 1
+    private func performEffects() {
+        for effect in clients.effects {
             switch effect {
-            case .dial(let endpoint, let address):
-                lastDialTag += 1
-                dials.append((lastDialTag, client, endpoint))
-                world.dial(from: self, tag: lastDialTag, address: address)
-            case .cancelDial(let endpoint):
-                guard let position = dials.firstIndex(where: { ($0.client, $0.endpoint) == (client, endpoint) })
-                else { break }
-                world.abandonDial(of: self, tag: dials.remove(at: position).tag)
-            case .send(let id, let range):
-                world.send(from: processIndex, id, Array(clients[client].core.outgoing[range]))
+            case .dial(let tag, let address, _, _): world.dial(from: self, tag: tag, address: address)
+            case .cancelDial(let tag): world.abandonDial(of: self, tag: tag)
+            case .send(let id, let range): world.send(from: processIndex, id, Array(clients.outgoing[range]))
             case .close(let id): close(id)
-            case .completed, .leaseChanged, .watchUpdated, .clusterChanged: events.append((client, effect))
             }
         }
+        clients.clearEffects()
     }
 
     private func position(of id: ConnectionID) -> Int? { connections.firstIndex { $0.id == id } }
@@ -205,16 +165,15 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     // MARK: The driver
 
     subscript(client: Int) -> ClientCore {
-        _read { yield clients[client].core }
-        _modify { yield &clients[client].core }
+        _read { yield clients.cores[client] }
+        _modify { yield &clients.cores[client] }
     }
 
     func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) {
-        clients.replaceSubrange(
-            client..<min(client + 1, clients.count), with: [Client(core: core, credential: credential)])
+        clients.start(core, at: client, as: credential)
     }
 
-    func scheduleTurn(of client: Int) { clients[client].isScheduled = true }
+    func scheduleTurn(of client: Int) { clients.scheduleTurn(of: client) }
 
     func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress {
         guard let position = position(of: id) else { return .needsInput }

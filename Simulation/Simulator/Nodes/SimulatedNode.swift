@@ -366,7 +366,7 @@ package final class SimulatedNode: SimulatedProcess {
                 let isOpen = unread.contains { $0.connection == connection }
                 if isOpen, let token = token ?? nil { bearerTokens.append((connection, token)) }
             }
-        case .logRefusal: break
+        case .raiseOutputLimit, .logRefusal: break
         case .dial(let node, let address): world.dial(from: self, tag: declared.tag(of: node), address: address)
         case .disk(let effect): submit(effect, world)
         case .log(let line): world.recordLogLine(self, line)

@@ -211,6 +211,8 @@ extension PlantedBug {
                 "a lease is valid from the time a follower forwards the request, not from the client's request")
         case .principalBelieved:
             Trial([29], "swarm", seeds: 100, "a node accepts commands in the name of any principal")
+        case .channelAssertsPrincipal:
+            Trial([29], "swarm", seeds: 100, "any client can name the principal of a channel")
         case .requestsWithoutPrincipal:
             Trial([17, 20, 29], "swarm", seeds: 100, "a client can use up the request IDs of another principal")
         case .removedNodeTrusted:

@@ -1,7 +1,7 @@
 package import LeaseholdBase
 package import LeaseholdClientCore
 package import LeaseholdSystem
-package import LeaseholdWire
+internal import LeaseholdWire
 
 /// An event loop for client cores and their sockets, on one thread. The SDK, the command line and `bench` use it.
 ///
@@ -39,18 +39,14 @@ package struct ClientLoop: ~Copyable {
     /// The events of the last turn, in order. Ranges in them are valid until the next turn.
     package private(set) var coreEvents: [CoreEvent] = []
 
-    /// The events of the last turn on connections that a listener has accepted, in order.
-    package private(set) var connectionEvents: [LoopEvent] = []
-
     /// Why the last connection could not be protected. Nil if a node has answered since.
     package private(set) var tlsFailure: TLSFailure?
 
-    /// Nil: connect without TLS.
     /// How new connections prove who the clients are. Nil: they do not use TLS.
     package var credentials: DialCredentials?
     /// The secret that identifies the clients instead of a certificate, if there is one.
     private var bearerToken: BearerTokenFile?
-    /// The sockets. The owner uses them for connections that it accepts itself.
+    /// The sockets.
     package var loop: ConnectionLoop
     /// Ends a long wait on time, even if the machine was suspended: the loss of a lease must be reported at once (trap
     /// 67).
@@ -61,14 +57,13 @@ package struct ClientLoop: ~Copyable {
     private var events: [LoopEvent] = []
     /// Indexed by the slot of the connection.
     private var owners: [Owner?] = []
-    /// The credentials of cores that act for somebody else. They take precedence over the bearer token.
-    private var coreCredentials: [ClientCredential?] = []
-    private var isScheduled: [Bool] = []
+    /// The connections of each core. Some may have ended.
+    private var connections: [[ConnectionID]] = []
+    private var schedule = ClientSchedule()
     /// How many effects of each core have been performed in this turn.
     private var performedEffects: [Int] = []
-    private var scheduledCores: [Int] = []
     /// The cores that took part in the last turn. Their effects are cleared in the next one.
-    package private(set) var usedCores: [Int] = []
+    private var usedCores: [Int] = []
 
     /// Creates a loop without clients.
     /// - Parameters:
@@ -102,30 +97,19 @@ package struct ClientLoop: ~Copyable {
     private var now: MonotonicTime { environment?.environment.now ?? SystemClocks.monotonic }
 
     /// Adds a client, and returns its index in ``cores``.
-    package mutating func add(_ core: ClientCore, as credential: ClientCredential? = nil) -> Int {
-        coreCredentials.append(credential)
+    package mutating func add(_ core: ClientCore) -> Int {
         cores.append(core)
-        isScheduled.append(false)
+        connections.append([])
         performedEffects.append(0)
         scheduleTurn(of: cores.count - 1)
         return cores.count - 1
-    }
-
-    /// Replaces a client that has shut down, and whose last events were handled.
-    package mutating func replace(_ index: Int, with core: ClientCore, as credential: ClientCredential?) {
-        (cores[index], coreCredentials[index], performedEffects[index]) = (core, credential, 0)
-        scheduleTurn(of: index)
     }
 
     /// Leaves the simulated environment, which then no longer waits for this client.
     package mutating func leaveEnvironment() { environment = nil }
 
     /// Lets a core take part in the next turn.
-    package mutating func scheduleTurn(of core: Int) {
-        guard !isScheduled[core] else { return }
-        isScheduled[core] = true
-        scheduledCores.append(core)
-    }
+    package mutating func scheduleTurn(of core: Int) { schedule.schedule(core) }
 
     // MARK: Other sources of events
 
@@ -155,7 +139,6 @@ package struct ClientLoop: ~Copyable {
     /// If ``coreEvents`` is not empty after sending, the function returns without waiting.
     package mutating func runTurn(until limit: MonotonicTime) throws(SystemError) {
         coreEvents.removeAll(keepingCapacity: true)
-        connectionEvents.removeAll(keepingCapacity: true)
         let start = now
         for core in usedCores {
             // Calls since the last turn may have had effects at once, for example an abandoned request.
@@ -167,8 +150,7 @@ package struct ClientLoop: ~Copyable {
 
         endTurns(now: start)
         guard coreEvents.isEmpty else { return loop.flush() }
-        var deadline = limit
-        for core in cores.indices { deadline = min(deadline, cores[core].deadline) }
+        let deadline = min(limit, schedule.deadline)
         if let environment { return try waitForEvents(in: environment, until: deadline) }
         try setTimer(deadline, now: start)
         try loop.wait(until: deadline, into: &events)
@@ -193,17 +175,13 @@ package struct ClientLoop: ~Copyable {
     package mutating func flush() { loop.flush() }
 
     private mutating func endTurns(now: MonotonicTime) {
-        for core in cores.indices where cores[core].deadline <= now { scheduleTurn(of: core) }
-        var next = 0
-        while next < scheduledCores.count {
-            let core = scheduledCores[next]
-            next += 1
-            isScheduled[core] = false
+        schedule.scheduleDue(now: now)
+        while let core = schedule.takeNext() {
             cores[core].endTurn(now: now)
+            schedule.setDeadline(cores[core].deadline, of: core)
             performEffects(of: core, now: now)
             usedCores.append(core)
         }
-        scheduledCores.removeAll(keepingCapacity: true)
     }
 
     private mutating func performEffects(of core: Int, now: MonotonicTime) {
@@ -241,10 +219,6 @@ package struct ClientLoop: ~Copyable {
     // MARK: Connections
 
     private mutating func dial(_ address: String, for endpoint: EndpointID, of core: Int, now: MonotonicTime) {
-        var limits = ConnectionLimits(maxOutputBytes: ClientLimits.connectionBufferBytes)
-        // The client reads answers even if much output is queued. Otherwise both sides could wait for the other to
-        // read.
-        limits.outputHighWatermark = limits.maxOutputBytes
         // The caller of a failed request may have replaced the files before it tries again.
         if cores[core].settingsRefusal != nil { credentials?.invalidate() }
         let node = cores[core].expectedNode(of: endpoint).map { ExpectedNode(id: $0) }
@@ -253,18 +227,20 @@ package struct ClientLoop: ~Copyable {
                 environment.environment.dial(address)
             } else {
                 Endpoint(address).flatMap { endpoint in
-                    loop.dial(endpoint, limits: limits, security: credentials?.nextConnection(to: node))
+                    loop.dial(
+                        endpoint, limits: ClientLimits.connection, security: credentials?.nextConnection(to: node))
                 }
             }
         guard let connection = dialed else { return cores[core].dialFailed(endpoint, now: now) }
         while owners.count <= connection.slot { owners.append(nil) }
         owners[connection.slot] = Owner(connection: connection, core: core, endpoint: endpoint)
+        connections[core] = connections[core].filter { owner(of: $0)?.core == core } + [connection]
     }
 
     private mutating func cancelDial(of endpoint: EndpointID, core: Int) {
-        for slot in owners.indices {
-            guard let owner = owners[slot], owner.core == core, owner.endpoint == endpoint else { continue }
-            owners[slot] = nil
+        for connection in connections[core] {
+            guard let owner = owner(of: connection), owner.core == core, owner.endpoint == endpoint else { continue }
+            owners[connection.slot] = nil
             if let environment { environment.close(owner.connection) } else { loop.abort(owner.connection) }
         }
     }
@@ -280,7 +256,7 @@ package struct ClientLoop: ~Copyable {
         case .connected(let connection):
             guard let owner = owner(of: connection) else { return loop.abort(connection) }
             scheduleTurn(of: owner.core)
-            let credential = coreCredentials[owner.core] ?? (bearerToken?.nextConnection()).map { .bearerToken($0) }
+            let credential = (bearerToken?.nextConnection()).map { ClientCredential.bearerToken($0) }
             guard credential == nil || loop.isPrivate(connection) else {
                 // Nothing was sent. Others on the network could read the token.
                 tlsFailure = .required
@@ -298,17 +274,16 @@ package struct ClientLoop: ~Copyable {
             cores[owner.core].dialFailed(owner.endpoint, refusal: refusal, now: now)
             scheduleTurn(of: owner.core)
         case .received(let connection):
-            guard let owner = owner(of: connection) else { return connectionEvents.append(event) }
+            guard let owner = owner(of: connection) else { return }
             tlsFailure = nil
             Self.receive(connection, from: &loop, by: &cores[owner.core], now: now)
             scheduleTurn(of: owner.core)
         case .closed(let connection, let reason):
-            guard owner(of: connection) != nil else { return connectionEvents.append(event) }
+            guard owner(of: connection) != nil else { return }
             // A node refuses the certificate of a client only after the client has completed its handshake.
             if case .tls(let failure) = reason { tlsFailure = failure }
             handleEnd(of: connection, now: now)
-        case .accepted, .unexpectedProtocol, .handshakeFailed: connectionEvents.append(event)
-        case .ready, .readingPaused: break
+        case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused: break
         }
     }
 

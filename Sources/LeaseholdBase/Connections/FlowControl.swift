@@ -4,7 +4,7 @@
 /// of a connection, whatever its peer does.
 public struct FlowControl: Hashable, Sendable {
     /// The buffer limits of the connection.
-    public let limits: ConnectionLimits
+    public var limits: ConnectionLimits
     /// Whether the last write was incomplete. No write is attempted until the socket is writable again.
     public private(set) var isWriteBlocked = false
     /// Whether reading is paused because too much output is queued.

@@ -80,6 +80,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
 
     // MARK: Identity
     case principalBelieved = "principal-believed"
+    case channelAssertsPrincipal = "channel-asserts-principal"
     case requestsWithoutPrincipal = "requests-without-principal"
     case removedNodeTrusted = "removed-node-trusted"
 

@@ -93,4 +93,12 @@ package enum ClientLimits {
     /// Bytes that the driver buffers for one connection. This is more than the renewals of a million leases need at
     /// once. A node that leaves more unread is not reading.
     package static let connectionBufferBytes = 64 << 20
+
+    /// The buffers of a connection to a node. The client reads answers even if much output is queued. Otherwise both
+    /// sides could wait for the other to read.
+    package static var connection: ConnectionLimits {
+        var limits = ConnectionLimits(maxOutputBytes: connectionBufferBytes)
+        limits.outputHighWatermark = limits.maxOutputBytes
+        return limits
+    }
 }

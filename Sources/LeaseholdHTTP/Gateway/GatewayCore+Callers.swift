@@ -9,6 +9,10 @@ internal import LeaseholdWire
 extension GatewayCore {
     /// How long the check of a caller waits for a leader.
     private static var callerCheckTimeout: Nanoseconds { .seconds(3) }
+    /// How many unused clients are examined to make room for a caller.
+    private static var evictionCandidates: Int { 64 }
+    /// How many idle clients one check of the timeouts removes.
+    private static var idleClientsPerCheck: Int { 1_000 }
 
     // MARK: Identification
 
@@ -104,7 +108,7 @@ extension GatewayCore {
         if callers.isFull {
             // An unused client may still be cancelling an acquire.
             guard
-                let idle = callers.clients(idleFor: .zero, now: now).first(where: {
+                let idle = callers.clients(idleFor: .zero, limit: Self.evictionCandidates, now: now).first(where: {
                     driver[$0].activeRequestCount == 0
                 })
             else {
@@ -121,7 +125,7 @@ extension GatewayCore {
         return client
     }
 
-    /// Shuts a client down. The next turn completes its requests and closes its connections.
+    /// Shuts a client down. The next turn completes its requests and closes its channels.
     private mutating func removeClient(_ client: Int, _ now: MonotonicTime) {
         callers.remove(client)
         driver[client].shutDown(now: now)
@@ -130,7 +134,8 @@ extension GatewayCore {
     }
 
     mutating func removeIdleClients(_ now: MonotonicTime) {
-        for client in callers.clients(idleFor: HTTPLimits.callerIdleTime, now: now) { removeClient(client, now) }
+        let idle = callers.clients(idleFor: HTTPLimits.callerIdleTime, limit: Self.idleClientsPerCheck, now: now)
+        for client in idle { removeClient(client, now) }
     }
 
     /// Ends the calls and event streams of callers that were blocked, or whose bearer token was revoked.

@@ -162,7 +162,7 @@ extension GatewayCore {
         var page = driver.processMetrics()
         metrics.write(to: &page)
         page.addGauge("leasehold_http_connections", "Open HTTP connections.", connectionCount)
-        page.addGauge("leasehold_http_callers", "HTTP identities with connections to the nodes.", callers.count)
+        page.addGauge("leasehold_http_callers", "HTTP identities with channels to the nodes.", callers.count)
         return HTTPResponse(page.text, mediaType: MetricsPage.mediaType)
     }
 

@@ -18,7 +18,7 @@ package struct GatewaySettings: Sendable {
     /// How long the cluster may take to answer a request.
     package var requestTimeout = Nanoseconds.seconds(10)
     package var maxConnections = HTTPLimits.connections
-    /// The limit on identities with connections to the nodes.
+    /// The limit on identities with channels to the nodes.
     package var maxCallers = HTTPLimits.callers
 
     /// The nodes, for messages.

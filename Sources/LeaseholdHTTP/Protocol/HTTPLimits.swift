@@ -16,10 +16,10 @@ package enum HTTPLimits {
     package static let connections = 10_000
     /// Connections beyond that limit, which get a response before they are closed.
     package static let refusedConnections = 64
-    /// Identities with connections to the nodes. Another one replaces the one that is idle longest
+    /// Identities with channels to the nodes. Another one replaces the one that is idle longest
     /// (``HTTPStatus/tooManyRequests`` if none is).
-    package static let callers = 1_000
-    /// How long an identity without requests keeps these connections.
+    package static let callers = 10_000
+    /// How long an identity without requests keeps its channels.
     package static let callerIdleTime = Nanoseconds.seconds(60)
     /// Event streams of all callers (``HTTPStatus/tooManyRequests``).
     package static let streams = 1_000

@@ -34,11 +34,19 @@ extension Replica {
 
     /// Authenticates a node of the cluster that acts for a client.
     private mutating func authenticate(_ session: Session, asMemberFor name: [UInt8]) {
-        let certificate = session.principal
+        #if PLANTED_BUGS
+        if planted(.channelAssertsPrincipal), session.connection.isChannel,
+            let principal = unsafe Principal(name.span.bytes)
+        {
+            return identify(session.connection, as: principal, by: .anyNode)
+        }
+        #endif
+        // A channel has no certificate. Its carrier has no other credential.
+        let certificate = sessions[transport(of: session.connection)]?.principal ?? .anonymous
         let isRemoved =
             if case .node(let node) = certificate.kind { isInitialized && raft.isRemoved(node) } else { false }
         guard certificate.kind.isNode, !isRemoved else {
-            let reason = "only a node of the cluster can act for others, and \(session.principal) is none"
+            let reason = "only a node of the cluster can act for others, and \(certificate) is none"
             return refuseIdentity(session.connection, .authentication, reason)
         }
         // This node may be joining or lagging. Refuse with `notReady`: a gateway would treat `authentication` as a
@@ -62,7 +70,7 @@ extension Replica {
         sessions.update(connection) {
             ($0.principal, $0.credential, $0.identityProblem) = (principal, credential, nil)
         }
-        if let reason = connectionLimitReason(for: principal) {
+        if !connection.isChannel, let reason = connectionLimitReason(for: principal) {
             return refuseConnection(connection, .tooManyConnections, reason)
         }
         completeHandshake(connection)

@@ -34,6 +34,10 @@ extension Replica {
         guard let session = sessions[connection], let handshake = session.pendingHandshake else { return }
         sessions.update(connection) { $0.pendingHandshake = nil }
         sessions.registerClient(on: connection, as: handshake.client)
+        if connection.isChannel {
+            output.hit(.channelIdentified)
+            output.channels.endHandshake(of: connection)
+        }
         let serverHello = ServerHello(
             protocolVersion: handshake.protocolVersion,
             // A power loss may undo a bootstrap that is not durable. A client that had learned the cluster ID would be
@@ -121,6 +125,12 @@ extension Replica {
     mutating func refuseRequest(_ requester: Requester, with refusal: Refusal) {
         auditDenial(refusal, of: requester)
         output.refuse(requester, with: refusal, context(at: turn.endedAt))
+    }
+
+    /// Refuses a request that would add to the output that its client has not read.
+    mutating func refuseSlowReader(_ requester: Requester) {
+        let message = "this client has not read its earlier responses"
+        refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
     }
 
     /// Refuses a request whose contents are invalid on every node. It has had no effect.

@@ -125,6 +125,11 @@ struct SessionTable: Sendable {
     private var slots: [Session?] = []
     /// The slots of clients, by their instances.
     private var clients = LookupTable(segmentBits: 4)
+    /// The sessions of channels, by their own slots. They count as no connections, and get no leader notices.
+    private var channels: [Session?] = []
+    /// The newest channel of each client. Its sender can repeat an instance far more often than that of connections, so
+    /// only one is kept. Never iterated.
+    private var channelByClient: [ClientInstance: ConnectionID] = [:]
     private let hash: SeededHash
     /// The number of clients, also those whose handshake is not complete.
     private(set) var clientCount = 0
@@ -148,6 +153,9 @@ struct SessionTable: Sendable {
 
     /// The session of a connection. `nil` if it has ended.
     subscript(connection: ConnectionID) -> Session? {
+        if let slot = connection.channelSlot {
+            return slot < channels.count && channels[slot]?.connection == connection ? channels[slot] : nil
+        }
         guard connection.slot < slots.count, let session = slots[connection.slot], session.connection == connection
         else { return nil }
         return session
@@ -156,6 +164,10 @@ struct SessionTable: Sendable {
     // MARK: Changes
 
     mutating func insert(_ session: Session) {
+        if let slot = session.connection.channelSlot {
+            while channels.count <= slot { channels.append(nil) }
+            return channels[slot] = session
+        }
         let slot = session.connection.slot
         precondition(slot <= 1 << 20, "a driver's table is no larger than its limit of connections")
         while slots.count <= slot {
@@ -186,6 +198,10 @@ struct SessionTable: Sendable {
 
     /// Changes a session, if it exists.
     mutating func update(_ connection: ConnectionID, _ change: (inout Session) -> Void) {
+        if let slot = connection.channelSlot, var session = self[connection] {
+            change(&session)
+            return channels[slot] = session
+        }
         guard connection.slot < slots.count, slots[connection.slot]?.connection == connection else { return }
         if var session = slots[connection.slot] {
             count(session, by: -1)
@@ -199,12 +215,20 @@ struct SessionTable: Sendable {
     mutating func registerClient(on connection: ConnectionID, as client: ClientInstance) {
         guard self[connection] != nil else { return }
         update(connection) { $0.role = .client(client) }
+        if connection.isChannel { return channelByClient[client] = connection }
         clients.insert(UInt32(connection.slot), hash: hash(client.rawValue))
     }
 
     @discardableResult
     mutating func remove(_ connection: ConnectionID) -> Session? {
         guard let session = self[connection] else { return nil }
+        if let slot = connection.channelSlot {
+            if case .client(let client) = session.role, channelByClient[client] == connection {
+                channelByClient[client] = nil
+            }
+            channels[slot] = nil
+            return session
+        }
         if case .client(let client) = session.role {
             clients.remove(UInt32(connection.slot), hash: hash(client.rawValue))
         }
@@ -222,7 +246,7 @@ struct SessionTable: Sendable {
         while let slot = clients.next(&probe) {
             if let session = slots[Int(slot)], case .client(client) = session.role { return session.connection }
         }
-        return nil
+        return channelByClient[client]
     }
 
     /// How many connections a principal has to this node.
@@ -240,8 +264,8 @@ struct SessionTable: Sendable {
     /// The clients whose handshake is complete, in the order of slots.
     var clientConnections: [ConnectionID] { slots.indices.compactMap(clientConnection) }
 
-    /// All connections, in the order of slots.
-    var connections: [ConnectionID] { slots.compactMap { $0?.connection } }
+    /// All connections in the order of slots, and then all channels.
+    var connections: [ConnectionID] { slots.compactMap { $0?.connection } + channels.compactMap { $0?.connection } }
 
     /// The connections that other nodes keep to this one, in the order of slots.
     var peerConnections: [ConnectionID] { peerSlots.compactMap { slots[$0]?.connection } }

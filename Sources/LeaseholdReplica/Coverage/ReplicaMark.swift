@@ -202,6 +202,8 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case watchDenied
     /// A connection of a blocked principal was refused or ended.
     case blockedPrincipalRefused
+    /// A channel within a connection has completed its handshake.
+    case channelIdentified
     /// A client was notified that its waiting claim was granted.
     case grantNotified
 

@@ -54,9 +54,8 @@ extension Replica {
     ) -> Admission.Ticket? {
         let isUrgent = operation.isUrgent(body)
         // A client that does not read its responses gets no more of them. At the leader, such reads are paused.
-        if sessions[requester.connection]?.hasBackpressure == true, !isUrgent {
-            let message = "this client has not read its earlier responses"
-            refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
+        if hasBackpressure(requester.connection), !isUrgent {
+            refuseSlowReader(requester)
             return nil
         }
         // Estimating the response reads this node's state, and can take as long as a stale read.

@@ -25,6 +25,7 @@ extension Replica {
         page.addGauge("leasehold_raft_applied_index", "The last log entry applied.", appliedIndex.rawValue)
         writeMembershipMetrics(to: &page)
         page.addGauge("leasehold_client_connections", "Open connections at the client port.", sessions.clientCount)
+        page.addGauge("leasehold_client_channels", "Identities that gateways carry in their connections.", channelCount)
         page.addGauge("leasehold_watchers", "Watches that this node serves.", watches.count)
         page.addGauge(
             "leasehold_watch_backlog", "Watches that are behind the newest event.", watches.watchers.behindCount)

@@ -37,6 +37,8 @@ extension Replica {
     mutating func respondFromOwnState(
         to query: ReadQuery, from requester: Requester, as principal: RawSpan, now: TimeReading
     ) {
+        // A driver stops reading from a connection with much output, but not from a channel.
+        if output.channels.isWindowFull(requester.connection) { return refuseSlowReader(requester) }
         guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else { return }
         ticket.units = respondToRead(query, from: requester, staleness: staleness(at: now))
         admission.take(ticket)
@@ -131,7 +133,7 @@ extension Replica {
         reads.recordApplied(appliedIndex)
         while reads.hasRoomThisTurn, let read = reads.nextConfirmed() {
             let session = sessions[read.requester.connection]
-            if session?.hasBackpressure == true {
+            if hasBackpressure(read.requester.connection) {
                 output.hit(.readPaused)
                 reads.pause(read, now: turn.endedAt)
                 reads.charge(0)

@@ -48,8 +48,8 @@ extension Replica {
             respondWatchStarted(to: requester, topic: 0, after: position)
             let start = output.bytes.count
             ServerPush.encodeFrame(compacted: requester.correlation, floor: floor, into: &output.bytes)
-            output.send(from: start, to: requester.connection)
             watches.recordSentBytes(output.bytes.count - start, to: requester.connection, now: now.monotonic)
+            output.send(from: start, to: requester.connection)
         }
     }
 

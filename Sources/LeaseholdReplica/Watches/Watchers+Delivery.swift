@@ -217,7 +217,7 @@ extension Watchers {
         let connection = watches[slot].connection
         // A client that saw more on another node stays ahead.
         (watches[slot].next, watches[slot].deliveredThrough) = (next, max(watches[slot].deliveredThrough, through))
-        listeners[connection.slot]?.sent += UInt64(range.count)
+        listeners[connection.tableIndex]?.sent += UInt64(range.count)
         output.append(.send(connection, range))
         sentFrameCount += 1
     }
@@ -240,8 +240,8 @@ extension Watchers {
         let watch = watches[slot]
         let start = output.bytes.count
         ServerPush.encodeFrame(compacted: watch.correlation, floor: log.floor, into: &output.bytes)
+        listeners[watch.connection.tableIndex]?.sent += UInt64(output.bytes.count - start)
         output.send(from: start, to: watch.connection)
-        listeners[watch.connection.slot]?.sent += UInt64(output.bytes.count - start)
         sentFrameCount += 1
         endedWatchCount += 1
         remove(slot)
@@ -259,7 +259,7 @@ extension Watchers {
     mutating func acknowledge(_ bytes: UInt64, by connection: ConnectionID) {
         guard let listener = self[connection], bytes <= listener.sent, bytes > listener.acknowledged else { return }
         let wasWithinWindow = isWithinWindow(connection)
-        listeners[connection.slot]?.acknowledged = bytes
+        listeners[connection.tableIndex]?.acknowledged = bytes
         // Watches leave the queue only at a full window. Tiny acknowledgements must not each cost a pass over them.
         guard !wasWithinWindow, isWithinWindow(connection) else { return }
         // The watch that is furthest behind comes first. A slow client has room for few of its watches at a time, and

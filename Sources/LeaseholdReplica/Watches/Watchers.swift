@@ -89,7 +89,7 @@ struct Watchers: Sendable {
     private var prefixLengths: [Int] = []
     /// The number of watches of each owner. Never iterated.
     private var countByOwner: [UInt64: Int] = [:]
-    /// By connection slot.
+    /// By the table index of the connection.
     var listeners: [Listener?] = []
 
     /// Topics with undelivered events.
@@ -135,7 +135,7 @@ struct Watchers: Sendable {
 
     /// The watches of a connection, if it has ever had any.
     subscript(connection: ConnectionID) -> Listener? {
-        guard connection.slot < listeners.count, let listener = listeners[connection.slot],
+        guard connection.tableIndex < listeners.count, let listener = listeners[connection.tableIndex],
             listener.connection == connection
         else { return nil }
         return listener
@@ -168,22 +168,22 @@ struct Watchers: Sendable {
                 isBehind: isBehind))
         topics[Int(topic)].watches.append(slot)
         addListener(for: connection, now: now)
-        listeners[connection.slot]?.watches.append(slot)
+        listeners[connection.tableIndex]?.watches.append(slot)
         if isBehind { enqueueCatchUp(slot) }
         return topics[Int(topic)].number
     }
 
     private mutating func addListener(for connection: ConnectionID, now: MonotonicTime) {
         guard self[connection] == nil else { return }
-        while listeners.count <= connection.slot { listeners.append(nil) }
-        listeners[connection.slot] = Listener(connection: connection)
+        while listeners.count <= connection.tableIndex { listeners.append(nil) }
+        listeners[connection.tableIndex] = Listener(connection: connection)
         progressQueue.append(DueProgress(connection: connection, at: now + ReplicaLimits.watchProgressInterval))
     }
 
     /// Counts bytes that were sent about a watch that could not begin. The client acknowledges them like events.
     mutating func recordSentBytes(_ bytes: Int, to connection: ConnectionID, now: MonotonicTime) {
         addListener(for: connection, now: now)
-        listeners[connection.slot]?.sent += UInt64(bytes)
+        listeners[connection.tableIndex]?.sent += UInt64(bytes)
     }
 
     /// Removes a watch, if the connection has it.
@@ -210,11 +210,11 @@ struct Watchers: Sendable {
     mutating func removeConnection(_ connection: ConnectionID) {
         guard let listener = self[connection] else { return }
         for slot in listener.watches { leaveTopic(slot) }
-        listeners[connection.slot] = nil
+        listeners[connection.tableIndex] = nil
     }
 
     mutating func remove(_ slot: UInt32) {
-        listeners[watches[slot].connection.slot]?.watches.removeAll { $0 == slot }
+        listeners[watches[slot].connection.tableIndex]?.watches.removeAll { $0 == slot }
         leaveTopic(slot)
     }
 

@@ -47,7 +47,7 @@ extension Server {
     /// Hashes the bearer tokens of new clients, and reports the hashes to the replica.
     mutating func reportBearerTokens() {
         for (connection, secret) in bearerTokens {
-            guard loop.isPrivate(connection) else {
+            guard loop.isPrivate(replica.transport(of: connection)) else {
                 let reason =
                     "the bearer token was sent without TLS, and others on the network could read it: revoke it with "
                     + "leasehold token revoke, and use --tls DIR"

@@ -54,6 +54,13 @@ extension ConnectionLoop {
         return table[slot].queuedOutputCount
     }
 
+    /// Lets more output be queued before a connection is closed. The watermarks stay.
+    package mutating func raiseOutputLimit(of id: ConnectionID, to bytes: Int) {
+        guard let slot = table.slot(of: id), bytes > table[slot].output.limit else { return }
+        table[slot].flowControl.limits.maxOutputBytes = bytes
+        table[slot].output.limit = bytes
+    }
+
     /// Writes the queued output of each connection once.
     package mutating func flush() {
         // The list does not grow during this loop, because writing only removes output.

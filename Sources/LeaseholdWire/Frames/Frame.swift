@@ -47,6 +47,8 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     case pushAcknowledgement = 41
     /// A request that a follower may forward to the leader, with the layout of ``request``.
     case forwardableRequest = 42
+    /// The bytes after this frame belong to one of several identities on the connection: ``ChannelHeader``.
+    case channel = 43
 }
 
 /// The header of every frame.

@@ -1,20 +1,14 @@
 """Many leases, and many acquires, in one process."""
 
-import os
-import pathlib
 import time
 
 import pytest
 
 from harness.gateway import start_http
+from harness.processes import processor_seconds
 from harness.timing import say
 
 pytestmark = [pytest.mark.alone, pytest.mark.timeout(300)]
-
-
-def processor_seconds(driver):
-    fields = pathlib.Path(f"/proc/{driver.process.pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 @pytest.mark.not_for("threads", reason="each of its leases has a thread")
@@ -24,14 +18,14 @@ def test_one_process_keeps_10000_leases_over_three_leader_kills(lab):
     calls = [driver.hold(f"{lab.name}/{number}", ttl=15, steps=False) for number in range(10_000)]
     tenures = [call.started(seconds=90) for call in calls]
     say(f"{lab.library.name}: 10,000 leases after {time.monotonic() - began:.1f} s")
-    used, began = processor_seconds(driver), time.monotonic()
+    used, began = processor_seconds(driver.process), time.monotonic()
     for _ in range(3):
         leader = lab.cluster.leader()
         leader.kill()
         time.sleep(8)
         leader.start()
         time.sleep(8)
-    say(f"keeping them takes {(processor_seconds(driver) - used) / (time.monotonic() - began):.1%} of a core")
+    say(f"keeping them takes {(processor_seconds(driver.process) - used) / (time.monotonic() - began):.1%} of a core")
     assert sum(not tenure.is_working for tenure in tenures) == 0, "lost leases"
     assert len(driver.send("list", prefix=lab.name).result()["names"]) == 10_000
 
@@ -39,8 +33,8 @@ def test_one_process_keeps_10000_leases_over_three_leader_kills(lab):
 def test_rate_of_acquires_and_releases(lab):
     """The goal is 2,000 pairs a second. The test only reports the rate, which depends on the machine."""
     driver = lab.start()
-    used = processor_seconds(driver)
+    used = processor_seconds(driver.process)
     pairs = int(driver.send("cycle", prefix=f"{lab.name}/", workers=64, ms=10_000).result()["pairs"])
-    cost = (processor_seconds(driver) - used) / pairs
+    cost = (processor_seconds(driver.process) - used) / pairs
     say(f"{lab.library.name}: {pairs / 10:,.0f} pairs a second, and {cost * 1e6:.0f} µs of the client's processor time for each")
     assert driver.send("list", prefix=f"{lab.name}/").result()["names"] == []

@@ -91,7 +91,7 @@ def test_caller_without_rights_reads_the_status_and_gets_no_connection_to_a_node
         caller = Caller(address, **options)
         caller.get(API + "status")
         caller.post("acquire", 403, name="jobs/a")
-        assert metrics_of(caller)["leasehold_http_callers"] == 0, "callers with connections to the nodes"
+        assert metrics_of(caller)["leasehold_http_callers"] == 0, "callers with channels to the nodes"
 
 
 def test_read_beyond_the_rights_names_the_allowed_prefix(shared_cluster, address):
@@ -332,7 +332,7 @@ def test_token_without_tls_identifies_a_local_caller_under_any_host_name(stage):
 
 
 def start_small_gateway(stage, cluster, identity=None):
-    """Returns the address of a gateway with 160 files. It has connections to the nodes for four callers."""
+    """Returns the address of a gateway with 160 files."""
     address = f"127.0.0.1:{free_base() + 1}"
     flags = ["--endpoints", cluster.endpoints, "--listen-http", address, *(["--tls", identity] if identity else [])]
     processes.start(["prlimit", "--nofile=160", stage.binary, "gateway", *flags])
@@ -355,23 +355,13 @@ def test_gateway_does_not_act_for_a_certificate(shared_cluster, gateway):
     Caller(gateway, tls=shared_cluster.identity).get(API + "leases", 401)
 
 
-def test_gateway_serves_more_callers_than_it_has_connections_for(gateway, workers, job):
+def test_callers_of_a_gateway_do_not_depend_on_its_files(gateway, workers, job):
     callers = [Caller(gateway, **identity) for identity in workers]
     leases = [caller.post("acquire", name=f"{job}/{number}", ttl="10m") for number, caller in enumerate(callers)]
     # Only its owner can renew a claim.
     for caller, lease in zip(callers, leases):
         caller.post("renew", name=lease["name"], claim=lease["claim"])
-    assert metrics_of(callers[0])["leasehold_http_callers"] == 4, "callers with connections to the nodes"
-
-
-def test_gateway_never_replaces_a_busy_caller(gateway, workers):
-    callers = [Caller(gateway, **identity) for identity in workers]
-    for caller in callers[:4]:
-        caller.send("GET", f"{API}watch?prefix=jobs/")
-        # The stream ends when its response is dropped.
-        caller.response = caller.connection.getresponse()
-        assert caller.response.status == 200, "status of an event stream"
-    callers[4].get(API + "leases/jobs/a", 429)
+    assert metrics_of(callers[0])["leasehold_http_callers"] == len(workers), "callers with channels to the nodes"
 
 
 def test_strangers_do_not_displace_the_connection_of_a_known_caller(shared_cluster, gateway, workers):
@@ -381,31 +371,6 @@ def test_strangers_do_not_displace_the_connection_of_a_known_caller(shared_clust
     for stranger in strangers:
         stranger.get("/livez")
     known.get("/metrics")
-
-
-def native_connections(node):
-    """The local addresses of the established connections to the client port of a node (proc_net(5))."""
-    port = f":{int(node.client_address.split(':')[1]):04X}"
-    with open("/proc/thread-self/net/tcp", encoding="ascii") as table:
-        return {local for _, local, remote, state, *_ in map(str.split, table) if remote.endswith(port) and state == "01"}
-
-
-def test_gateway_replaces_the_caller_that_has_been_idle_longest(stage, namespace):
-    """It needs a namespace, because a read of the kernel's table can skip lines while other tests close connections."""
-    cluster = start_http(stage)
-    node, admin = cluster.nodes[1], CommandLine(stage.binary, cluster.endpoints)
-    address = start_small_gateway(stage, cluster)
-    callers, owned = [Caller(address, token=new_token(admin)[1]) for _ in range(5)], []
-    Caller(address).get(API + "leases")
-    for caller in callers[:4]:
-        before = native_connections(node)
-        caller.get(API + "leases")
-        owned.append(native_connections(node) - before)
-    for caller in (callers[0], callers[4]):
-        caller.get(API + "leases")
-    wait_for(lambda: not all(own & native_connections(node) for own in owned), 20, "the end of a connection")
-    is_open = [bool(own & native_connections(node)) for own in owned]
-    assert is_open == [True, False, True, True], "callers that still have a connection"
 
 
 def test_unfinished_handshakes_end(silent_connections):

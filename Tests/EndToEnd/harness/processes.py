@@ -107,6 +107,12 @@ def end_all(keep=frozenset()):
         forget(process)
 
 
+def processor_seconds(process):
+    """The processor time that all threads of a process have used."""
+    with open(f"/proc/{process.pid}/stat", encoding="utf-8") as file:
+        return sum(map(int, file.read().rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
+
+
 def peak_memory(node):
     """The most memory that a node has used, in KiB."""
     with open(f"/proc/{node.pid}/status", encoding="utf-8") as file:

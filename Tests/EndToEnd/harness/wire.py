@@ -11,6 +11,9 @@ CLIENT_HELLO, WELCOME, AUTHENTICATE, REQUEST, ANSWER, PING, PONG, LEADER, PUSH =
 #: A request that a follower may forward to the leader.
 FORWARDABLE_REQUEST = 42
 PUSH_ACKNOWLEDGEMENT = 41
+#: The header before the frames of a channel, and its actions.
+CHANNEL = 43
+CHANNEL_OPEN, CHANNEL_DATA, CHANNEL_CLOSE = 1, 2, 3
 
 COMMAND, GET, LIST, STATUS, SETTINGS, MEMBERS, TOKEN, WATCH, QUEUE = 1, 2, 3, 4, 5, 8, 10, 12, 14
 OUTCOME, LEASE, PAGE, STATUS_ANSWER, SETTINGS_ANSWER, NOT_LEADER, REFUSED, UNKNOWN, DECLINED = range(1, 10)
@@ -155,6 +158,10 @@ def client_hello(instance, oldest=2, newest=2, cluster=bytes(16), method=0, cred
 
 def ping(correlation):
     return frame(PING, struct.pack("<Q", correlation))
+
+
+def channel(number, action, frames=b""):
+    return frame(CHANNEL, struct.pack("<QIB", number, len(frames), action)) + frames
 
 
 def request(correlation, operation, body=b"", remaining_ms=10_000, group=0, kind=REQUEST):
@@ -313,6 +320,11 @@ def read_connection_error(body):
     code = reader.number(2)
     reader.slice(4)
     return {"code": CONNECTION_ERRORS.get(code, code), "message": reader.text(2)}
+
+
+def read_channel_header(body):
+    """Returns the number of the channel, and the action."""
+    return struct.unpack("<Q4xB", body)
 
 
 def read_welcome(body):

@@ -1,0 +1,228 @@
+package import LeaseholdBase
+package import LeaseholdClientCore
+package import LeaseholdWire
+
+/// Runs the clients of a gateway over a few connections, without I/O.
+///
+/// Each identity has a client. Where that client would dial a node, it gets a channel in a connection that all of them
+/// share. The node checks the credential of each channel, and treats it as a connection of its own. The gateway's own
+/// client has no credential. It gets real connections, and never a channel.
+///
+///     client of identity A ── channel 1 ──┐
+///     client of identity B ── channel 2 ──┴── shared connection ──► node
+///     own client ──────────────────────────── own connection ─────► node
+///
+/// In each turn the driver calls ``beginTurn(now:)``, reports the events of its sockets, and calls ``run(now:)``. Then it
+/// performs ``effects``, and passes ``events`` to the ``GatewayCore``. A turn costs nothing for an idle client.
+package struct ClientMultiplexer {
+    /// What the driver does next.
+    package enum Effect: Equatable {
+        /// Connect, and report the result with the tag. A shared connection carries credentials: report a failure if
+        /// others could read it.
+        case dial(tag: UInt64, address: String, node: NodeID?, isShared: Bool)
+        case cancelDial(tag: UInt64)
+        /// Send these bytes of ``ClientMultiplexer/outgoing``.
+        case send(ConnectionID, Range<Int>)
+        /// Close the connection. Do not report it as closed.
+        case close(ConnectionID)
+    }
+
+    struct Client {
+        /// Nil for the gateway's own client.
+        let credential: ClientCredential?
+        let generation: Int
+        /// How many effects of the core have been performed in this turn.
+        var performedEffects = 0
+    }
+
+    struct Channel {
+        enum State { case unsent, handshaking, open, closed }
+
+        /// The connection that its client sees. The raw value is the number of the channel.
+        let id: ConnectionID
+        let client: Int
+        /// The index of the shared connection.
+        let carrier: Int
+        var state = State.unsent
+        var unacknowledgedBytes = 0
+    }
+
+    /// The limit on shared connections. An address has one for each node that clients expect there, and one for any node.
+    package static var maxSharedConnections: Int { 2 * ClientLimits.endpoints }
+    /// The limit on all connections.
+    package static var maxConnections: Int { maxSharedConnections + ClientLimits.endpoints }
+
+    /// The clients. Call ``scheduleTurn(of:)`` after each change.
+    package var cores: [ClientCore] = []
+    /// The results of requests and the events of watches in this turn.
+    package private(set) var events: [GatewayCore.ClientEvent] = []
+    /// The clients that took part in this turn.
+    package private(set) var usedClients: [Int] = []
+    /// What the driver does next, in order. Reports to the multiplexer may append further effects.
+    package internal(set) var effects: [Effect] = []
+    /// The bytes that ``Effect/send(_:_:)`` refers to.
+    package internal(set) var outgoing: [UInt8] = []
+
+    /// The configured addresses of the nodes.
+    let endpoints: [String]
+    /// Indexed like ``cores``.
+    var clients: [Client] = []
+    var schedule = ClientSchedule()
+    var carriers: [SharedConnection] = []
+    /// Indexed by the slot of the ID.
+    var channels: [Channel] = []
+    var freeChannels: [Int] = []
+    var lastDialTag: UInt64 = 0
+    private var ownDials: [(tag: UInt64, endpoint: EndpointID)] = []
+    private var ownConnections: [ConnectionID] = []
+    private static var own: Int { GatewayCore.ownClient }
+
+    package init(endpoints: [String]) { self.endpoints = endpoints }
+
+    // MARK: Clients
+
+    /// Runs a client at the next unused index, or in place of one that has shut down and had its last turn.
+    /// - Parameter credential: For whom the client acts. Nil only for the gateway's own client.
+    package mutating func start(_ core: ClientCore, at index: Int, as credential: ClientCredential?) {
+        precondition((credential == nil) == (index == Self.own), "no caller gets the identity of the gateway")
+        if index < cores.count {
+            let generation = clients[index].generation + 1
+            (cores[index], clients[index]) = (core, Client(credential: credential, generation: generation))
+        } else {
+            cores.append(core)
+            clients.append(Client(credential: credential, generation: 0))
+        }
+        schedule.schedule(index)
+    }
+
+    /// Lets a client take part in the next turn.
+    package mutating func scheduleTurn(of client: Int) { schedule.schedule(client) }
+
+    // MARK: The turn
+
+    /// When ``run(now:)`` is due.
+    package var deadline: MonotonicTime {
+        carriers.indices.reduce(schedule.deadline) { min($0, carriers[$1].deadline) }
+    }
+
+    /// Forgets the events of the last turn.
+    package mutating func beginTurn(now: MonotonicTime) {
+        events.removeAll(keepingCapacity: true)
+        for client in usedClients {
+            // Calls since the last turn may have had effects at once, for example an abandoned request.
+            performEffects(of: client, now)
+            cores[client].clearEffects()
+            clients[client].performedEffects = 0
+        }
+        usedClients.removeAll(keepingCapacity: true)
+    }
+
+    /// Runs the clients that are scheduled or due, and maintains the shared connections.
+    package mutating func run(now: MonotonicTime) {
+        schedule.scheduleDue(now: now)
+        // The second pass sends the hellos of the channels that the first one has asked for.
+        for _ in 0..<2 {
+            while let client = schedule.takeNext() {
+                cores[client].endTurn(now: now)
+                schedule.setDeadline(cores[client].deadline, of: client)
+                performEffects(of: client, now)
+                usedClients.append(client)
+            }
+            for carrier in carriers.indices { maintain(carrier, now) }
+        }
+    }
+
+    /// Forgets the effects that the driver has performed.
+    package mutating func clearEffects() {
+        effects.removeAll(keepingCapacity: true)
+        outgoing.removeAll(keepingCapacity: true)
+    }
+
+    private mutating func performEffects(of client: Int, _ now: MonotonicTime) {
+        while clients[client].performedEffects < cores[client].context.effects.count {
+            let effect = cores[client].context.effects[clients[client].performedEffects]
+            clients[client].performedEffects += 1
+            switch effect {
+            case .completed, .leaseChanged, .watchUpdated, .clusterChanged: events.append((client, effect))
+            case _ where client == Self.own: performOwnEffect(effect)
+            case .dial(let endpoint, let address): requestChannel(to: address, for: endpoint, of: client, now)
+            // The client closes the channel if it still gets one.
+            case .cancelDial: break
+            case .send(let channel, let range):
+                let bytes = cores[client].context.outgoing
+                unsafe send(bytes.span.bytes.extracting(range), overChannel: channel)
+            case .close(let channel): closeChannel(channel)
+            }
+        }
+    }
+
+    private mutating func performOwnEffect(_ effect: ClientEffect) {
+        switch effect {
+        case .dial(let endpoint, let address):
+            lastDialTag += 1
+            ownDials.append((lastDialTag, endpoint))
+            let node = cores[Self.own].expectedNode(of: endpoint)
+            effects.append(.dial(tag: lastDialTag, address: address, node: node, isShared: false))
+        case .cancelDial(let endpoint):
+            guard let position = ownDials.firstIndex(where: { $0.endpoint == endpoint }) else { return }
+            effects.append(.cancelDial(tag: ownDials.remove(at: position).tag))
+        case .send(let connection, let range):
+            let bytes = cores[Self.own].context.outgoing
+            send(over: connection) { unsafe $0.append(bytes: bytes.span.bytes.extracting(range)) }
+        case .close(let connection):
+            ownConnections.removeAll { $0 == connection }
+            effects.append(.close(connection))
+        case .completed, .leaseChanged, .watchUpdated, .clusterChanged: break
+        }
+    }
+
+    /// Sends the bytes that `encode` appends. Adjacent bytes of one connection become one effect.
+    mutating func send(over connection: ConnectionID, _ encode: (inout [UInt8]) -> Void) {
+        var start = outgoing.count
+        encode(&outgoing)
+        if case .send(connection, let earlier)? = effects.last {
+            start = earlier.lowerBound
+            effects.removeLast()
+        }
+        effects.append(.send(connection, start..<outgoing.count))
+    }
+
+    // MARK: Events of the driver
+
+    /// Whether a connection leads to a node.
+    package func owns(_ connection: ConnectionID) -> Bool {
+        ownConnections.contains(connection) || carrier(using: connection) != nil
+    }
+
+    /// Reports the result of a dial.
+    /// - Parameter connection: Nil if the dial has failed.
+    package mutating func dialEnded(tag: UInt64, with connection: ConnectionID?, now: MonotonicTime) {
+        guard let position = ownDials.firstIndex(where: { $0.tag == tag }) else {
+            return sharedDialEnded(tag: tag, with: connection, now)
+        }
+        let endpoint = ownDials.remove(at: position).endpoint
+        schedule.schedule(Self.own)
+        guard let connection else { return cores[Self.own].dialFailed(endpoint, now: now) }
+        ownConnections.append(connection)
+        cores[Self.own].connected(endpoint, connection, now: now)
+    }
+
+    /// Reports the bytes of a connection that were not consumed before, and returns how many are consumed now.
+    package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: MonotonicTime) -> Int {
+        if let carrier = carrier(using: connection) { return receive(bytes, on: carrier, now) }
+        schedule.schedule(Self.own)
+        return cores[Self.own].received(connection, bytes, now: now)
+    }
+
+    /// Reports that a connection has ended.
+    package mutating func closed(_ connection: ConnectionID, now: MonotonicTime) {
+        if let carrier = carrier(using: connection) { return handleDisconnection(of: carrier, now) }
+        ownConnections.removeAll { $0 == connection }
+        schedule.schedule(Self.own)
+        cores[Self.own].closed(connection, now: now)
+    }
+
+    private func carrier(using connection: ConnectionID) -> Int? {
+        carriers.indices.first { carriers[$0].connection == connection }
+    }
+}

@@ -1,0 +1,121 @@
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdWire
+
+/// A connection to a node that carries the channels of many clients. The entry outlives its connections.
+struct SharedConnection {
+    enum State {
+        /// No dial begins before this time.
+        case idle(until: MonotonicTime)
+        case dialing(tag: UInt64, until: MonotonicTime)
+        case handshaking(ConnectionID, until: MonotonicTime)
+        case open(ConnectionID)
+    }
+
+    /// A client that waits for a channel. It may have given up since.
+    struct Dial {
+        let client: Int
+        /// Tells the client from a later one with the same index.
+        let generation: Int
+        let endpoint: EndpointID
+    }
+
+    /// The ping of a client, which the multiplexer answers.
+    typealias ChannelPing = (channel: ConnectionID, correlation: CorrelationID)
+
+    /// Channels whose hello is not answered. A node admits several times as many, so several gateways can share a
+    /// certificate.
+    static let maxHandshakes = 64
+    /// How long a dial and its handshake may take. After a failure, they may take twice as long.
+    private static let dialTimeout = Nanoseconds.seconds(1)
+    /// The delay after a failure, for each failure in a row, up to four.
+    private static let redialDelay = Nanoseconds.milliseconds(50)
+    /// How long a node may be silent after a ping. A dead connection must be replaced in time for a renewal.
+    private static let silenceTimeout = HTTPLimits.survivingTTL / 4
+    /// How long the answer to a ping may take while other frames arrive.
+    private static let pingTimeout = Nanoseconds.seconds(3)
+    /// How long a node behind a load balancer may know no leader, before the next connection tries another one.
+    private static let leaderlessTimeout = Nanoseconds.seconds(1)
+
+    let address: String
+    /// The node that must answer. Nil: any node.
+    let expectedNode: NodeID?
+    /// Whether the next connection to the address may reach another node.
+    private(set) var mayChangeNodes: Bool
+    var state = State.idle(until: .zero)
+    /// Oldest first.
+    var dials: [Dial] = []
+    var handshakeCount = 0
+    /// The pings of clients that the next ping of the connection answers.
+    var waitingPings: [ChannelPing] = []
+    /// Whether a channel was opened since the last ping. Its client may have given up on the previous one.
+    var needsPing = false
+    private var ping: (covered: [ChannelPing], sentAt: MonotonicTime, expiresAt: MonotonicTime)?
+    private var failures = 0
+    private var lastNode: NodeID?
+    private var leaderlessSince: MonotonicTime?
+
+    init(address: String, expectedNode: NodeID?, mayChangeNodes: Bool) {
+        (self.address, self.expectedNode, self.mayChangeNodes) = (address, expectedNode, mayChangeNodes)
+    }
+
+    /// The connection, open or in its handshake.
+    var connection: ConnectionID? {
+        switch state {
+        case .handshaking(let connection, _), .open(let connection): connection
+        case .idle, .dialing: nil
+        }
+    }
+
+    var isUnused: Bool { if case .idle = state { dials.isEmpty } else { false } }
+
+    /// When the next dial begins, or when the connection times out.
+    var deadline: MonotonicTime {
+        switch state {
+        case .idle(let until): dials.isEmpty ? .never : until
+        case .dialing(_, let until), .handshaking(_, let until): until
+        case .open: ping?.expiresAt ?? .never
+        }
+    }
+
+    mutating func beginDial(tag: UInt64, now: MonotonicTime) {
+        state = .dialing(tag: tag, until: now + Self.dialTimeout * (failures == 0 ? 1 : 2))
+    }
+
+    /// Completes the handshake.
+    mutating func open(_ connection: ConnectionID, to node: NodeID) {
+        if let lastNode, lastNode != node { mayChangeNodes = true }
+        (state, lastNode, failures) = (.open(connection), node, 0)
+    }
+
+    /// Records the end of a connection or a dial. Returns the dials of clients, which fail with it.
+    mutating func markDisconnected(now: MonotonicTime) -> [Dial] {
+        failures = min(failures + 1, 4)
+        state = .idle(until: now + Self.redialDelay * Int64(failures))
+        (waitingPings, needsPing, ping, leaderlessSince) = ([], false, nil, nil)
+        return exchange(&dials, with: [])
+    }
+
+    // MARK: Liveness
+
+    /// Returns whether a ping has to be sent now, and records it. One is in flight at a time.
+    mutating func beginPing(now: MonotonicTime) -> Bool {
+        guard ping == nil, needsPing || !waitingPings.isEmpty else { return false }
+        (ping, needsPing) = ((exchange(&waitingPings, with: []), now, now + Self.silenceTimeout), false)
+        return true
+    }
+
+    /// Records that a frame has arrived.
+    mutating func recordContact() { if let sentAt = ping?.sentAt { ping?.expiresAt = sentAt + Self.pingTimeout } }
+
+    /// Records the answer to the ping, and returns the pings of clients that were waiting when it was sent.
+    mutating func endPing(leader: LeaderHint, now: MonotonicTime) -> [ChannelPing] {
+        leaderlessSince = leader.node == nil ? leaderlessSince ?? now : nil
+        return ping.take()?.covered ?? []
+    }
+
+    /// Whether another connection to the same address may be more useful.
+    func shouldReconnect(now: MonotonicTime) -> Bool {
+        mayChangeNodes && leaderlessSince.map { now - $0 >= Self.leaderlessTimeout } == true
+    }
+}

@@ -1,0 +1,157 @@
+import LeaseModel
+import LeaseholdBase
+import LeaseholdClientCore
+import LeaseholdHTTP
+import LeaseholdWire
+import Testing
+
+struct ClientMultiplexerTests {
+    /// A multiplexer whose clients each have a read to send. The test plays the only node.
+    private struct Scene {
+        typealias Frame = (channel: UInt64?, kind: FrameKind, body: [UInt8])
+
+        var clients = ClientMultiplexer(endpoints: ["node:1"])
+        var now = MonotonicTime(1_000_000_000)
+        var connection = ConnectionID(slot: 0, generation: 1)
+        var leader = LeaderHint(node: NodeID(1), clientAddress: "node:1", term: Term(1))
+        var dialCount = 0
+        var closeCount = 0
+        /// The channel of each client, by the secret in its hello, which is its index.
+        var channels: [Int: UInt64] = [:]
+        var acknowledgements = 0
+        /// What the node has received and not answered.
+        var frames: [Frame] = []
+
+        init(identities: Int) throws {
+            for index in 0...identities {
+                let configuration = GatewaySettings(
+                    endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "",
+                    describe: { $0.code })
+                var core = configuration.makeClient(instance: UInt64(index + 1), seed: 1, now: now)
+                if index > 0 { _ = try core.get(name: "a", now: now) }
+                clients.start(core, at: index, as: index == 0 ? nil : .bearerToken([UInt8(index)]))
+            }
+            try turn()
+        }
+
+        /// Runs a turn. Dials succeed at once.
+        mutating func turn(after delay: Nanoseconds = .zero) throws {
+            now = now + delay
+            clients.beginTurn(now: now)
+            clients.run(now: now)
+            for case .dial(let tag, _, _, true) in clients.effects {
+                dialCount += 1
+                connection = ConnectionID(slot: dialCount, generation: 1)
+                clients.dialEnded(tag: tag, with: connection, now: now)
+            }
+            for effect in clients.effects {
+                if case .close = effect { closeCount += 1 }
+                if case .send(connection, let range) = effect { try read(Array(clients.outgoing[range])) }
+            }
+            clients.clearEffects()
+        }
+
+        private mutating func read(_ bytes: [UInt8]) throws {
+            var (rest, channel) = (bytes, UInt64?.none)
+            while case .frame(let header, let range, let length) = FrameParser.next(in: rest.span.bytes) {
+                let body = Array(rest[range])
+                rest.removeFirst(length)
+                guard header.kind != .channel else {
+                    let header = try ChannelHeader(decoding: body.span.bytes)
+                    if header.byteCount > 0 { channel = header.number }
+                    if header.action == .acknowledge { acknowledgements += 1 }
+                    continue
+                }
+                if header.kind == .clientHello, let channel {
+                    channels[Int(try ClientHello(decoding: body.span.bytes).credentials[0])] = channel
+                }
+                frames.append((channel.take(), header.kind, body))
+            }
+        }
+
+        mutating func send(on channel: UInt64?, _ encode: (inout [UInt8]) -> Void) {
+            var (header, frame): ([UInt8], [UInt8]) = ([], [])
+            encode(&frame)
+            if let channel { ChannelHeader(.data, number: channel, byteCount: frame.count).encodeFrame(into: &header) }
+            let bytes = header + frame
+            let partial = clients.received(connection, bytes.span.bytes.extracting(0..<bytes.count - 1), now: now)
+            let whole = clients.received(connection, bytes.span.bytes, now: now)
+            #expect(partial == 0 && whole == bytes.count)
+        }
+
+        /// Answers hellos and pings, and runs a turn.
+        mutating func answer(after delay: Nanoseconds = .zero) throws {
+            let hello = ServerHello(cluster: .uninitialized, node: NodeID(1), logTime: .zero, leader: leader)
+            for frame in exchange(&frames, with: []) {
+                if frame.kind == .clientHello { send(on: frame.channel, hello.encodeFrame) }
+                guard frame.kind == .ping else { continue }
+                let correlation = try Ping(decoding: frame.body.span.bytes).correlation
+                send(on: frame.channel, Pong(correlation: correlation, logTime: .zero, leader: leader).encodeFrame)
+            }
+            try turn(after: delay)
+        }
+
+        func count(_ kind: FrameKind) -> Int { frames.count { $0.kind == kind } }
+    }
+
+    @Test func identitiesShareOneConnectionAndOpenTheirChannelsInBatches() throws {
+        var scene = try Scene(identities: 100)
+        try scene.answer()
+        #expect(scene.count(.clientHello) == 64 && scene.count(.ping) == 1)
+        try scene.answer()
+        #expect(scene.count(.clientHello) == 36 && scene.count(.request) == 64)
+        #expect(scene.dialCount == 1 && Set(scene.channels.values).count == 100)
+        #expect(scene.frames.allSatisfy { ($0.channel == nil) == ($0.kind == .ping) })
+    }
+
+    @Test func turnRunsOnlyTheClientThatIsConcerned() throws {
+        var scene = try Scene(identities: 20)
+        for _ in 0..<3 { try scene.answer() }
+        scene.send(on: scene.channels[7], ConnectionErrorMessage(code: .authentication, message: "no").encodeFrame)
+        try scene.turn()
+        #expect(scene.clients.usedClients == [7] && scene.closeCount == 0)
+        #expect(scene.clients.cores.indices.filter { scene.clients.cores[$0].connectionError != nil } == [7])
+    }
+
+    @Test func refusalOfTheGatewayIsNoRefusalOfItsCallers() throws {
+        var scene = try Scene(identities: 3)
+        for _ in 0..<3 { try scene.answer() }
+        scene.send(on: nil, ConnectionErrorMessage(code: .authentication, message: "blocked").encodeFrame)
+        try scene.turn()
+        #expect(scene.closeCount == 1 && scene.clients.cores.allSatisfy { $0.connectionError == nil })
+    }
+
+    @Test func onePingAndOneNoticeServeAllClients() throws {
+        var scene = try Scene(identities: 20)
+        let elected = exchange(&scene.leader, with: .none)
+        for _ in 0..<8 {
+            try scene.answer(after: .milliseconds(50))
+            #expect(scene.count(.ping) <= 1)
+        }
+        scene.send(on: nil, LeaderNotice(leader: elected).encodeFrame)
+        try scene.turn()
+        #expect(scene.count(.request) == 20 && scene.closeCount == 0)
+    }
+
+    @Test(arguments: [true, false]) func uselessConnectionIsReplacedOnce(isSilent: Bool) throws {
+        var scene = try Scene(identities: 20)
+        scene.leader = .none
+        try scene.answer()
+        for _ in 0..<36 {
+            if isSilent { try scene.turn(after: .milliseconds(50)) } else { try scene.answer(after: .milliseconds(50)) }
+        }
+        #expect(scene.closeCount == 1 && scene.dialCount == 2)
+    }
+
+    @Test func processedBytesAreAcknowledged() throws {
+        var scene = try Scene(identities: 1)
+        for _ in 0..<3 { try scene.answer() }
+        scene.send(on: scene.channels[1]) { bytes in
+            let start = ResponseHeader(correlation: CorrelationID(0), logTime: .zero, kind: .unknown).begin(in: &bytes)
+            bytes += [UInt8](repeating: 0, count: 2 * ChannelHeader.acknowledgedBytes)
+            FrameWriter.finish(at: start, in: &bytes)
+        }
+        try scene.turn()
+        #expect(scene.acknowledgements == 2)
+    }
+}

@@ -1,0 +1,282 @@
+import LeaseModel
+import LeaseStateMachine
+import LeaseholdBase
+import LeaseholdReplica
+import LeaseholdWire
+import Testing
+
+/// Many identities on one connection.
+struct ChannelTests {
+    /// What a channel has received.
+    private enum Message: Equatable {
+        case identified(String)
+        case refused(ConnectionErrorCode?)
+        case response(ResponseKind)
+        case closed
+        case other(FrameKind)
+    }
+
+    /// A node, an administrator, and the connection of a gateway. The secrets 1 and 2 identify `client/1` and `client/2`.
+    private struct Scene {
+        static let administrator = ConnectionID(slot: 3, generation: 1)
+        var node: SingleNode
+        var tokens: [BearerTokenID] = []
+        private var sequence: UInt64 = 0
+
+        init(gateway: String = "admin/gateway") throws {
+            node = try SingleNode(journalBytesMax: 16 << 20)
+            try connect(Self.administrator.slot, as: "admin/ana")
+            for secret in [1, 2] as [UInt8] {
+                let change = BearerTokenChange.create(try Self.hash([secret]), principal: "client/\(secret)", note: "")
+                administer(.changeBearerTokens(change))
+                if case .bearerToken(.created(let id))? = try node.takeResponses().first?.outcome().0 {
+                    tokens.append(id)
+                }
+            }
+            try connect(4, as: gateway)
+        }
+
+        static func hash(_ secret: [UInt8]) throws -> BearerTokenHash {
+            let bytes = [UInt8](repeating: secret[0], count: BearerTokenHash.byteCount)
+            let hash = BearerTokenHash(bytes.span.bytes)
+            return try #require(hash)
+        }
+
+        mutating func connect(_ slot: Int, as principal: String) throws {
+            node.client = ConnectionID(slot: slot, generation: 1)
+            node.connectClient(as: try #require(Principal(principal)))
+        }
+
+        mutating func administer(_ operation: Command.Operation) {
+            sequence += 1
+            let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
+            let header = RequestHeader(
+                request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
+                principal: "admin/ana")
+            let frame = node.frame(Command(header, operation), correlation: 7)
+            _ = node.replica.received(Self.administrator, frame.span.bytes, now: node.now)
+            node.runTurn()
+        }
+
+        /// Stores leases until a page of them has more than 512 KiB.
+        mutating func fillPage() {
+            let value = [UInt8](repeating: 7, count: Limits.valueBytes)
+            for number in 1...140 {
+                administer(.acquire(Acquire(name: "jobs/\(number)", holder: "h", ttl: .seconds(600), value: value)))
+            }
+        }
+
+        mutating func send(_ action: ChannelHeader.Action, _ number: UInt64, _ frames: [UInt8] = []) {
+            var bytes: [UInt8] = []
+            ChannelHeader(action, number: number, byteCount: frames.count).encodeFrame(into: &bytes)
+            node.receiveFromClient(bytes + frames)
+        }
+
+        mutating func open(_ number: UInt64, _ credential: ClientCredential?) {
+            var hello: [UInt8] = []
+            ClientHello(instance: ClientInstance(100 + number), credential: credential).encodeFrame(into: &hello)
+            send(.open, number, hello)
+        }
+
+        /// Opens the channels 1 and 2 with the tokens of these numbers.
+        mutating func openBoth() throws {
+            for number in [1, 2] as [UInt8] { open(UInt64(number), .bearerToken([number])) }
+            #expect(try turn() == [1: [.identified("client/1")], 2: [.identified("client/2")]])
+        }
+
+        mutating func request(_ operation: RequestOperation, _ body: [UInt8] = [], on number: UInt64) {
+            var frame: [UInt8] = []
+            _ = ClientRequestHeader(correlation: CorrelationID(5), timeout: .seconds(5), operation: operation)
+                .encodeFrame(body: body.span.bytes, into: &frame)
+            send(.data, number, frame)
+        }
+
+        mutating func list(isStale: Bool = false, on number: UInt64) {
+            var body: [UInt8] = []
+            ListRequest.encode(prefix: "jobs/", after: "", limit: 0, stale: isStale, into: &body)
+            request(.list, body, on: number)
+        }
+
+        /// Runs two turns. Returns what has arrived by channel, and under zero what belongs to none.
+        mutating func turn() throws -> [UInt64: [Message]] {
+            for case .hashBearerToken(let id, let range) in node.replica.effects {
+                #expect(node.replica.transport(of: id) == node.client)
+                node.replica.bearerTokenHashed(id, try Self.hash(Array(node.replica.outgoing[range])))
+            }
+            for _ in 0..<2 { node.runTurn() }
+            let bytes = exchange(&node.received, with: [])
+            var (rest, number, messages) = (bytes.span.bytes, UInt64(0), [UInt64: [Message]]())
+            while case .frame(let header, let range, let length) = FrameParser.next(in: rest) {
+                let body = rest.extracting(range)
+                if header.kind == .channel {
+                    let header = try ChannelHeader(decoding: body)
+                    if header.action == .data {
+                        number = header.number
+                    } else {
+                        messages[header.number, default: []].append(.closed)
+                    }
+                } else {
+                    messages[exchange(&number, with: 0), default: []].append(try Self.message(header.kind, body))
+                }
+                rest = rest.extracting(length..<rest.byteCount)
+            }
+            return messages
+        }
+
+        private static func message(_ kind: FrameKind, _ body: RawSpan) throws -> Message {
+            switch kind {
+            case .serverHello: return .identified(try ServerHello(decoding: body).principal)
+            case .connectionError: return .refused(try ConnectionErrorMessage(decoding: body).code)
+            case .response: return .response(try ClientResponseView(decoding: body).header.kind)
+            default: return .other(kind)
+            }
+        }
+
+        /// Checks that the channel 1 has ended with these messages, and that the channel 2 is still served.
+        mutating func expectOnlyFirstEnded(with messages: [Message]) throws {
+            for number in [1, 2] as [UInt64] { request(.status, on: number) }
+            #expect(try turn() == [1: messages + [.closed], 2: [.response(.status)]])
+            #expect(node.replica.channelCount == 1)
+        }
+    }
+
+    @Test(arguments: ["admin/gateway", "node/1", ""]) func channelNeverGetsThePrincipalOfItsCarrier(gateway: String)
+        throws
+    {
+        var scene = try Scene(gateway: gateway)
+        scene.open(1, nil)
+        #expect(try scene.turn() == [1: [.refused(.authentication), .closed]])
+    }
+
+    @Test(arguments: ["admin/gateway", "client/gateway", "", "node/1"]) func onlyAMemberAssertsAPrincipal(
+        gateway: String
+    ) throws {
+        var scene = try Scene(gateway: gateway)
+        scene.open(1, .verifiedByMember(try #require(Principal("admin/bob"))))
+        let expected: [Message] =
+            gateway == "node/1" ? [.identified("admin/bob")] : [.refused(.authentication), .closed]
+        #expect(try scene.turn() == [1: expected])
+    }
+
+    @Test func assertedPrincipalOfANodeOpensNoChannels() throws {
+        var scene = try Scene(gateway: "node/1")
+        let member = try #require(Principal("node/1"))
+        scene.node.client = ConnectionID(slot: 8, generation: 1)
+        scene.node.replica.accepted(scene.node.client, on: .client, as: member, now: scene.node.now)
+        var hello: [UInt8] = []
+        ClientHello(instance: ClientInstance(3), credential: .verifiedByMember(member)).encodeFrame(into: &hello)
+        scene.node.receiveFromClient(hello)
+        scene.open(1, .verifiedByMember(member))
+        #expect(try scene.turn() == [0: [.identified("node/1"), .refused(.kind)]])
+    }
+
+    @Test func channelHasOnlyTheRightsOfItsToken() throws {
+        var scene = try Scene()
+        try scene.openBoth()
+        scene.request(.rights, on: 1)
+        scene.open(3, .bearerToken([9]))
+        #expect(try scene.turn() == [1: [.response(.invalidRequest)], 3: [.refused(.authentication), .closed]])
+    }
+
+    @Test func numberOfAChannelMeansNothingOnAnotherConnection() throws {
+        var scene = try Scene()
+        try scene.openBoth()
+        try scene.connect(5, as: "admin/gateway")
+        scene.request(.status, on: 1)
+        scene.send(.close, 2)
+        #expect(try scene.turn().isEmpty && scene.node.replica.channelCount == 2)
+    }
+
+    @Test func blockEndsOnlyItsChannel() throws {
+        var scene = try Scene()
+        try scene.openBoth()
+        scene.administer(.changeRights(.block("client/1")))
+        try scene.expectOnlyFirstEnded(with: [.refused(.authentication)])
+    }
+
+    @Test func revocationEndsOnlyItsChannel() throws {
+        var scene = try Scene()
+        try scene.openBoth()
+        scene.administer(.changeBearerTokens(.revoke(scene.tokens[0])))
+        try scene.expectOnlyFirstEnded(with: [.refused(.authentication)])
+    }
+
+    @Test func watchThatLosesItsRightEndsOnlyItsChannel() throws {
+        var scene = try Scene()
+        try scene.openBoth()
+        var body: [UInt8] = []
+        WatchRequest.encode(.prefix("jobs/"), after: nil, into: &body)
+        for number in [1, 2] as [UInt64] { scene.request(.watch, body, on: number) }
+        #expect(try scene.turn() == [1: [.response(.watchStarted)], 2: [.response(.watchStarted)]])
+        let rule = RightsRule(principal: "client/2", right: .read, prefix: "jobs/")
+        scene.administer(.changeRights(.setRules([rule], replacing: 0)))
+        try scene.expectOnlyFirstEnded(with: [])
+        #expect(scene.node.replica.watchCount == 1)
+    }
+
+    @Test func invalidBytesEndOnlyTheirChannel() throws {
+        var (ping, nested): ([UInt8], [UInt8]) = ([], [])
+        Ping(correlation: CorrelationID(1)).encodeFrame(into: &ping)
+        ChannelHeader(.close, number: 2).encodeFrame(into: &nested)
+        let cases: [(ChannelHeader.Action, [UInt8], ConnectionErrorCode)] = [
+            (.data, ping.dropLast() + [9], .checksum), (.data, ping.dropLast(), .frameLength),
+            (.data, [], .frameLength),
+            (.data, nested, .kind), (.open, ping, .handshakeExpected),
+        ]
+        for (action, bytes, code) in cases {
+            var scene = try Scene()
+            try scene.openBoth()
+            scene.send(action, 1, bytes)
+            try scene.expectOnlyFirstEnded(with: [.refused(code)])
+        }
+    }
+
+    /// A gateway would take the refusal of a channel for that of its caller.
+    @Test func blockOfTheGatewayEndsItsChannelsWithoutRefusingThem() throws {
+        var scene = try Scene()
+        try scene.openBoth()
+        scene.administer(.changeRights(.block("admin/gateway")))
+        #expect(try scene.turn() == [0: [.refused(.authentication)]] && scene.node.replica.channelCount == 0)
+    }
+
+    @Test func openingIsLimitedInEachTurnAndTakesNoConnections() throws {
+        var scene = try Scene()
+        let (connections, share) = (scene.node.replica.clientConnectionCount, ReplicaLimits.channelHandshakes * 3 / 4)
+        for number in 1...UInt64(share) + 1 { scene.open(number, .bearerToken([1])) }
+        #expect(try scene.turn()[UInt64(share) + 1] == [.refused(.notReady), .closed])
+        #expect(scene.node.replica.channelCount == share && scene.node.replica.clientConnectionCount == connections)
+        scene.open(5_000, .bearerToken([1]))
+        #expect(try scene.turn() == [5_000: [.identified("client/1")]])
+        scene.node.replica.closed(scene.node.client, now: scene.node.now)
+        #expect(scene.node.replica.channelCount == 0)
+    }
+
+    @Test func channelThatIsBehindWaitsAndOthersDoNot() throws {
+        var scene = try Scene()
+        scene.fillPage()
+        try scene.openBoth()
+        for number in [1, 1, 2] as [UInt64] { scene.list(on: number) }
+        #expect(try scene.turn() == [1: [.response(.page)], 2: [.response(.page)]])
+        scene.list(isStale: true, on: 1)
+        #expect(try scene.turn() == [1: [.response(.refused)]])
+        for _ in 0..<8 { scene.send(.acknowledge, 1) }
+        #expect(try scene.turn() == [1: [.response(.page)]])
+    }
+
+    @Test func burstClosesTheChannelsThatCauseIt() throws {
+        var scene = try Scene()
+        scene.fillPage()
+        try scene.openBoth()
+        for number in 10..<30 as Range<UInt64> { scene.open(number, .bearerToken([1])) }
+        _ = try scene.turn()
+        scene.node.replica.setBackpressure(on: scene.node.client, true)
+        var answers: [[Message]] = []
+        for number in 10..<30 as Range<UInt64> {
+            scene.list(isStale: true, on: number)
+            answers.append(try scene.turn()[number] ?? [])
+        }
+        #expect(answers.first == [.response(.page)] && answers.last == [.closed])
+        scene.request(.status, on: 2)
+        #expect(try scene.turn() == [2: [.response(.status)]])
+    }
+}

@@ -2,9 +2,7 @@ internal import LeaseholdBase
 
 package enum Text {
     /// The bytes as a string. Invalid UTF-8 becomes replacement characters.
-    package static func string(_ bytes: RawSpan) -> String {
-        unsafe bytes.withUnsafeBytes { unsafe String(decoding: $0, as: UTF8.self) }
-    }
+    package static func string(_ bytes: RawSpan) -> String { String(bytes: bytes) }
 }
 
 extension RawSpan {

@@ -78,7 +78,7 @@ extension ByteReader {
     /// Reads a text with a two-byte length prefix. Throws if it is not valid UTF-8.
     mutating func prefixedText() throws(ByteDecodingError) -> String {
         let bytes = try slice(Int(try uint16()))
-        guard let text = unsafe bytes.withUnsafeBytes({ unsafe String(validating: $0, as: UTF8.self) }) else {
+        guard let text = String(validating: bytes) else {
             throw .invalid
         }
         return text

@@ -44,15 +44,3 @@ package enum ReservedNamespace: String, Sendable, CaseIterable {
         ReservedNamespace(of: name) != nil || name.hasPrefix(text: sessionPrefix)
     }
 }
-
-extension RawSpan {
-    /// Whether the bytes begin with a text in UTF-8.
-    package func hasPrefix(text: String) -> Bool {
-        var offset = 0
-        for byte in text.utf8 {
-            guard offset < byteCount, self[offset] == byte else { return false }
-            offset += 1
-        }
-        return true
-    }
-}

@@ -12,8 +12,11 @@ extension [UInt8] {
     /// Appends borrowed bytes.
     @inlinable public mutating func append(bytes: RawSpan) {
         guard bytes.byteCount > 0 else { return }
-        unsafe bytes.withUnsafeBytes { source in unsafe append(contentsOf: source) }
+        unsafe bytes.withUnsafeBytes { source in unsafe append(copying: source) }
     }
+
+    /// Appends a text in UTF-8.
+    package mutating func append(text: String) { text.withBytes { append(bytes: $0) } }
 
     /// Overwrites four existing bytes at an offset.
     @inlinable public mutating func overwrite(uint32 value: UInt32, at offset: Int) {
@@ -32,6 +35,16 @@ extension [UInt8] {
     }
 
     @inlinable mutating func appendInteger<Value: FixedWidthInteger & BitwiseCopyable>(_ value: Value) {
-        unsafe Swift.withUnsafeBytes(of: value) { source in unsafe append(contentsOf: source) }
+        unsafe Swift.withUnsafeBytes(of: value) { source in unsafe append(copying: source) }
+    }
+
+    /// Half the cost of `append(contentsOf:)`. Inlined, so that the copy of an integer is one instruction.
+    @inlinable @inline(__always) mutating func append(copying source: UnsafeRawBufferPointer) {
+        append(addingCapacity: source.count) { output in
+            unsafe output.withUnsafeMutableBufferPointer { target, count in
+                unsafe UnsafeMutableRawBufferPointer(target).copyMemory(from: source)
+                count = source.count
+            }
+        }
     }
 }

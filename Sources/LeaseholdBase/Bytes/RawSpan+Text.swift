@@ -1,4 +1,44 @@
+extension String {
+    /// Calls a closure with the UTF-8 of the text. A loop over them costs a third of one over `utf8`.
+    @inlinable @inline(__always) package func withBytes<Result>(_ body: (RawSpan) -> Result) -> Result {
+        let bytes = utf8
+        return unsafe body(bytes.span.bytes)
+    }
+
+    /// Copies UTF-8. Invalid bytes become replacement characters.
+    package init(bytes: RawSpan) { self = unsafe bytes.withUnsafeBytes { unsafe String(decoding: $0, as: UTF8.self) } }
+
+    /// Copies UTF-8. Nil if it is invalid.
+    package init?(validating bytes: RawSpan) {
+        // `String(validating:as:)` is not specialized, and costs 700 instructions more. A repair changes the bytes.
+        self.init(bytes: bytes)
+        guard withBytes({ $0.hasSameBytes(as: bytes) }) else { return nil }
+    }
+}
+
 extension RawSpan {
+    /// The offset of the first byte from a start that satisfies a condition.
+    @inlinable @inline(__always) package func firstOffset(from start: Int = 0, where condition: (UInt8) -> Bool) -> Int?
+    {
+        var offset = start
+        while offset < byteCount {
+            if condition(self[offset]) { return offset }
+            offset &+= 1
+        }
+        return nil
+    }
+
+    /// Whether all bytes satisfy a condition.
+    @inlinable @inline(__always) package func allSatisfy(_ condition: (UInt8) -> Bool) -> Bool {
+        firstOffset { !condition($0) } == nil
+    }
+
+    /// Whether the bytes begin with a text in UTF-8.
+    @usableFromInline package func hasPrefix(text: String) -> Bool { text.withBytes { hasPrefix($0) } }
+
+    /// Whether the bytes are a text in UTF-8.
+    @inlinable package func equals(text: String) -> Bool { byteCount == text.utf8.count && hasPrefix(text: text) }
+
     /// Whether the bytes are valid UTF-8 (Unicode 15, table 3-7) without control characters (U+0000 to U+001F and
     /// U+007F to U+009F).
     /// - Complexity: O(n), without allocating memory.

@@ -140,14 +140,18 @@
     @inlinable public static var uninitialized: ClusterID { ClusterID(high: 0, low: 0) }
 
     /// 32 hexadecimal digits.
-    public var description: String { hexadecimal(high) + hexadecimal(low) }
+    public var description: String {
+        String(maxBytes: 32) { text in
+            text.append(hexadecimal: high, digits: 16)
+            text.append(hexadecimal: low, digits: 16)
+        }
+    }
 }
 
 /// Returns the last hexadecimal digits of a number, with leading zeros.
 /// - Parameter digits: From 1 to 16.
 public func hexadecimal(_ value: UInt64, digits: Int = 16) -> String {
-    let text = String(value & (.max >> UInt64(64 - 4 * digits)), radix: 16)
-    return String(repeating: "0", count: digits - text.utf8.count) + text
+    String(maxBytes: digits) { $0.append(hexadecimal: value, digits: digits) }
 }
 
 /// The value of a hexadecimal digit in ASCII. Nil for any other byte.

@@ -13,15 +13,15 @@ extension JSON {
     /// Parses the only value in a UTF-8 text. Numbers must be integers, values may be nested 8 deep, and an object may have 256 members.
     /// Objects with more than 16 members may have 1,024 together.
     package init(parsing bytes: ArraySlice<UInt8>) throws(SyntaxError) {
-        var parser = Parser(bytes)
+        var parser = unsafe Parser(bytes.span.bytes)
         self = try parser.parse()
     }
 }
 
-private struct Parser {
-    private let bytes: ArraySlice<UInt8>
-    private var position: Int
-    /// The bytes of the current string.
+private struct Parser: ~Escapable {
+    private let bytes: RawSpan
+    private var position = 0
+    /// The bytes of the current string, unless it is plain ASCII.
     private var content: [UInt8] = []
     private static let maxDepth = 8
     private static let maxMembers = 256
@@ -32,12 +32,12 @@ private struct Parser {
     private static let integerLimit = Int128.max / 10
     /// Up to this number of keys, comparing each pair is faster than sorting them.
     private static let maxComparedKeys = 16
+    /// In a text up to this length, each object begins with room for several members. A longer one would waste too much.
+    private static let maxShortTextBytes = 4_096
     private static let words = [("null", JSON.null), ("true", .bool(true)), ("false", .bool(false))]
 
-    init(_ bytes: ArraySlice<UInt8>) {
-        self.bytes = bytes
-        position = bytes.startIndex
-    }
+    @_lifetime(copy bytes)
+    init(_ bytes: RawSpan) { self.bytes = bytes }
 
     mutating func parse() throws(JSON.SyntaxError) -> JSON {
         let value = try parseValue(depth: 0)
@@ -46,10 +46,10 @@ private struct Parser {
     }
 
     private func error(_ message: String) -> JSON.SyntaxError {
-        JSON.SyntaxError(message: message, offset: position - bytes.startIndex)
+        JSON.SyntaxError(message: message, offset: position)
     }
 
-    private func peek() -> UInt8? { position < bytes.endIndex ? bytes[position] : nil }
+    private func peek() -> UInt8? { position < bytes.byteCount ? bytes[position] : nil }
 
     /// The next byte after white space.
     private var next: UInt8? {
@@ -86,7 +86,7 @@ private struct Parser {
     }
 
     private mutating func parseWord() throws(JSON.SyntaxError) -> JSON {
-        for (word, value) in Self.words where bytes[position...].starts(with: word.utf8) {
+        for (word, value) in Self.words where bytes.extracting(droppingFirst: position).hasPrefix(text: word) {
             position += word.utf8.count
             return value
         }
@@ -111,16 +111,20 @@ private struct Parser {
 
     private mutating func parseString() throws(JSON.SyntaxError) -> String {
         position += 1
+        if let end = bytes.firstOffset(from: position, where: { !$0.isPlainInJSON }), bytes[end] == UInt8(ascii: "\"") {
+            defer { position = end + 1 }
+            return String(bytes: bytes.extracting(position..<end))
+        }
         content.removeAll(keepingCapacity: true)
         while let byte = peek() {
             switch byte {
             case UInt8(ascii: "\""):
-                guard let text = String(validating: content, as: UTF8.self) else {
+                guard let text = unsafe String(validating: content.span.bytes) else {
                     throw error("a string is not valid UTF-8")
                 }
                 position += 1
                 return text
-            case UInt8(ascii: "\\"): UTF8.encode(try parseEscape()) { content.append($0) }
+            case UInt8(ascii: "\\"): content += try parseEscape().utf8
             case 0..<0x20: throw error("a string contains a control character")
             default:
                 content.append(byte)
@@ -133,7 +137,7 @@ private struct Parser {
     /// Parses an escape sequence, or two for a character outside the basic plane.
     private mutating func parseEscape() throws(JSON.SyntaxError) -> Unicode.Scalar {
         var (length, scalar): (Int, Unicode.Scalar?) = (2, nil)
-        switch bytes[position...].dropFirst().first {
+        switch position + 1 < bytes.byteCount ? bytes[position + 1] : nil {
         case UInt8(ascii: "\""): scalar = "\""
         case UInt8(ascii: "\\"): scalar = "\\"
         case UInt8(ascii: "/"): scalar = "/"
@@ -159,11 +163,11 @@ private struct Parser {
 
     /// The code unit of an escape sequence such as `\u00e9` at an index. Nil if there is none.
     private func codeUnit(at start: Int) -> UInt16? {
-        guard start + 6 <= bytes.endIndex, bytes[start] == UInt8(ascii: "\\"), bytes[start + 1] == UInt8(ascii: "u")
+        guard start + 6 <= bytes.byteCount, bytes[start] == UInt8(ascii: "\\"), bytes[start + 1] == UInt8(ascii: "u")
         else { return nil }
         var unit: UInt16 = 0
-        for byte in bytes[(start + 2)..<(start + 6)] {
-            guard let digit = hexadecimalDigit(byte) else { return nil }
+        for offset in start + 2..<start + 6 {
+            guard let digit = hexadecimalDigit(bytes[offset]) else { return nil }
             unit = unit << 4 | UInt16(digit)
         }
         return unit
@@ -182,6 +186,7 @@ private struct Parser {
         position += 1
         var members: [JSON.Member] = []
         if consume("}") { return members }
+        if bytes.byteCount <= Self.maxShortTextBytes { members.reserveCapacity(8) }
         repeat {
             guard next == UInt8(ascii: "\"") else { throw error("expected a key") }
             guard members.count < Self.maxMembers else {
@@ -201,7 +206,7 @@ private struct Parser {
     /// - Complexity: O(n log n) comparisons.
     private static func duplicateKey(in members: [JSON.Member]) -> String? {
         guard members.count > maxComparedKeys else {
-            return members.indices.first { index in members[..<index].contains { $0.key == members[index].key } }
+            return members.indices.first { index in (0..<index).contains { members[$0].key == members[index].key } }
                 .map { members[$0].key }
         }
         let keys = members.map(\.key).sorted()

@@ -17,7 +17,9 @@ package enum JSON: Sendable {
     package static func decimalString(_ value: UInt64) -> JSON { .string(String(value)) }
 
     /// An integer, clamped to the range of `Int64`, which most JSON readers support.
-    package static func number(_ value: some BinaryInteger) -> JSON { .integer(Int128(Int64(clamping: value))) }
+    package static func number(_ value: some BinaryInteger) -> JSON {
+        .integer(Int128(Int64(clamping: value)))
+    }
 
     /// The value, or null.
     package static func nullable(_ value: JSON?) -> JSON { value ?? .null }
@@ -44,10 +46,15 @@ package enum JSON: Sendable {
             if !isCompact { bytes.append(UInt8(ascii: " ")) }
         }
         switch self {
-        case .null: bytes += "null".utf8
-        case .bool(let value): bytes += (value ? "true" : "false").utf8
-        case .integer(let value): bytes += (Int64(exactly: value).map { String($0) } ?? String(value)).utf8
-        case .thousandths(let value): bytes += Self.decimal(value).utf8
+        case .null: bytes.append(text: "null")
+        case .bool(let value): bytes.append(text: value ? "true" : "false")
+        case .integer(let value):
+            if let value = UInt64(exactly: value) {
+                bytes.append(decimal: value)
+            } else {
+                bytes.append(text: String(value))
+            }
+        case .thousandths(let value): bytes.append(text: Self.decimal(value))
         case .string(let value): bytes.append(jsonString: value)
         case .array(let values):
             bytes.append(UInt8(ascii: "["))
@@ -80,11 +87,10 @@ package enum JSON: Sendable {
 extension JSON {
     /// The value of a key of an object. Nil if this is no object, or if the key is missing or null.
     package subscript(key: String) -> JSON? {
-        guard case .object(let members) = self, let value = members.first(where: { $0.key == key })?.value else {
-            return nil
-        }
-        if case .null = value { return nil }
-        return value
+        guard case .object(let members) = self, let index = members.indices.first(where: { members[$0].key == key })
+        else { return nil }
+        if case .null = members[index].value { return nil }
+        return members[index].value
     }
 
     /// The text of a string. Nil for other values.
@@ -92,7 +98,10 @@ extension JSON {
 
     /// An object with the members that have a value.
     package static func object(omittingNil members: [(key: String, value: JSON?)]) -> JSON {
-        .object(members.compactMap { member in member.value.map { (member.key, $0) } })
+        var present: [Member] = []
+        present.reserveCapacity(members.count)
+        for case (let key, let value?) in members { present.append((key, value)) }
+        return .object(present)
     }
 
     /// This value with a JSON merge patch applied (RFC 7386).

@@ -29,26 +29,20 @@ extension [UInt8] {
     /// Appends UTF-8 text as a JSON string. Escapes all controls, because people read JSON in terminals.
     package mutating func append(jsonString text: RawSpan) {
         append(UInt8(ascii: "\""))
-        var (copied, offset) = (0, 0)
-        while offset < text.byteCount {
-            guard let (value, length) = text.scalarToEscape(at: offset) else {
-                offset += 1
-                continue
-            }
+        var (copied, start) = (0, 0)
+        while let offset = text.firstOffset(from: start, where: { !$0.isPlainInJSON }) {
+            start = offset + 1
+            guard let (value, length) = text.scalarToEscape(at: offset) else { continue }
             if copied < offset { append(bytes: text.extracting(copied..<offset)) }
             append(jsonEscape: value)
-            offset += length
-            copied = offset
+            (copied, start) = (offset + length, offset + length)
         }
         append(bytes: text.extracting(copied..<text.byteCount))
         append(UInt8(ascii: "\""))
     }
 
     /// Appends a text as a JSON string.
-    package mutating func append(jsonString text: String) {
-        let bytes = text.utf8
-        unsafe append(jsonString: bytes.span.bytes)
-    }
+    package mutating func append(jsonString text: String) { text.withBytes { append(jsonString: $0) } }
 
     private mutating func append(jsonEscape scalar: Unicode.Scalar) {
         append(UInt8(ascii: "\\"))
@@ -59,12 +53,14 @@ extension [UInt8] {
         case "\t": append(UInt8(ascii: "t"))
         default:
             append(UInt8(ascii: "u"))
-            for shift in stride(from: 12, through: 0, by: -4) {
-                let digit = UInt8(scalar.value >> UInt32(shift) & 0xF)
-                append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10)
-            }
+            append(addingCapacity: 4) { $0.append(hexadecimal: UInt64(scalar.value), digits: 4) }
         }
     }
+}
+
+extension UInt8 {
+    /// Whether the byte is printable ASCII that stands for itself in a JSON string.
+    var isPlainInJSON: Bool { (0x20..<0x7F).contains(self) && self != UInt8(ascii: "\"") && self != UInt8(ascii: "\\") }
 }
 
 extension RawSpan {

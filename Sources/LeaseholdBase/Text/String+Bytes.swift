@@ -11,15 +11,15 @@
 
 extension String {
     /// Whether two texts have the same bytes.
-    package static func == (left: String, right: String) -> Bool {
-        left.utf8.count == right.utf8.count && left.commonPrefixCount(with: right) == left.utf8.count
+    @inlinable package static func == (left: String, right: String) -> Bool {
+        left.utf8.count == right.utf8.count && left.hasPrefix(right)
     }
 
     /// Whether two texts have different bytes.
-    package static func != (left: String, right: String) -> Bool { !(left == right) }
+    @inlinable package static func != (left: String, right: String) -> Bool { !(left == right) }
 
     /// Matches the cases of a `switch` by their bytes.
-    package static func ~= (pattern: String, text: String) -> Bool { pattern == text }
+    @inlinable package static func ~= (pattern: String, text: String) -> Bool { pattern == text }
 
     /// Orders texts by their bytes.
     package static func < (left: String, right: String) -> Bool {
@@ -39,15 +39,25 @@ extension String {
     }
 
     /// Whether the text begins with the bytes of another one.
-    package func hasPrefix(_ prefix: String) -> Bool { commonPrefixCount(with: prefix) == prefix.utf8.count }
+    @usableFromInline package func hasPrefix(_ prefix: String) -> Bool { withBytes { $0.hasPrefix(text: prefix) } }
 
     /// Whether the text ends with the bytes of another one.
-    package func hasSuffix(_ suffix: String) -> Bool { utf8.suffix(suffix.utf8.count).elementsEqual(suffix.utf8) }
+    package func hasSuffix(_ suffix: String) -> Bool {
+        withBytes { $0.extracting(last: suffix.utf8.count).equals(text: suffix) }
+    }
 
     /// Whether the text contains the bytes of another one.
     /// - Complexity: O(n × m), so the part must be a constant.
     package func contains(_ part: String) -> Bool {
-        part.isEmpty || utf8.indices.contains { utf8[$0...].starts(with: part.utf8) }
+        guard let first = part.utf8.first else { return true }
+        return withBytes { bytes in
+            var start = 0
+            while let offset = bytes.firstOffset(from: start, where: { $0 == first }) {
+                if bytes.extracting(droppingFirst: offset).hasPrefix(text: part) { return true }
+                start = offset + 1
+            }
+            return false
+        }
     }
 
     /// The text after a prefix. Nil if it has another beginning.
@@ -64,17 +74,29 @@ extension String {
     package func split(
         at separator: Unicode.Scalar, maxSplits: Int = .max, omittingEmptySubsequences: Bool = true
     ) -> [String] {
-        Array(utf8)
-            .split(
-                separator: UInt8(ascii: separator), maxSplits: maxSplits,
-                omittingEmptySubsequences: omittingEmptySubsequences
-            )
-            .map { String(decoding: $0, as: UTF8.self) }
+        let separator = UInt8(ascii: separator)
+        return withBytes { bytes in
+            var (parts, start): ([String], Int) = ([], 0)
+            parts.reserveCapacity(8)
+            while start <= bytes.byteCount {
+                let next = parts.count < maxSplits ? bytes.firstOffset(from: start) { $0 == separator } : nil
+                let end = next ?? bytes.byteCount
+                if end > start || !omittingEmptySubsequences {
+                    parts.append(String(bytes: bytes.extracting(start..<end)))
+                }
+                start = end + 1
+            }
+            return parts
+        }
     }
 
     /// The text before the first occurrence of an ASCII character, or all of it.
     package func prefix(before separator: Unicode.Scalar) -> String {
-        String(decoding: utf8.prefix { $0 != UInt8(ascii: separator) }, as: UTF8.self)
+        let separator = UInt8(ascii: separator)
+        return withBytes { bytes in
+            guard let end = bytes.firstOffset(where: { $0 == separator }) else { return self }
+            return String(bytes: bytes.extracting(first: end))
+        }
     }
 
     /// The texts on both sides of the last occurrence of an ASCII character. Nil if there is none.
@@ -91,14 +113,18 @@ extension String {
     }
 
     /// The text with its ASCII letters in lower case.
-    package var asciiLowercased: String { String(decoding: utf8.map(\.asciiLowercased), as: UTF8.self) }
+    package var asciiLowercased: String {
+        withBytes { bytes in
+            if bytes.allSatisfy({ $0 == $0.asciiLowercased }) { return self }
+            return String(maxBytes: bytes.byteCount) { text in
+                for offset in bytes.byteOffsets { text.append(bytes[offset].asciiLowercased) }
+            }
+        }
+    }
 
     /// Whether the text consists of ASCII letters, digits and some other ASCII characters.
     package func isAlphanumeric(or others: String) -> Bool {
-        utf8.allSatisfy { byte in
-            (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte.asciiLowercased) || byte.isDigit
-                || others.utf8.contains(byte)
-        }
+        withBytes { $0.allSatisfy { byte in byte.isAlphanumeric || others.utf8.contains(byte) } }
     }
 
     /// The lines of a file, without a byte order mark. A line ends with LF, CR LF or CR.
@@ -111,10 +137,17 @@ extension String {
 
 extension UInt8 {
     /// The byte, or its lower case if it is an ASCII letter.
-    package var asciiLowercased: UInt8 { (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(self) ? self | 0x20 : self }
+    @inlinable package var asciiLowercased: UInt8 {
+        (UInt8(ascii: "A")...UInt8(ascii: "Z")).contains(self) ? self | 0x20 : self
+    }
 
     /// Whether the byte is an ASCII digit.
-    package var isDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
+    @inlinable package var isDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
+
+    /// Whether the byte is an ASCII letter or digit.
+    @inlinable package var isAlphanumeric: Bool {
+        (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(asciiLowercased) || isDigit
+    }
 }
 
 extension String? {
@@ -147,13 +180,13 @@ extension [String] {
 
 extension Collection<String> {
     /// Whether a text has the same bytes.
-    package func contains(_ text: String) -> Bool { contains { $0 == text } }
+    @inlinable package func contains(_ text: String) -> Bool { contains { $0 == text } }
 
     /// The index of the first text with the same bytes.
     package func firstIndex(of text: String) -> Index? { firstIndex { $0 == text } }
 
     /// Whether the first texts have the same bytes as these.
-    package func starts(with texts: [String]) -> Bool { starts(with: texts) { $0 == $1 } }
+    @inlinable package func starts(with texts: [String]) -> Bool { starts(with: texts) { $0 == $1 } }
 
     /// The texts in the order of their bytes.
     /// - Complexity: O(n log n) comparisons.

@@ -4,32 +4,47 @@
 /// invalid. Returns nil if the text is invalid or longer than 64 bytes, or if the duration overflows.
 /// - Parameter resolution: The duration must be a multiple of this. Most of the protocol counts milliseconds.
 package func parseDuration(_ text: String, resolution: Nanoseconds = .milliseconds(1)) -> Nanoseconds? {
-    var rest = Array(text.utf8.prefix(maxDurationBytes + 1))[...]
-    guard (1...maxDurationBytes).contains(rest.count) else { return nil }
-    var total: Int128 = 0
-    while !rest.isEmpty {
-        let number = rest.prefix(while: isPartOfNumber)
-        let name = rest.dropFirst(number.count).prefix { !isPartOfNumber($0) }
-        rest = rest.dropFirst(number.count + name.count)
-        let parts = number.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
-        // With this few digits, no product overflows.
-        guard number.count <= 21, parts.count <= 2, let unit = nanoseconds(inUnit: name),
-            let digits = Int128(String(decoding: parts.joined(), as: UTF8.self))
-        else { return nil }
-        total += parts.dropFirst().joined().reduce(digits * unit) { value, _ in value / 10 }
-    }
-    guard let count = Int64(exactly: total), count.isMultiple(of: resolution.rawValue) else { return nil }
+    guard (1...maxDurationBytes).contains(text.utf8.count), let total = text.withBytes({ nanoseconds(in: $0) }),
+        let count = Int64(exactly: total), count.isMultiple(of: resolution.rawValue)
+    else { return nil }
     return Nanoseconds(count)
 }
 
 private var maxDurationBytes: Int { 64 }
 
-private func isPartOfNumber(_ byte: UInt8) -> Bool {
-    byte == UInt8(ascii: ".") || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
+private func nanoseconds(in text: RawSpan) -> Int128? {
+    var (total, start): (Int128, Int) = (0, 0)
+    while start < text.byteCount {
+        // With this few digits, no product overflows.
+        guard let unitStart = text.firstOffset(from: start, where: { !isPartOfNumber($0) }), unitStart - start <= 21
+        else { return nil }
+        let end = text.firstOffset(from: unitStart, where: isPartOfNumber) ?? text.byteCount
+        guard let unit = nanoseconds(inUnit: String(bytes: text.extracting(unitStart..<end))),
+            let part = product(of: text.extracting(start..<unitStart), unit)
+        else { return nil }
+        (total, start) = (total + part, end)
+    }
+    return total
 }
 
-private func nanoseconds(inUnit name: ArraySlice<UInt8>) -> Int128? {
-    switch String(decoding: name, as: UTF8.self) {
+private func isPartOfNumber(_ byte: UInt8) -> Bool { byte == UInt8(ascii: ".") || byte.isDigit }
+
+/// A decimal number times a unit, rounded down. Nil without a digit, or with several points.
+private func product(of number: RawSpan, _ unit: Int128) -> Int128? {
+    var (digits, divisor): (Int128?, Int128?) = (nil, nil)
+    for offset in number.byteOffsets {
+        if number[offset].isDigit {
+            digits = (digits ?? 0) * 10 + Int128(number[offset] - UInt8(ascii: "0"))
+            divisor? *= 10
+        } else if exchange(&divisor, with: 1) != nil {
+            return nil
+        }
+    }
+    return digits.map { $0 * unit / (divisor ?? 1) }
+}
+
+private func nanoseconds(inUnit name: String) -> Int128? {
+    switch name {
     case "ns": 1
     case "us", "µs": 1_000
     case "ms": 1_000_000

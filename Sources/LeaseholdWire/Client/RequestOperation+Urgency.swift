@@ -35,6 +35,6 @@ extension RequestOperation {
         guard let request = try? RecordsRequest(decoding: body), !request.isPrefix, !request.isStale else {
             return false
         }
-        return unsafe ReservedNamespace.isReadBeforeRenewal(Array(request.name.utf8).span.bytes)
+        return request.name.withBytes { ReservedNamespace.isReadBeforeRenewal($0) }
     }
 }

@@ -14,7 +14,7 @@ extension ByteReader {
     mutating func text(count: Int, upTo limit: Int) throws(ByteDecodingError) -> String {
         guard count <= limit else { throw .invalid }
         let slice = try slice(count)
-        guard let text = unsafe slice.withUnsafeBytes({ unsafe String(validating: $0, as: UTF8.self) }) else {
+        guard let text = String(validating: slice) else {
             throw .invalid
         }
         return text

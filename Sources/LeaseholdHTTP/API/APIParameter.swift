@@ -78,13 +78,14 @@ package struct APIParameter: Sendable {
 
 /// The parameters of one request.
 struct APIArguments {
-    private let values: [JSON.Member]
+    private let object: JSON
     /// Whether the values come from the query and the header, where numbers and Booleans are text too.
     private let isText: Bool
 
     /// Reads the query or the body. Refuses unknown keys, because a misspelled one would silently have no effect.
     init(_ request: HTTPRequest, _ route: APIRoute) throws(HTTPError) {
         let query = try HTTPQuery(request).pairs
+        let values: [JSON.Member]
         isText = !route.hasJSONBody
         if route.hasJSONBody {
             guard query.isEmpty else { throw .usage("\(route.path) takes its parameters in the body, as JSON") }
@@ -98,17 +99,21 @@ struct APIArguments {
             }
             values = (query + fields).map { ($0.name, .string($0.value)) }
         }
-        var names: [String] = []
-        for (name, _) in values {
-            guard route.parameters.contains(where: { $0.name == name }) || route.hasName && name == "name" else {
-                let known = route.parameters.map(\.name).joined(separator: ", ")
+        object = .object(values)
+        let parameters = route.parameters
+        for index in values.indices {
+            let name = values[index].key
+            guard parameters.indices.contains(where: { parameters[$0].name == name }) || route.hasName && name == "name"
+            else {
+                let known = parameters.map(\.name).joined(separator: ", ")
                 throw .usage("unknown parameter '\(name)'; \(route.path) takes \(known.isEmpty ? "none" : known)")
             }
-            guard !names.contains(name) else { throw .usage("'\(name)' is given twice") }
-            names.append(name)
+            guard !(0..<index).contains(where: { values[$0].key == name }) else {
+                throw .usage("'\(name)' is given twice")
+            }
         }
-        for parameter in route.parameters where parameter.isRequired && value(parameter.name) == nil {
-            throw .usage("'\(parameter.name)' is missing: \(parameter.help)")
+        for index in parameters.indices where parameters[index].isRequired && value(parameters[index].name) == nil {
+            throw .usage("'\(parameters[index].name)' is missing: \(parameters[index].help)")
         }
     }
 
@@ -123,11 +128,7 @@ struct APIArguments {
     }
 
     /// The value of a parameter. Nil if it is missing or null.
-    func value(_ name: String) -> JSON? {
-        guard let value = values.first(where: { $0.key == name })?.value else { return nil }
-        if case .null = value { return nil }
-        return value
-    }
+    func value(_ name: String) -> JSON? { object[name] }
 
     func text(_ name: String) throws(HTTPError) -> String? {
         guard let value = value(name) else { return nil }

@@ -127,8 +127,7 @@ package enum APIRequest: Hashable, Sendable {
     }
 
     private static func validate(name: String) throws(HTTPError) {
-        let bytes = Array(name.utf8)
-        guard unsafe bytes.span.bytes.leaseNameError != nil else { return }
+        guard name.withBytes({ $0.leaseNameError != nil }) else { return }
         throw HTTPError(
             .badRequest, "name_invalid",
             "a lease name needs 1 to \(Limits.nameBytes) bytes of UTF-8 without control characters")
@@ -138,15 +137,15 @@ package enum APIRequest: Hashable, Sendable {
         _ name: String, _ arguments: APIArguments, caller: String
     ) throws(HTTPError) -> Acquire {
         var wait = Wait.none
-        if arguments.value("wait").map(\.text) == "\"forever\"" {
+        if arguments.value("wait")?.stringValue == "forever" {
             wait = .forever
         } else if let time = try arguments.duration("wait"), time > .zero {
             wait = .upTo(time)
         }
         var capacity: UInt32 = 1
-        if arguments.value("capacity").map(\.text) == "\"unlimited\"" {
+        if arguments.value("capacity")?.stringValue == "unlimited" {
             capacity = Limits.unlimited
-        } else if arguments.value("capacity").map(\.text) == "\"shared\"" {
+        } else if arguments.value("capacity")?.stringValue == "shared" {
             capacity = Limits.shared
         } else if let number = try arguments.number("capacity", in: 1...Int(Limits.unlimited) - 1) {
             capacity = UInt32(number)

@@ -32,7 +32,7 @@ package struct APIRoute: Sendable {
     package let result: String
 
     /// Whether a lease name follows the path.
-    package var hasName: Bool { path.hasSuffix("/") && path != "/" }
+    package let hasName: Bool
 
     /// Whether the parameters are a JSON object in the body. Otherwise they are in the query or in the header.
     package var hasJSONBody: Bool { method == .post }
@@ -43,6 +43,7 @@ package struct APIRoute: Sendable {
     ) {
         self.method = method
         self.path = path
+        hasName = path.hasSuffix("/") && path != "/"
         self.operation = operation
         self.summary = summary
         self.parameters = parameters
@@ -215,20 +216,28 @@ package struct APIRoute: Sendable {
     ]
 
     package static func find(_ request: HTTPRequest) throws(HTTPError) -> APIRoute {
-        let path = request.path
         // Proxies merge slashes in a path, so a name can be in the query instead.
-        let hasNameInQuery = !request.query.isEmpty && parseQuery(request.query)?.contains { $0.name == "name" } == true
-        var matching = all.filter { $0.hasName && hasNameInQuery && path.elementsEqual($0.path.utf8.dropLast()) }
-        if matching.isEmpty {
-            matching = all.filter { $0.hasName ? path.starts(with: $0.path.utf8) : path.elementsEqual($0.path.utf8) }
+        if !request.query.isEmpty, parseQuery(request.query)?.contains(where: { $0.name == "name" }) == true {
+            let path = String(bytes: request.pathBytes) + "/"
+            if let route = try find(request.method, where: { $0.hasName && $0.path == path }) { return route }
         }
-        guard !matching.isEmpty else {
+        let path = request.pathBytes
+        let route = try find(request.method) { $0.hasName ? path.hasPrefix(text: $0.path) : path.equals(text: $0.path) }
+        guard let route else {
             throw HTTPError(
                 .notFound, "not_found", "there is nothing here; GET \(prefix)openapi.json describes all paths")
         }
-        let method = request.method == .head ? .get : request.method
-        if let route = matching.first(where: { $0.method == method }) { return route }
-        throw .methodNotAllowed(matching[0].path, allowing: matching.map(\.method))
+        return route
+    }
+
+    /// Nil if no route has the path.
+    /// - Throws: If only routes for other methods have it.
+    private static func find(_ method: HTTPMethod, where hasPath: (APIRoute) -> Bool) throws(HTTPError) -> APIRoute? {
+        let method = method == .head ? .get : method
+        if let index = all.indices.first(where: { all[$0].method == method && hasPath(all[$0]) }) { return all[index] }
+        let others = all.filter(hasPath)
+        guard let first = others.first else { return nil }
+        throw .methodNotAllowed(first.path, allowing: others.map(\.method))
     }
 
     /// Returns the lease name after the path, or an empty text. It may contain slashes, with or without escape sequences.

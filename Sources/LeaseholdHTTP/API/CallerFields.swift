@@ -83,6 +83,7 @@ extension HTTPResponse {
     /// Adds what a caller needs for its next request ID, once a client has reached its cluster.
     mutating func addClusterFields(of core: borrowing ClientCore) {
         guard core.clusterID != .uninitialized else { return }
+        fields.reserveCapacity(fields.count + 2)
         fields.append(("Leasehold-Cluster", core.clusterID.description))
         fields.append(("Leasehold-Log-Time", String(core.newestLogTime.rawValue)))
     }

@@ -44,7 +44,8 @@ struct RenewCall: HTTPCall {
     private mutating func handle(
         _ renewed: [RenewedClaim], _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
-        let results = zip(request.claims, renewed).map { result(for: $0, $1, core, now) }
+        var results: [Result<JSON, HTTPError>] = []
+        for (claim, renewed) in zip(request.claims, renewed) { results.append(result(for: claim, renewed, core, now)) }
         let areWaiting = renewed.allSatisfy { if case .waiting = $0.status { true } else { false } }
         let response =
             request.isList

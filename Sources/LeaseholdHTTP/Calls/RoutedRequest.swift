@@ -8,8 +8,9 @@ package enum HTTPInterface: Hashable, Sendable {
 
     /// The interface that serves a request.
     package init(_ request: HTTPRequest) {
-        let first = request.path.dropFirst().prefix { $0 != UInt8(ascii: "/") }
-        switch String(decoding: first, as: UTF8.self) {
+        let path = request.pathBytes.extracting(droppingFirst: 1)
+        let end = path.firstOffset { $0 == UInt8(ascii: "/") } ?? path.byteCount
+        switch String(bytes: path.extracting(first: end)) {
         case "api", "apis", "openapi", "version": self = .kubernetes
         case "v1": self = .consul
         default: self = .leasehold
@@ -53,8 +54,7 @@ package enum RequestAccess: Hashable, Sendable {
         case .leasehold:
             let operation = try APIRoute.find(request).operation
             self = operation.isPublic ? .anybody : operation.needsRights ? .withRights : .identified
-        case .kubernetes:
-            self = KubernetesDiscovery.document(at: try request.pathComponents()) == nil ? .withRights : .identified
+        case .kubernetes: self = try KubernetesDiscovery.hasDocument(for: request) ? .identified : .withRights
         case .consul: self = ConsulRequest.isAboutAgent(request) ? .identified : .withRights
         }
         if self != .anybody, let refusal = policy.refusal(of: request) { throw refusal }

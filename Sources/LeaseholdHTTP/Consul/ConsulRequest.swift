@@ -18,9 +18,9 @@ package enum ConsulRequest: Sendable {
     init(_ request: HTTPRequest, caller: String) throws(HTTPError) {
         let query = try HTTPQuery(request)
         let method = request.method == .head ? .get : request.method
-        let keys = "/v1/kv/".utf8
-        if request.path.starts(with: keys) {
-            guard let key = percentDecode(request.path.dropFirst(keys.count)) else {
+        let keys = "/v1/kv/"
+        if request.pathBytes.hasPrefix(text: keys) {
+            guard let key = percentDecode(request.path.dropFirst(keys.utf8.count)) else {
                 throw .usage("the key cannot be decoded")
             }
             switch method {
@@ -48,7 +48,7 @@ package enum ConsulRequest: Sendable {
 
     /// Whether a request asks for ``document(_:)`` or ``leader``.
     static func isAboutAgent(_ request: HTTPRequest) -> Bool {
-        ["/v1/agent/self", "/v1/status/leader"].contains { request.path.elementsEqual($0.utf8) }
+        ["/v1/agent/self", "/v1/status/leader"].contains { request.pathBytes.equals(text: $0) }
     }
 
     /// What an agent says about itself. The status 1 means that it is alive.

@@ -2,6 +2,14 @@ internal import LeaseholdBase
 
 /// The documents from which kubectl and controller-runtime learn that the server has leases, and nothing else.
 enum KubernetesDiscovery {
+    /// - Throws: If the path cannot be decoded.
+    static func hasDocument(for request: HTTPRequest) throws(HTTPError) -> Bool {
+        // Nearly all requests are for leases, so their paths are not split.
+        let isForLeases = request.pathBytes.hasPrefix(text: "/apis/coordination.k8s.io/v1/namespaces/")
+        if isForLeases, !request.hasEscapesInPath { return false }
+        return document(at: try request.pathComponents()) != nil
+    }
+
     /// The document at a path, if there is one.
     static func document(at path: [String]) -> JSON? {
         if path.count == 4, path.starts(with: ["api", "v1", "namespaces"]) {
@@ -11,9 +19,12 @@ enum KubernetesDiscovery {
                 ("metadata", .object([("name", .string(path[3]))])),
             ])
         }
+        guard path.count <= maxPathComponents else { return nil }
         let name = path.joined(separator: "/")
         return documents.first { $0.path == name }?.value
     }
+
+    private static let maxPathComponents = documents.reduce(0) { max($0, $1.path.split(at: "/").count) }
 
     private static let group = """
         "name": "coordination.k8s.io", "versions": [{"groupVersion": "coordination.k8s.io/v1", "version": "v1"}],

@@ -21,7 +21,7 @@ package enum KubernetesRequest: Sendable {
             return
         }
         let (namespace, name) = try Self.target(of: path)
-        let isTable = request.value(of: "accept")?.split(at: ";").contains("as=Table") == true
+        let isTable = method == .get && request.value(of: "accept")?.split(at: ";").contains("as=Table") == true
         let format = isTable ? ObjectFormat.table(includesObjects: query["includeObject"] == "Object") : .objects
         switch (method, namespace, name) {
         case (.get, let namespace?, let name?) where !query.isTrue("watch"):
@@ -40,11 +40,10 @@ package enum KubernetesRequest: Sendable {
     }
 
     private static func target(of path: [String]) throws(HTTPError) -> (namespace: String?, name: String?) {
-        let rest = Array(path.dropFirst(3))
         if path.starts(with: ["apis", "coordination.k8s.io", "v1"]), !path.contains(where: { $0.contains("/") }) {
-            if rest == ["leases"] { return (nil, nil) }
-            if (3...4).contains(rest.count), rest[0] == "namespaces", rest[2] == "leases" {
-                return (rest[1], rest.count == 4 ? rest[3] : nil)
+            if path.count == 4, path[3] == "leases" { return (nil, nil) }
+            if (6...7).contains(path.count), path[3] == "namespaces", path[5] == "leases" {
+                return (path[4], path.count == 7 ? path[6] : nil)
             }
         }
         throw HTTPError(.notFound, "not_found", "the server could not find the requested resource: it has only leases")
@@ -133,7 +132,7 @@ package struct ObjectWrite: Sendable {
             request.method == .patch
             ? ["application/merge-patch+json", "application/strategic-merge-patch+json"]
             : ["application/json", "application/vnd.kubernetes.protobuf"]
-        guard mediaType.map(supported.contains) ?? true || request.body.isEmpty else {
+        guard mediaType.map({ supported.contains($0) }) ?? true || request.body.isEmpty else {
             throw HTTPError(.unsupportedMediaType, "usage", "the body must be \(supported.joined(separator: " or "))")
         }
         var objectName = name ?? ""

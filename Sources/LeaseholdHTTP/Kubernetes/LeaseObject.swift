@@ -35,7 +35,9 @@ package struct ObjectName: Hashable, Sendable, CustomStringConvertible {
         func isAlphanumeric(_ byte: UInt8) -> Bool { (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte) }
         guard let first = text.utf8.first, let last = text.utf8.last else { return false }
         return isAlphanumeric(first) && isAlphanumeric(last)
-            && text.utf8.allSatisfy { isAlphanumeric($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: ".") }
+            && text.withBytes { bytes in
+                bytes.allSatisfy { isAlphanumeric($0) || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: ".") }
+            }
     }
 }
 
@@ -114,6 +116,7 @@ package struct LeaseObject: Hashable, Sendable {
 
     /// The last value of a key counts, as in protobuf.
     private static func sortedWithoutDuplicates(_ pairs: [Pair]) -> [Pair] {
+        guard pairs.count > 1 else { return pairs }
         var unique: [Pair] = []
         for pair in pairs.sorted(by: { $0.key < $1.key }) {
             if unique.last?.key == pair.key { unique.removeLast() }
@@ -144,6 +147,7 @@ extension LeaseObject {
         stored.token = FencingToken(0)
         if hasClaim { stored.holderIdentity = nil }
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(256)
         JSON.object([("metadata", stored.metadata), ("spec", stored.spec)]).write(to: &bytes, isCompact: true)
         return bytes
     }
@@ -151,8 +155,10 @@ extension LeaseObject {
 
 /// Formats 128 bits like a UUID.
 func uuid(high: UInt64, low: UInt64) -> String {
-    [
-        hexadecimal(high >> 32, digits: 8), hexadecimal(high >> 16, digits: 4), hexadecimal(high, digits: 4),
-        hexadecimal(low >> 48, digits: 4), hexadecimal(low, digits: 12),
-    ].joined(separator: "-")
+    String(maxBytes: 36) { text in
+        for (value, digits) in [(high >> 32, 8), (high >> 16, 4), (high, 4), (low >> 48, 4), (low, 12)] {
+            if !text.isEmpty { text.append(ascii: "-") }
+            text.append(hexadecimal: value, digits: digits)
+        }
+    }
 }

@@ -17,48 +17,74 @@ struct MicroTime: Hashable, Sendable {
 
     /// Parses RFC 3339, with any number of fraction digits and any offset.
     init?(_ text: String) {
-        var rest = Array(text.utf8)[...]
-        func number(_ digits: Int, _ range: ClosedRange<Int64>, before separators: String = "") -> Int64? {
-            let field = rest.prefix(digits)
-            guard field.count == digits, field.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
-            rest = rest.dropFirst(digits)
-            guard separators.isEmpty || rest.popFirst().map(separators.utf8.contains) == true else { return nil }
-            let value = field.reduce(Int64(0)) { $0 * 10 + Int64($1 - 0x30) }
-            return range.contains(value) ? value : nil
-        }
-        guard let year = number(4, 1...9_999, before: "-"), let month = number(2, 1...12, before: "-"),
-            let day = number(2, 1...31, before: "Tt "), let hour = number(2, 0...23, before: ":"),
-            let minute = number(2, 0...59, before: ":"), let second = number(2, 0...59)
+        guard let time = text.withBytes({ MicroTime(parsing: $0) }) else { return nil }
+        self = time
+    }
+
+    private init?(parsing text: RawSpan) {
+        // 2026-12-25T18:00:00, and at least Z.
+        guard text.byteCount >= 20, text.has("-", at: 4), text.has("-", at: 7),
+            text.has("t", at: 10) || text.has(" ", at: 10), text.has(":", at: 13), text.has(":", at: 16),
+            let year = text.number(at: 0..<4, in: 1...9_999), let month = text.number(at: 5..<7, in: 1...12),
+            let day = text.number(at: 8..<10, in: 1...31), let hour = text.number(at: 11..<13, in: 0...23),
+            let minute = text.number(at: 14..<16, in: 0...59), let second = text.number(at: 17..<19, in: 0...59),
+            let zone = text.has(".", at: 19) ? text.firstOffset(from: 20, where: { !$0.isDigit }) : 19,
+            let offset = Self.seconds(ofZone: text.extracting(droppingFirst: zone))
         else { return nil }
         var (nanoseconds, weight): (Int64, Int64) = (0, 100_000_000)
-        if rest.first == UInt8(ascii: ".") {
-            rest.removeFirst()
-            while let digit = number(1, 0...9) { (nanoseconds, weight) = (nanoseconds + digit * weight, weight / 10) }
+        for position in min(20, zone)..<zone {
+            (nanoseconds, weight) = (nanoseconds + Int64(text[position] - UInt8(ascii: "0")) * weight, weight / 10)
         }
-        var offset: Int64 = 0
-        guard let zone = rest.popFirst() else { return nil }
-        if zone == UInt8(ascii: "+") || zone == UInt8(ascii: "-") {
-            guard let hours = number(2, 0...23, before: ":"), let minutes = number(2, 0...59) else { return nil }
-            offset = (hours * 3_600 + minutes * 60) * (zone == UInt8(ascii: "+") ? 1 : -1)
-        } else if zone.asciiLowercased != UInt8(ascii: "z") {
-            return nil
-        }
-        guard rest.isEmpty else { return nil }
-        // Years are counted from March, as in `calendarTime`.
+        // Years are counted from March, as in `CalendarTime`.
         let years = month <= 2 ? year - 1 : year
         let dayOfYear = (153 * ((month + 9) % 12) + 2) / 5 + day - 1
         let days = years * 365 + years / 4 - years / 100 + years / 400 + dayOfYear - 719_468
         self.init(seconds: days * 86_400 + hour * 3_600 + minute * 60 + second - offset, nanoseconds: nanoseconds)
     }
 
+    /// How far `Z` or `+01:00` is ahead of UTC.
+    private static func seconds(ofZone text: RawSpan) -> Int64? {
+        if text.byteCount == 1, text.has("z", at: 0) { return 0 }
+        guard text.byteCount == 6, text.has("+", at: 0) || text.has("-", at: 0), text.has(":", at: 3),
+            let hours = text.number(at: 1..<3, in: 0...23), let minutes = text.number(at: 4..<6, in: 0...59)
+        else { return nil }
+        return (hours * 3_600 + minutes * 60) * (text.has("+", at: 0) ? 1 : -1)
+    }
+
     /// The time with six fraction digits, as Kubernetes requires.
     var text: String {
-        let decimals = String(microseconds % 1_000_000 + 1_000_000).utf8.dropFirst()
-        return "\(wholeSeconds).\(String(decoding: decimals, as: UTF8.self))Z"
+        String(maxBytes: 27) { text in
+            calendarTime.write(to: &text, separator: "T")
+            text.append(ascii: ".")
+            text.append(decimal: microseconds % 1_000_000, digits: 6)
+            text.append(ascii: "Z")
+        }
     }
 
     /// The time without a fraction, as in `creationTimestamp`.
-    var textInSeconds: String { wholeSeconds + "Z" }
+    var textInSeconds: String {
+        String(maxBytes: 20) { text in
+            calendarTime.write(to: &text, separator: "T")
+            text.append(ascii: "Z")
+        }
+    }
 
-    private var wholeSeconds: String { calendarTime(WallTime(UInt64(microseconds) * 1_000), separator: "T") }
+    private var calendarTime: CalendarTime { CalendarTime(WallTime(UInt64(microseconds) * 1_000)) }
+}
+
+extension RawSpan {
+    /// Whether a byte is a character, in either case.
+    fileprivate func has(_ character: Unicode.Scalar, at offset: Int) -> Bool {
+        self[offset].asciiLowercased == UInt8(ascii: character)
+    }
+
+    /// Nil unless the bytes are decimal digits for a number in the range.
+    fileprivate func number(at offsets: Range<Int>, in range: ClosedRange<Int64>) -> Int64? {
+        var number: Int64 = 0
+        for offset in offsets {
+            guard self[offset].isDigit else { return nil }
+            number = number * 10 + Int64(self[offset] - UInt8(ascii: "0"))
+        }
+        return range.contains(number) ? number : nil
+    }
 }

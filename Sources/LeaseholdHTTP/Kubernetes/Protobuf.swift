@@ -68,7 +68,7 @@ struct ProtobufMessage {
     /// The last value of a string field.
     func text(_ number: UInt64) throws(HTTPError) -> String? {
         guard let bytes = allBytes(number).last else { return nil }
-        guard let text = String(validating: bytes, as: UTF8.self) else { throw Self.malformed }
+        guard let text = unsafe String(validating: bytes.span.bytes) else { throw Self.malformed }
         return text
     }
 

@@ -38,8 +38,11 @@ extension HTTPRequest {
         }
     }
 
+    var hasEscapesInPath: Bool { !pathBytes.allSatisfy { $0 != UInt8(ascii: "%") } }
+
     /// The decoded parts of the path. No route has more than eight, so the rest is one part.
     func pathComponents() throws(HTTPError) -> [String] {
+        guard hasEscapesInPath else { return String(bytes: pathBytes).split(at: "/", maxSplits: 8) }
         var components: [String] = []
         for part in path.split(separator: UInt8(ascii: "/"), maxSplits: 8) {
             guard let text = percentDecode(part) else { throw .usage("the path cannot be decoded") }

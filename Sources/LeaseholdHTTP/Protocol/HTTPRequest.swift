@@ -19,30 +19,55 @@ package struct HTTPRequest: Sendable {
     var bytes: [UInt8] = []
     /// The host in a target such as `http://host/path`.
     var targetHost: Range<Int>?
-    var target = 0..<0
+    var pathRange = 0..<0
+    var queryRange = 0..<0
     var fields: [Field] = []
 
     /// The path as it was sent, with escape sequences.
-    package var path: ArraySlice<UInt8> { bytes[target].prefix { $0 != UInt8(ascii: "?") } }
+    package var path: ArraySlice<UInt8> { bytes[pathRange] }
 
     /// The query as it was sent, without the question mark.
-    package var query: ArraySlice<UInt8> { bytes[target].drop { $0 != UInt8(ascii: "?") }.dropFirst() }
+    package var query: ArraySlice<UInt8> { bytes[queryRange] }
+
+    /// The same as ``path``, for comparisons.
+    var pathBytes: RawSpan {
+        @_lifetime(borrow self) get { unsafe bytes.span.bytes.extracting(pathRange) }
+    }
 
     /// Returns the value of a field; nil if there is none. Several fields with one name are joined by commas.
     /// - Parameter name: The name in lower case.
     package func value(of name: String) -> String? {
-        var found: String?
-        for field in fields where isNamed(field, name) {
-            let text = String(decoding: bytes[field.value], as: UTF8.self)
-            found = found.map { "\($0), \(text)" } ?? text
+        guard var index = indexOfField(named: name, from: 0) else { return nil }
+        var joined = value(at: index)
+        while let next = indexOfField(named: name, from: index + 1) {
+            joined += ", " + value(at: next)
+            index = next
         }
-        return found
+        return joined
     }
 
     /// How many fields have a name, which is given in lower case.
-    func count(of name: String) -> Int { fields.count { isNamed($0, name) } }
+    func count(of name: String) -> Int {
+        var (count, start) = (0, 0)
+        while let index = indexOfField(named: name, from: start) { (count, start) = (count + 1, index + 1) }
+        return count
+    }
 
-    private func isNamed(_ field: Field, _ name: String) -> Bool {
-        field.name.count == name.utf8.count && bytes[field.name].elementsEqual(name.utf8) { $0.asciiLowercased == $1 }
+    private func value(at index: Int) -> String {
+        unsafe String(bytes: bytes.span.bytes.extracting(fields[index].value))
+    }
+
+    private func indexOfField(named name: String, from start: Int) -> Int? {
+        let length = name.utf8.count
+        return (start..<fields.count).first {
+            fields[$0].name.count == length && hasName(name, at: fields[$0].name.lowerBound)
+        }
+    }
+
+    private func hasName(_ name: String, at start: Int) -> Bool {
+        name.withBytes { name in
+            for offset in name.byteOffsets where bytes[start + offset].asciiLowercased != name[offset] { return false }
+            return true
+        }
     }
 }

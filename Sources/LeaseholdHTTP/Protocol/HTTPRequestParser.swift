@@ -162,20 +162,15 @@ package struct HTTPRequestParser: Sendable {
     private mutating func takeLine(
         _ input: RawSpan, _ offset: inout Int, _ limit: Int, _ excess: @autoclosure () -> HTTPError
     ) throws(HTTPError) -> Range<Int>? {
-        scanned = max(scanned, offset)
-        while scanned < input.byteCount {
-            guard scanned - offset < limit else { throw excess() }
-            let byte = input[scanned]
-            scanned += 1
-            guard byte == UInt8(ascii: "\n") else { continue }
-            guard scanned - offset >= 2, input[scanned - 2] == UInt8(ascii: "\r") else {
-                throw .malformed("a line must end with CR LF")
-            }
-            let line = offset..<scanned - 2
-            offset = scanned
-            return line
+        let allowed = input.extracting(first: offset + max(limit, 0))
+        guard let end = allowed.firstOffset(from: max(scanned, offset), where: { $0 == UInt8(ascii: "\n") }) else {
+            guard allowed.byteCount == input.byteCount else { throw excess() }
+            scanned = input.byteCount
+            return nil
         }
-        return nil
+        guard end > offset, input[end - 1] == UInt8(ascii: "\r") else { throw .malformed("a line must end with CR LF") }
+        defer { offset = end + 1 }
+        return offset..<end - 1
     }
 }
 
@@ -195,11 +190,16 @@ extension HTTPRequestParser {
         request.method = method
         let target = first + 1..<last
         // A fragment never leaves a browser. Spaces and control characters would be escaped.
-        guard target.allSatisfy({ (0x21...0x7E).contains(input[$0]) && input[$0] != UInt8(ascii: "#") }) else {
+        guard input.extracting(target).allSatisfy({ (0x21...0x7E).contains($0) && $0 != UInt8(ascii: "#") }) else {
             throw .malformed("the target contains a character that must be escaped")
         }
+        // Enough for most requests.
+        request.bytes.reserveCapacity(512)
+        request.fields.reserveCapacity(8)
         request.bytes.append(bytes: input.extracting(target))
-        try parseTarget()
+        let (start, end) = (try findPath(), request.bytes.count)
+        let mark = unsafe request.bytes.span.bytes.firstOffset(from: start) { $0 == UInt8(ascii: "?") } ?? end
+        (request.pathRange, request.queryRange) = (start..<mark, min(mark + 1, end)..<end)
     }
 
     private mutating func parseVersion(_ input: RawSpan, _ version: Range<Int>) throws(HTTPError) {
@@ -212,12 +212,11 @@ extension HTTPRequestParser {
         }
     }
 
-    /// Finds the path and query in the target. A client that treats this server as a proxy puts the scheme and host
-    /// first.
-    private mutating func parseTarget() throws(HTTPError) {
+    /// Returns where the path begins in the target. A client that treats this server as a proxy puts the scheme and
+    /// host first.
+    private mutating func findPath() throws(HTTPError) -> Int {
         let slash = UInt8(ascii: "/")
-        request.target = 0..<request.bytes.count
-        if request.bytes.first == slash || request.bytes.elementsEqual("*".utf8) { return }
+        if request.bytes.first == slash || request.bytes.elementsEqual("*".utf8) { return 0 }
         let schemes = ["http://", "https://"]
         guard
             let scheme = schemes.first(where: {
@@ -228,7 +227,7 @@ extension HTTPRequestParser {
         let end = request.bytes[start...].firstIndex { $0 == slash || $0 == UInt8(ascii: "?") } ?? request.bytes.count
         request.targetHost = start..<end
         if end == request.bytes.count || request.bytes[end] != slash { request.bytes.insert(slash, at: end) }
-        request.target = end..<request.bytes.count
+        return end
     }
 
     private mutating func parseField(_ input: RawSpan, _ line: Range<Int>) throws(HTTPError) {
@@ -246,13 +245,14 @@ extension HTTPRequestParser {
     private func fieldRanges(
         _ input: RawSpan, _ line: Range<Int>
     ) throws(HTTPError) -> (name: Range<Int>, value: Range<Int>) {
-        guard let colon = line.first(where: { !isTokenCharacter(input[$0]) }), colon > line.lowerBound,
+        guard let colon = input.firstOffset(from: line.lowerBound, where: { !isTokenCharacter($0) }),
+            colon > line.lowerBound,
             input[colon] == UInt8(ascii: ":")
         else { throw .malformed("a line of the header must begin with a name and a colon, without spaces") }
         var value = colon + 1..<line.upperBound
         while let first = value.first, isBlank(input[first]) { value = value.dropFirst() }
         while let last = value.last, isBlank(input[last]) { value = value.dropLast() }
-        guard value.allSatisfy({ isBlank(input[$0]) || (input[$0] >= 0x20 && input[$0] != 0x7F) }) else {
+        guard input.extracting(value).allSatisfy(isAllowedInValue) else {
             throw .malformed("the header contains a control character")
         }
         return (line.lowerBound..<colon, value)
@@ -260,12 +260,13 @@ extension HTTPRequestParser {
 
     private func isBlank(_ byte: UInt8) -> Bool { byte == 0x20 || byte == 0x09 }
 
+    private func isAllowedInValue(_ byte: UInt8) -> Bool { byte >= 0x20 && byte != 0x7F || isBlank(byte) }
+
     /// Whether a byte can be part of a method or of the name of a field (RFC 9110, section 5.6.2).
     private func isTokenCharacter(_ byte: UInt8) -> Bool {
-        switch byte.asciiLowercased {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"): true
-        default: "!#$%&'*+-.^_`|~".utf8.contains(byte)
-        }
+        // The usual characters, and the end of a name, need no search.
+        byte.isAlphanumeric || byte == UInt8(ascii: "-")
+            || byte != UInt8(ascii: ":") && "!#$%&'*+.^_`|~".utf8.contains(byte)
     }
 
     /// Reads the size of a chunk. Extensions are ignored.
@@ -279,16 +280,14 @@ extension HTTPRequestParser {
         }
         let rest = position..<line.upperBound
         guard position > line.lowerBound, rest.isEmpty || input[position] == UInt8(ascii: ";"),
-            rest.allSatisfy({ isBlank(input[$0]) || (input[$0] >= 0x20 && input[$0] != 0x7F) })
+            input.extracting(rest).allSatisfy(isAllowedInValue)
         else { throw .chunkInvalid }
         return size
     }
 
     private func text(_ input: RawSpan, _ range: Range<Int>) -> String {
         // Longer texts are neither methods nor versions.
-        var bytes: [UInt8] = []
-        bytes.append(bytes: input.extracting(range.prefix(16)))
-        return String(decoding: bytes, as: UTF8.self)
+        String(bytes: input.extracting(range.prefix(16)))
     }
 }
 
@@ -298,9 +297,9 @@ extension HTTPRequestParser {
     /// Decides how the body is delimited. Returns whether the client waits for permission to send it.
     private mutating func beginBody() throws(HTTPError) -> Bool {
         try checkHost()
-        let connection = request.value(of: "connection")?.asciiLowercased ?? ""
+        let closes = request.value(of: "connection")?.asciiLowercased.contains("close") ?? false
         // The connection of an HTTP/1.0 client is closed after the response.
-        request.keepsConnection = request.isVersion11 && !connection.contains("close")
+        request.keepsConnection = request.isVersion11 && !closes
         let (lengths, codings) = (request.count(of: "content-length"), request.count(of: "transfer-encoding"))
         guard lengths + codings <= 1 else { throw .malformed("the body has several lengths") }
         phase = .body(remaining: 0)

@@ -32,7 +32,10 @@ package struct HTTPResponse: Sendable {
 
     /// Creates a response with a JSON value on one line.
     package init(_ value: JSON, status: HTTPStatus = .ok) {
-        self.init(value.text + "\n", status: status, mediaType: "application/json")
+        (self.status, mediaType, body) = (status, "application/json", [])
+        body.reserveCapacity(512)
+        value.write(to: &body)
+        body.append(UInt8(ascii: "\n"))
     }
 
     package init(_ error: HTTPError) {
@@ -54,13 +57,15 @@ package struct HTTPResponse: Sendable {
         time: WallTime
     ) {
         Self.encodeHead(into: &bytes, status, mediaType, allowedOrigin: allowedOrigin, time: time)
-        bytes.append(text: "Content-Length: \(body.count)\r\n")
+        bytes.append(text: "Content-Length: ")
+        bytes.append(decimal: UInt64(body.count))
+        bytes.append(text: "\r\n")
         if !allowedMethods.isEmpty {
-            bytes.append(text: "Allow: \(allowedMethods.map(\.rawValue).joined(separator: ", "))\r\n")
+            bytes.append(field: "Allow", allowedMethods.map(\.rawValue).joined(separator: ", "))
         }
-        if let retryAfter { bytes.append(text: "Retry-After: \(retryAfter)\r\n") }
-        if let contentSecurityPolicy { bytes.append(text: "Content-Security-Policy: \(contentSecurityPolicy)\r\n") }
-        for field in fields { bytes.append(text: "\(field.name): \(field.value)\r\n") }
+        if let retryAfter { bytes.append(field: "Retry-After", String(retryAfter)) }
+        if let contentSecurityPolicy { bytes.append(field: "Content-Security-Policy", contentSecurityPolicy) }
+        for field in fields { bytes.append(field: field.name, field.value) }
         if status == .unauthorized { bytes.append(text: "WWW-Authenticate: Bearer\r\n") }
         if !keepsConnection { bytes.append(text: "Connection: close\r\n") }
         bytes.append(text: "\r\n")
@@ -74,11 +79,15 @@ package struct HTTPResponse: Sendable {
     static func encodeHead(
         into bytes: inout [UInt8], _ status: HTTPStatus, _ mediaType: String, allowedOrigin: String?, time: WallTime
     ) {
+        bytes.append(text: "HTTP/1.1 ")
+        bytes.append(decimal: UInt64(status.rawValue))
+        bytes.append(UInt8(ascii: " "))
+        bytes.append(text: status.reason)
+        bytes.append(text: "\r\n")
+        bytes.append(dateField: time)
+        bytes.append(field: "Content-Type", mediaType)
         bytes.append(
             text: """
-                HTTP/1.1 \(status.rawValue) \(status.reason)\r
-                Date: \(httpDate(time))\r
-                Content-Type: \(mediaType)\r
                 Leasehold-API: 1\r
                 X-Content-Type-Options: nosniff\r
                 Cache-Control: no-store\r
@@ -100,18 +109,31 @@ package struct HTTPResponse: Sendable {
 }
 
 extension [UInt8] {
-    /// Appends a text in UTF-8.
-    mutating func append(text: String) { append(contentsOf: text.utf8) }
-}
+    /// 1970 began on a Thursday.
+    private static let weekdays = ["Thu, ", "Fri, ", "Sat, ", "Sun, ", "Mon, ", "Tue, ", "Wed, "]
+    private static let months = [
+        " Jan ", " Feb ", " Mar ", " Apr ", " May ", " Jun ", " Jul ", " Aug ", " Sep ", " Oct ", " Nov ", " Dec ",
+    ]
 
-/// Formats a time for the field `Date`: `Tue, 22 Dec 2026 16:00:00 GMT`.
-func httpDate(_ time: WallTime) -> String {
-    let text = Array(calendarTime(time).utf8)
-    func part(_ range: Range<Int>) -> String { String(decoding: text[range], as: UTF8.self) }
-    let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
-    // 1970 began on a Thursday.
-    let weekdays = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"]
-    let weekday = weekdays[Int(time.rawValue / 86_400_000_000_000 % 7)]
-    let month = months[((Int(part(5..<7)) ?? 1) - 1) % 12]
-    return "\(weekday), \(part(8..<10)) \(month) \(part(0..<4)) \(part(11..<19)) GMT"
+    fileprivate mutating func append(field name: String, _ value: String) {
+        append(text: name)
+        append(text: ": ")
+        append(text: value)
+        append(text: "\r\n")
+    }
+
+    /// Appends a line such as `Date: Tue, 22 Dec 2026 16:00:00 GMT`.
+    fileprivate mutating func append(dateField time: WallTime) {
+        let date = CalendarTime(time)
+        append(text: "Date: ")
+        append(text: Self.weekdays[Int(time.rawValue / 86_400_000_000_000 % 7)])
+        append(addingCapacity: 2) { $0.append(decimal: date.day, digits: 2) }
+        append(text: Self.months[date.month - 1])
+        append(addingCapacity: 13) { text in
+            text.append(decimal: date.year, digits: 4)
+            text.append(ascii: " ")
+            date.writeTimeOfDay(to: &text)
+        }
+        append(text: " GMT\r\n")
+    }
 }

@@ -3,6 +3,9 @@ internal import LeaseholdBase
 /// Decodes a part of a target. Nil if an escape sequence is invalid, or if the result is not UTF-8.
 /// - Parameter isQuery: Whether a plus sign means a space, as browsers encode forms.
 package func percentDecode(_ text: ArraySlice<UInt8>, isQuery: Bool = false) -> String? {
+    guard text.contains(where: { $0 == UInt8(ascii: "%") || $0 == UInt8(ascii: "+") }) else {
+        return unsafe String(validating: text.span.bytes)
+    }
     var bytes: [UInt8] = []
     bytes.reserveCapacity(text.count)
     var position = text.startIndex
@@ -19,7 +22,7 @@ package func percentDecode(_ text: ArraySlice<UInt8>, isQuery: Bool = false) -> 
             bytes.append(isQuery && byte == UInt8(ascii: "+") ? UInt8(ascii: " ") : byte)
         }
     }
-    return String(validating: bytes, as: UTF8.self)
+    return unsafe String(validating: bytes.span.bytes)
 }
 
 /// Splits a query into names and values. Nil if a part cannot be decoded, or if there are too many.

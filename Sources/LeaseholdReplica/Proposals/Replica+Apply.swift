@@ -93,7 +93,7 @@ extension Replica {
             }
             let (start, owner) = (output.bytes.count, request.ticket.owner)
             let frame = responseHeader(for: request.requester, .outcome).begin(in: &output.bytes)
-            if turn.applyOutput.outcome == .renewed {
+            if case .renewed = turn.applyOutput.outcome {
                 let claims = firstClaim..<firstClaim + request.claimCount
                 turn.applyOutput.encodeRenewal(of: claims, into: &output.bytes)
                 if request.wantedRecordCount > 0 {

@@ -141,6 +141,11 @@ let impure: [Target] = [
     .executableTarget(
         name: "LeaseholdWorker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: relaxed),
     .executableTarget(
+        name: "LeaseholdInstructions",
+        dependencies: [
+            "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdTesting",
+        ], path: "Tools/instructions/nodes", swiftSettings: relaxed),
+    .executableTarget(
         name: "LeaseholdDriver", dependencies: ["Leasehold"], path: "Tests/EndToEnd/conformance/drivers/swift",
         swiftSettings: relaxed),
 ]
@@ -241,6 +246,7 @@ let package = Package(
         .executable(name: "leasehold-examples", targets: ["LeaseholdExamples"]),
         .executable(name: "leasehold-worker", targets: ["LeaseholdWorker"]),
         .executable(name: "leasehold-driver", targets: ["LeaseholdDriver"]),
+        .executable(name: "leasehold-instructions", targets: ["LeaseholdInstructions"]),
         .executable(name: "simulate", targets: ["simulate"]),
     ],
     targets: instructions + page + pure + impure + simulation + tests)

@@ -1,49 +1,51 @@
 internal import LeaseholdBase
-internal import LeaseholdJournal
+package import LeaseholdJournal
 
 /// A disk in memory. It never fails, and its files last as long as the test.
-struct InMemoryDisk: Disk {
+package struct InMemoryDisk: Disk {
     private var files: [[UInt8]: [UInt8]] = [:]
     /// The names of open files.
     private var names: [FileID: String] = [:]
 
+    package init() {}
+
     // MARK: Recovery
 
-    func list(_ directory: String) throws(DiskError) -> [String] {
+    package func list(_ directory: String) throws(DiskError) -> [String] {
         let prefix = directory.isEmpty ? "" : directory + "/"
         return files.keys.compactMap { String(decoding: $0, as: UTF8.self).removingPrefix(prefix) }
             .filter { !$0.contains("/") }.sorted()
     }
 
-    func size(_ file: String) throws(DiskError) -> Int { try content(of: file).count }
+    package func size(_ file: String) throws(DiskError) -> Int { try content(of: file).count }
 
-    func read(_ file: String, at offset: Int, count: Int, into bytes: inout [UInt8]) throws(DiskError) {
+    package func read(_ file: String, at offset: Int, count: Int, into bytes: inout [UInt8]) throws(DiskError) {
         bytes += try content(of: file).dropFirst(offset).prefix(count)
     }
 
-    mutating func create(_ file: String) throws(DiskError) { files[text: file] = [] }
+    package mutating func create(_ file: String) throws(DiskError) { files[text: file] = [] }
 
-    mutating func write(_ file: String, at offset: Int, _ bytes: RawSpan) throws(DiskError) {
+    package mutating func write(_ file: String, at offset: Int, _ bytes: RawSpan) throws(DiskError) {
         // The content is removed and stored again, so that the write does not copy the whole file.
         guard var content = files[text: file].take() else { throw DiskError(.notFound) }
         let end = offset + bytes.byteCount
         if content.count < end { content += [UInt8](repeating: 0, count: end - content.count) }
-        for index in 0..<bytes.byteCount { content[offset + index] = bytes[index] }
+        unsafe bytes.withUnsafeBytes { unsafe content.replaceSubrange(offset..<end, with: $0) }
         files[text: file] = content
     }
 
-    func sync(_ file: String) throws(DiskError) {}
+    package func sync(_ file: String) throws(DiskError) {}
 
-    mutating func rename(_ file: String, to name: String) throws(DiskError) {
+    package mutating func rename(_ file: String, to name: String) throws(DiskError) {
         guard let content = files[text: file].take() else { throw DiskError(.notFound) }
         files[text: name] = content
     }
 
-    mutating func remove(_ file: String) throws(DiskError) { files[text: file] = nil }
+    package mutating func remove(_ file: String) throws(DiskError) { files[text: file] = nil }
 
-    func makeDirectory(_ directory: String) throws(DiskError) {}
+    package func makeDirectory(_ directory: String) throws(DiskError) {}
 
-    func syncDirectory(_ directory: String) throws(DiskError) {}
+    package func syncDirectory(_ directory: String) throws(DiskError) {}
 
     private func content(of file: String) throws(DiskError) -> [UInt8] {
         guard let content = files[text: file] else { throw DiskError(.notFound) }

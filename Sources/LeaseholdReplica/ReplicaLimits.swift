@@ -27,6 +27,8 @@ package enum ReplicaLimits {
         min(clientConnections, max(descriptors - reservedDescriptors, 64))
     }
 
+    /// TLS handshakes of clients that may be in progress at the same time.
+    package static let clientHandshakes = 1_024
     /// How many client connections fit into half of this memory. The rest is for the log and the leases.
     package static func clientConnections(memoryBytes: Int) -> Int {
         min(clientConnections, max(memoryBytes / 2 / connectionBytes, 64))

@@ -5,9 +5,8 @@ internal import LeaseholdWire
 
 /// Who may connect to a node.
 extension Server {
-    /// The limits on connections in the TLS handshake.
-    private static var maxClientHandshakes: Int { 1_024 }
-    /// Less than all connections of the port. Otherwise strangers could fill it, and no node could connect.
+    /// The TLS handshakes of nodes that may be in progress: less than all connections of the port. Otherwise strangers
+    /// could fill it, and no node could connect.
     private static var maxPeerHandshakes: Int { ReplicaLimits.peerConnections / 2 }
 
     /// How a listener is protected. Nil without TLS.
@@ -19,7 +18,7 @@ extension Server {
         return ListenerSecurity(
             context: isForClients ? credentials.clients : credentials.peers, acceptsPlaintext: acceptsPlaintext,
             callers: isForClients ? .clients : .nodes,
-            maxHandshakes: isForClients ? maxClientHandshakes : maxPeerHandshakes)
+            maxHandshakes: isForClients ? ReplicaLimits.clientHandshakes : maxPeerHandshakes)
     }
 
     // MARK: Accepted connections

@@ -1,4 +1,4 @@
-internal import LeaseholdBase
+package import LeaseholdBase
 
 /// Handshakes that can continue. Those that have begun come first, in the order in which their data has arrived.
 ///
@@ -24,7 +24,7 @@ struct HandshakeQueue<Item: Equatable & Sendable>: Sendable {
 }
 
 /// The other side of a handshake. The same address counts separately for each port.
-struct HandshakeSource: Hashable, Sendable {
+package struct HandshakeSource: Hashable, Sendable {
     var address: NetworkSource
     /// Distinguishes the listeners of the process. Negative for outgoing connections.
     var port: Int32
@@ -32,9 +32,14 @@ struct HandshakeSource: Hashable, Sendable {
     var isMember = false
     /// Whether a caller at this address has proved who it is before.
     var isKnown = false
+
+    package init(address: NetworkSource, port: Int32, isMember: Bool = false, isKnown: Bool = false) {
+        (self.address, self.port, self.isMember, self.isKnown) = (address, port, isMember, isKnown)
+    }
 }
 
-/// Decides which step of a TLS handshake runs next, and when. It has no clock and does no I/O.
+/// Decides which step of a TLS handshake runs next, and when. It has no clock and does no I/O, so the simulator
+/// runs it too.
 ///
 /// - Handshakes get a quarter of the process's processors. Unused time is saved for ten seconds, so a burst after a
 ///   failover runs at full speed.
@@ -42,11 +47,11 @@ struct HandshakeSource: Hashable, Sendable {
 ///   at its address was identified before.
 /// - A source whose handshakes mostly fail is held back: it goes last, and cannot use the saved time.
 /// - Members go first, with a further twentieth of the processors. Beyond that, they are ordinary sources.
-struct HandshakeScheduler: Sendable {
+package struct HandshakeScheduler: Sendable {
     /// Identifies a step. Later steps have higher numbers.
-    typealias Ticket = UInt64
+    package typealias Ticket = UInt64
 
-    enum Decision: Hashable {
+    package enum Decision: Hashable {
         case run(Ticket)
         /// Steps are waiting, and the budget allows one after this time.
         case wait(Nanoseconds)
@@ -122,26 +127,26 @@ struct HandshakeScheduler: Sendable {
     var heldBack: HandshakeSource?
 
     /// - Parameter processors: How many processors the process may use, such as 0.5 in a container.
-    init(processors: Double, now: MonotonicTime) {
+    package init(processors: Double, now: MonotonicTime) {
         // One thread cannot use more than one processor.
         let usable = min(max(processors, 0.01), 4)
         (budget, memberBudget) = (Budget(rate: usable / 4), Budget(rate: usable / 20))
         (refilledAt, nextDecay) = (now, now + Self.halfLife)
     }
 
-    mutating func add(_ ticket: Ticket, from source: HandshakeSource, hasBegun: Bool) {
+    package mutating func add(_ ticket: Ticket, from source: HandshakeSource, hasBegun: Bool) {
         waiting[source, default: HandshakeQueue()].append(ticket, hasBegun: hasBegun)
     }
 
     /// Removes a step, if it is waiting.
-    mutating func remove(_ ticket: Ticket, from source: HandshakeSource) {
+    package mutating func remove(_ ticket: Ticket, from source: HandshakeSource) {
         waiting[source]?.remove(ticket)
         if waiting[source]?.isEmpty == true { waiting[source] = nil }
     }
 
     /// Removes and returns the next step, if the budget allows it.
     /// - Complexity: O(sources that wait).
-    mutating func next(now: MonotonicTime) -> Decision {
+    package mutating func next(now: MonotonicTime) -> Decision {
         advance(to: now)
         var best: (source: HandshakeSource, rank: Rank)?
         var heaviest: (source: HandshakeSource?, total: Nanoseconds) = (nil, Self.notableUsage)
@@ -162,7 +167,7 @@ struct HandshakeScheduler: Sendable {
     }
 
     /// Records the processor time of a step.
-    mutating func charge(_ cost: Nanoseconds, to source: HandshakeSource, now: MonotonicTime) {
+    package mutating func charge(_ cost: Nanoseconds, to source: HandshakeSource, now: MonotonicTime) {
         if usesMemberBudget(source) {
             memberBudget.credit = memberBudget.credit - cost
         } else {
@@ -176,7 +181,7 @@ struct HandshakeScheduler: Sendable {
 
     /// Records that a handshake has identified nobody.
     /// - Parameter cost: The time of all its steps, which was charged before.
-    mutating func recordFailure(costing cost: Nanoseconds, of source: HandshakeSource) {
+    package mutating func recordFailure(costing cost: Nanoseconds, of source: HandshakeSource) {
         change(Account(source)) { $0.failed = $0.failed + cost }
     }
 

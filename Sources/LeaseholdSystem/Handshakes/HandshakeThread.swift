@@ -58,7 +58,7 @@ package final class HandshakeThread: Sendable {
     }
 
     /// New steps do not end a pause, because a flood would keep the thread busy with decisions. So pauses are short.
-    private static var maxPause: Nanoseconds { .milliseconds(5) }
+    package static var maxPause: Nanoseconds { .milliseconds(5) }
 
     private let state: Monitor<State>
 

@@ -1,9 +1,9 @@
-internal import LeaseholdBase
+package import LeaseholdBase
 
 /// The accepted connections of a listener whose caller is not known yet, from the oldest.
 ///
 /// All operations take O(n) and do not allocate, so a flood of connections costs microseconds each.
-struct PendingHandshakes {
+package struct PendingHandshakes {
     private struct Entry {
         let id: ConnectionID
         let source: NetworkSource
@@ -17,15 +17,17 @@ struct PendingHandshakes {
     /// How many connections of a member or a known client are closed last. A node needs one.
     private static var reservedCount: Int { 4 }
 
-    var count: Int { entries.count }
+    package init() {}
 
-    mutating func insert(_ id: ConnectionID, from source: NetworkSource, hasReserve: Bool) {
+    package var count: Int { entries.count }
+
+    package mutating func insert(_ id: ConnectionID, from source: NetworkSource, hasReserve: Bool) {
         let others = changeCrowding(around: source, by: 1)
         entries.append(
             Entry(id: id, source: source, hasReserve: hasReserve, crowding: others + NetworkSource.levelCount))
     }
 
-    mutating func remove(_ id: ConnectionID) {
+    package mutating func remove(_ id: ConnectionID) {
         guard let index = entries.firstIndex(where: { $0.id == id }) else { return }
         _ = changeCrowding(around: entries.remove(at: index).source, by: -1)
     }
@@ -47,7 +49,7 @@ struct PendingHandshakes {
     ///
     /// If most connections of that source wait for this side, it is the newest of those. Closing the oldest would close
     /// each one just before its turn. Otherwise it is the oldest one that waits for the other side.
-    func victim(isWaitingForTurn: (ConnectionID) -> Bool) -> ConnectionID? {
+    package func victim(isWaitingForTurn: (ConnectionID) -> Bool) -> ConnectionID? {
         guard let source = mostCrowdedSource else { return nil }
         var (oldestSilent, newestWaiting): (ConnectionID?, ConnectionID?) = (nil, nil)
         var waitingMajority = 0

@@ -4,7 +4,7 @@ internal import CLeaseholdSystem
 ///
 /// One party often has many sources. So a source also belongs to two larger networks: /24 and /16 for IPv4, /48 and /32
 /// for IPv6.
-struct NetworkSource: Hashable, Sendable, CustomStringConvertible {
+package struct NetworkSource: Hashable, Sendable, CustomStringConvertible {
     /// The first 64 bits of an IPv6 address. An IPv4 address follows 32 set bits, with which only multicast addresses
     /// begin. Zero for a Unix domain socket.
     let rawValue: UInt64
@@ -12,7 +12,7 @@ struct NetworkSource: Hashable, Sendable, CustomStringConvertible {
     /// The number of networks to which a source belongs, including itself.
     static var levelCount: Int { 3 }
 
-    init(rawValue: UInt64) { self.rawValue = rawValue }
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
 
     /// The other side of a socket.
     init(ofSocket descriptor: Int32) { rawValue = leasehold_remote_network(descriptor) }
@@ -35,7 +35,7 @@ struct NetworkSource: Hashable, Sendable, CustomStringConvertible {
         return difference == 0 ? 3 : difference >> bits == 0 ? 2 : difference >> (2 * bits) == 0 ? 1 : 0
     }
 
-    var description: String {
+    package var description: String {
         if rawValue == 0 { return "this machine" }
         if isIPv4 { return [24, 16, 8, 0].map { String(rawValue >> $0 & 0xFF) }.joined(separator: ".") }
         return [48, 32, 16, 0].map { String(rawValue >> $0 & 0xFFFF, radix: 16) }.joined(separator: ":") + "::/64"

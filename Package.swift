@@ -158,8 +158,8 @@ let everyPureTarget: [Target.Dependency] = [
 
 let simulation: [Target] = [
     .target(
-        name: "Simulator", dependencies: everyPureTarget + ["LeaseholdHTTP"], path: "Simulation/Simulator",
-        swiftSettings: strict + quickDebugBuild),
+        name: "Simulator", dependencies: everyPureTarget + ["LeaseholdHTTP", "LeaseholdSystem"],
+        path: "Simulation/Simulator", swiftSettings: strict + quickDebugBuild),
     .executableTarget(
         name: "simulate", dependencies: ["CommandLineToolkit", "LeaseholdBase", "LeaseholdSystem", "Simulator"],
         path: "Simulation/simulate",

@@ -43,6 +43,8 @@ final class ClusterChecks {
     private var commitCount: UInt64 = 0
     /// One commit in this many is compared with all disks.
     static let commitSamplingInterval: UInt64 = 61
+    /// See ``Plan/samplingFactor``.
+    let samplingFactor: UInt64
     /// Interval of the sampled checks, in nanoseconds of true time.
     static let samplePeriod: UInt64 = 100_000_000
 
@@ -57,6 +59,7 @@ final class ClusterChecks {
 
     init(_ plan: Plan) {
         nodeCount = plan.nodes
+        samplingFactor = plan.samplingFactor
         logTable = LogTable(nodeCount: plan.nodes)
         nodeHistories = NodeHistoryCheck(nodeCount: plan.nodes, founderCount: plan.founders)
         snapshots = SnapshotLedger(nodeCount: plan.nodes)
@@ -191,7 +194,7 @@ final class ClusterChecks {
         CommitCheck.checkTerm(facts.commitIndex, term, leaderTerm: facts.term, by: node.label, &world.findings)
         guard let term else { return }
         commitCount += 1
-        let isSampled = commitCount % Self.commitSamplingInterval == 0
+        let isSampled = commitCount % (Self.commitSamplingInterval * samplingFactor) == 0
         if !isSampled {
             let holding = deciding.checkQuorum { id in
                 // The leader's replica is in use by the caller.
@@ -247,17 +250,19 @@ final class ClusterChecks {
         sampleCount += 1
         sampleHealth(world)
         readiness.sample(world)
-        let node = world.nodes[Int(sampleCount % UInt64(world.nodes.count))]
+        guard sampleCount % samplingFactor == 0 else { return }
+        let round = sampleCount / samplingFactor
+        let node = world.nodes[Int(round % UInt64(world.nodes.count))]
         if let running = node.running {
             let gauges = running.inPlace { ResourceLimits.gauges(of: $0) } + world.connectionGauges(of: node)
             for gauge in gauges { ResourceLimits.check(gauge, of: node.label, &world.findings) }
-            if sampleCount % 8 == 0 {
+            if round % 8 == 0 {
                 let broken = running.inPlace { $0.machine.violations() }
                 for broken in broken { world.violate(6, by: node.label, broken, "") }
             }
         }
         if !world.clients.isEmpty {
-            let client = world.clients[Int(sampleCount % UInt64(world.clients.count))]
+            let client = world.clients[Int(round % UInt64(world.clients.count))]
             if let own = client.core?.mutate({ ResourceLimits.gauges(of: $0) }) {
                 let gauges = own + world.connectionGauges(of: client)
                 for gauge in gauges { ResourceLimits.check(gauge, of: client.label, &world.findings) }
@@ -290,6 +295,7 @@ final class ClusterChecks {
         if claims.activeClaimCount > 0, world.now >= began.observedAt + bounds.electionAllowance {
             checkedTime.delays += passed
         }
+        guard sampleCount % samplingFactor == 0 else { return }
         let elections = electionTimes
         claims.checkExpirationDelays(
             healthySince: began.observedAt, logTimeAtStart: began.logTime, bounds: bounds, &world.findings

@@ -66,7 +66,7 @@ struct DurabilityCheck {
         case .voteResponse(granted: true): checkVote(of: node, term, for: received.envelope.receiver.node, world)
         case .appendEntriesResponse(.accepted(let match), round: _):
             acknowledgementCount += 1
-            guard acknowledgementCount % Self.acknowledgementSamplingInterval == 0,
+            guard acknowledgementCount % (Self.acknowledgementSamplingInterval * world.checks.samplingFactor) == 0,
                 let held = node.running?.replica.raft.log.term(at: match)
             else {
                 return
@@ -147,7 +147,7 @@ struct DurabilityCheck {
             let (index, term, membership) = node.running?.inPlace({ Self.replyPosition(of: $0) })
         else { return }
         replyCount += 1
-        guard replyCount % Self.replySamplingInterval == 0, let term else { return }
+        guard replyCount % (Self.replySamplingInterval * world.checks.samplingFactor) == 0, let term else { return }
         comparedCount += 1
         let memberships = world.checks.memberships.sendingMemberships(of: node.processIndex, now: membership)
         let holding = QuorumDurability.quorumHolding(index, term, by: memberships, world)

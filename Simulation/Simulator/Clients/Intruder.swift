@@ -49,7 +49,8 @@ final class Intruder: SimulatedProcess {
             guard !isDialing else { return }
             isDialing = true
             let node = world.nodes[random.integer(in: 0...world.nodes.count - 1)]
-            return world.dial(from: self, tag: attackCount, address: node.listing.clientAddress)
+            world.dial(from: self, tag: attackCount, address: node.listing.clientAddress)
+            return
         }
         // Another node may lead by now.
         if random.chance(1, in: 20) {

@@ -12,6 +12,8 @@ extension World {
     /// It samples at intervals, and whenever an entry has left overdue expirations for later, because no client can
     /// observe which of them were recorded.
     func sampleLeases(of node: SimulatedNode, _ replica: borrowing Replica, after before: LogIndex) {
+        // The clients of a failover record no history to compare it with.
+        guard failover == nil else { return }
         let applied = replica.appliedIndex
         let logTime = replica.machine.logTime
         let isCutShort = replica.machine.nextDue.map { $0 <= logTime } ?? false

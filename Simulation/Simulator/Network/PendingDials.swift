@@ -15,16 +15,19 @@ struct PendingDials {
     private var dials: [Dial] = []
     /// Number of the first stored attempt. Earlier ones are finished.
     private var firstNumber = 0
+    /// Finished attempts are removed when this many are stored.
+    private var compactionCount = 32
 
     var count: Int { dials.count }
     var totalCount: Int { firstNumber + dials.count }
 
     /// Adds an attempt and returns its number.
     mutating func add(process: Int, startCount: Int, tag: UInt64, address: String, at now: UInt64) -> Int {
-        let settled = dials.prefix { !$0.isPending }.count
-        if settled >= 32 {
+        if dials.count >= compactionCount {
+            let settled = dials.prefix { !$0.isPending }.count
             dials.removeFirst(settled)
             firstNumber += settled
+            compactionCount = max(32, 2 * dials.count)
         }
         dials.append(Dial(process: process, startCount: startCount, tag: tag, address: address, startedAt: now))
         return firstNumber + dials.count - 1

@@ -90,7 +90,9 @@ struct SimulatedNetwork {
     /// Which process listens at each address, and for which kind of connection.
     var listeners: [Listener] = []
     /// The connections of each process.
-    var slots: [[Slot?]] = []
+    private(set) var slots: [[Slot?]] = []
+    /// The free slots of each process, ordered by their numbers. The lowest is used first.
+    private var freeSlots: [EventQueue<Int>] = []
     private var generations: [[UInt32]] = []
     /// Number of packets and state of each path, at `from * stride + to`.
     private(set) var packetCounts: [UInt64] = []
@@ -129,10 +131,12 @@ struct SimulatedNetwork {
 
     /// Adds a process, on a machine of its own or on that of another process.
     mutating func addProcess(beside host: Int? = nil) {
-        machines.append(host.map { machines[$0] } ?? machines.count)
+        let machine = host.map { machines[$0] } ?? machines.count
+        machines.append(machine)
         slots.append([])
+        freeSlots.append(EventQueue())
         generations.append([])
-        reserve(processes: slots.count)
+        reserve(processes: machine + 1)
     }
 
     /// Index of a path.
@@ -158,7 +162,7 @@ struct SimulatedNetwork {
 
     /// Assigns a connection to a process.
     mutating func attach(process: Int, link: Int, side: Int) -> ConnectionID {
-        let slot = slots[process].firstIndex { $0 == nil } ?? slots[process].count
+        let slot = freeSlots[process].next()?.event ?? slots[process].count
         if slot == slots[process].count {
             slots[process].append(nil)
             generations[process].append(0)
@@ -188,5 +192,6 @@ struct SimulatedNetwork {
     mutating func detach(_ process: Int, _ connection: ConnectionID) {
         guard endpoint(of: process, connection) != nil else { return }
         slots[process][connection.slot] = nil
+        freeSlots[process].schedule(connection.slot, at: UInt64(connection.slot))
     }
 }

@@ -25,8 +25,10 @@ struct NodeDriver {
     var threadedSync: DiskEffectNumber?
     /// Disk completions to deliver after all effects.
     var completions: [(completion: DiskCompletion, read: [UInt8]?)] = []
-    /// Packets to send.
-    var packets: [Packet] = []
+    /// Packets to send, in the order of their first bytes.
+    private(set) var packets: [Packet] = []
+    /// The index of each connection's packet.
+    private var packetIndices = ConnectionMap<Int>()
     /// Which effects run on a disk thread.
     var placement: DiskPlacement
     /// When each disk thread becomes free. A thread runs one operation at a time.
@@ -39,16 +41,22 @@ struct NodeDriver {
     }
 
     mutating func enqueue(_ bytes: [UInt8], for connection: ConnectionID) {
-        if let position = packets.firstIndex(where: { $0.connection == connection }) {
+        if let position = packetIndices[connection] {
             packets[position].bytes.append(contentsOf: bytes)
         } else {
+            packetIndices[connection] = packets.count
             packets.append(Packet(connection: connection, bytes: bytes))
         }
     }
 
+    /// Returns the bytes for a connection, and leaves its packet empty.
     mutating func dequeue(for connection: ConnectionID) -> [UInt8]? {
-        guard let position = packets.firstIndex(where: { $0.connection == connection }) else { return nil }
-        return packets.remove(at: position).bytes
+        packetIndices[connection].take().map { exchange(&packets[$0].bytes, with: []) }
+    }
+
+    mutating func removePackets() {
+        for packet in packets { packetIndices[packet.connection] = nil }
+        packets.removeAll(keepingCapacity: true)
     }
 
     /// The event loop waits once it owes this many nanoseconds.

@@ -27,6 +27,7 @@ extension SimulatedNode {
         if case .sync = effect.operation {
             // Followers write to disk in parallel.
             sendPackets(world)
+            driver.pendingDelay += max(busyUntil, world.now) - world.now
             driver.syncStartedAt = reading(at: world.now + driver.pendingDelay).monotonic
             driver.pendingDelay += time
         } else {

@@ -48,10 +48,12 @@ package final class SimulatedNode: SimulatedProcess {
     /// Number of address changes.
     var relocationCount = 0
     /// Received bytes that are not consumed, by connection.
-    private var unread: [Unread] = []
+    private var unread = ConnectionMap<[UInt8]>()
     /// The input of the current turn. It takes turns with `inbox`, so that both keep their memory.
     private var inputs: [ProcessInput] = []
     var driver = NodeDriver()
+    /// Accounts for the processor time while the process runs, if the plan limits it.
+    private(set) var processor: NodeProcessor?
     /// Time of the last completed sync and of the latest turn, on the node's clock.
     var syncedAt = MonotonicTime.never
     private var turnStartedAt = MonotonicTime.zero
@@ -59,11 +61,6 @@ package final class SimulatedNode: SimulatedProcess {
     private var callers: [(connection: ConnectionID, principal: Principal)] = []
     /// The bearer tokens of open connections, if the node knew them when they arrived.
     private var bearerTokens: [(connection: ConnectionID, token: BearerTokenID)] = []
-
-    private struct Unread {
-        var connection: ConnectionID
-        var bytes: [UInt8]
-    }
 
     init(processIndex: Int, listing: ListedNode, clusterList: [ListedNode], clock: SimulatedClock, disk: SimulatedDisk)
     {
@@ -78,11 +75,11 @@ package final class SimulatedNode: SimulatedProcess {
     private(set) var floodConnection: ConnectionID?
 
     override var deadline: MonotonicTime {
-        driver.completions.isEmpty ? running?.inPlace { $0.deadline } ?? .never : .zero
+        driver.completions.isEmpty && processor?.hasInput != true ? running?.inPlace { $0.deadline } ?? .never : .zero
     }
 
     override func unconsumedBytes(on connection: ConnectionID) -> Int {
-        unread.first { $0.connection == connection }?.bytes.count ?? 0
+        unread[connection]?.count ?? 0
     }
 
     /// The state of the node in one line.
@@ -96,7 +93,7 @@ package final class SimulatedNode: SimulatedProcess {
     }
 
     func start(in world: World) {
-        unread = []
+        unread = ConnectionMap()
         callers = []
         floodConnection = nil
         bearerTokens = []
@@ -128,6 +125,8 @@ package final class SimulatedNode: SimulatedProcess {
             world.plan.http?.reduce(&configuration.admissionLimits)
             world.plan.flood?.reduce(&configuration.admissionLimits)
         }
+        // Each client has at most one connection to a node, and one that the node has not seen end.
+        if let failover = world.plan.failover { configuration.maxClientConnections += 2 * failover.clients }
         configuration.electionTimeout = .milliseconds(Int64(world.plan.process.electionTimeout(of: processIndex)))
         configuration.heartbeat = .milliseconds(Int64(world.plan.process.heartbeat))
         driver = NodeDriver(electionTimeout: configuration.electionTimeout, now: world.now)
@@ -138,6 +137,9 @@ package final class SimulatedNode: SimulatedProcess {
                 configuration, disk: &disk, seed: world.choices.bits(.seed, processIndex, choiceKey),
                 now: reading(at: world.now))
             running = RunningReplica(replica)
+            processor = world.plan.processor.map {
+                NodeProcessor($0, of: self, appliedIndex: replica.appliedIndex, world)
+            }
             id = replica.configuration.id
             if world.plan.declared != nil { world.recordDeclaredStart(of: self, replica) }
             world.checks.recordStart(of: self, world)
@@ -181,7 +183,8 @@ package final class SimulatedNode: SimulatedProcess {
 
     func terminate() {
         running = nil
-        unread = []
+        processor = nil
+        unread = ConnectionMap()
         driver = NodeDriver()
         isInTurn = false
     }
@@ -204,6 +207,7 @@ package final class SimulatedNode: SimulatedProcess {
     override func beginTurn(_ world: World) {
         inputs.removeAll(keepingCapacity: true)
         swap(&inbox, &inputs)
+        processor?.poll(&inputs, world)
         // Read the clock after the bytes arrived, so that a timestamp is never older than its input.
         let now = reading(at: world.now)
         turnStartedAt = now.monotonic
@@ -226,6 +230,7 @@ package final class SimulatedNode: SimulatedProcess {
         running?.replica.endTurn(now: now)
         if isStopRequested, running?.inPlace({ $0.acceptsConnections }) == false { isListening = false }
         driver.turnsSincePoll += 1
+        processor?.chargeTurn(appliedThrough: running?.inPlace { $0.appliedIndex } ?? .zero, world)
         world.checks.checkTurn(of: self, world)
         driver.nextEffect = 0
         driver.stallBefore = world.randomStallPoint(of: self, among: running?.inPlace { $0.effects.count } ?? 0)
@@ -280,13 +285,13 @@ package final class SimulatedNode: SimulatedProcess {
     private func handleInput(_ input: ProcessInput, _ now: TimeReading, _ world: World) {
         switch input {
         case .accepted(let connection, let kind, let principal):
-            unread.append(Unread(connection: connection, bytes: []))
+            unread[connection] = []
             if world.plan.identities?.rightsInterval != nil { callers.append((connection, principal)) }
             if let flood = world.plan.flood, principal == Principal(flood.principal) { floodConnection = connection }
             let source = declared.sourceHosts.removeValue(forKey: connection)
             running?.replica.accepted(connection, on: kind, as: principal, from: source, now: now)
         case .dialed(let tag, let connection, let address):
-            unread.append(Unread(connection: connection, bytes: []))
+            unread[connection] = []
             running?.replica.dialed(declared.target(of: tag), connection, at: address, now: now)
         case .dialFailed(let tag): running?.replica.dialFailed(declared.target(of: tag), now: now)
         case .received(let connection, let bytes): receive(connection, bytes, now, world)
@@ -294,7 +299,7 @@ package final class SimulatedNode: SimulatedProcess {
         case .readingPaused(let connection, let isHeldBack):
             running?.replica.setBackpressure(on: connection, isHeldBack)
         case .closed(let connection):
-            unread.removeAll { $0.connection == connection }
+            unread[connection] = nil
             callers.removeAll { $0.connection == connection }
             bearerTokens.removeAll { $0.connection == connection }
             running?.replica.closed(connection, now: now)
@@ -312,19 +317,13 @@ package final class SimulatedNode: SimulatedProcess {
     }
 
     private func receive(_ connection: ConnectionID, _ arrived: [UInt8], _ now: TimeReading, _ world: World) {
-        guard let position = unread.firstIndex(where: { $0.connection == connection }),
-            let bytes = world.read(processIndex, connection, arrived, unconsumed: unread[position].bytes.count)
+        guard let earlier = unread[connection],
+            let bytes = world.read(processIndex, connection, arrived, unconsumed: earlier.count)
         else { return }
-        if unread[position].bytes.isEmpty {
-            receiveFlood(before: bytes, now, world)
-            let consumed = unsafe running?.replica.received(connection, bytes.span.bytes, now: now) ?? 0
-            if consumed < bytes.count { unread[position].bytes = Array(bytes[min(consumed, bytes.count)...]) }
-            return
-        }
-        unread[position].bytes.append(contentsOf: bytes)
-        let waiting = unread[position].bytes
+        if earlier.isEmpty { receiveFlood(before: bytes, now, world) }
+        let waiting = earlier.isEmpty ? bytes : earlier + bytes
         let consumed = unsafe running?.replica.received(connection, waiting.span.bytes, now: now) ?? 0
-        unread[position].bytes.removeFirst(min(consumed, waiting.count))
+        unread[connection] = consumed < waiting.count ? Array(waiting[consumed...]) : []
     }
 
     private func deliverCompletions(_ now: TimeReading) {
@@ -348,12 +347,14 @@ package final class SimulatedNode: SimulatedProcess {
             var bytes: [UInt8] = []
             running?.inPlace { bytes.append(contentsOf: $0.outgoing[range]) }
             world.durability.checkSentBytes(bytes, from: self, world)
-            driver.enqueue(bytes, for: connection)
+            // The slot of a connection that has ended may have a packet for its successor.
+            if unread.contains(connection) { driver.enqueue(bytes, for: connection) }
         case .close(let connection):
             if let bytes = driver.dequeue(for: connection) { world.send(from: processIndex, connection, bytes) }
-            unread.removeAll { $0.connection == connection }
+            unread[connection] = nil
             callers.removeAll { $0.connection == connection }
             bearerTokens.removeAll { $0.connection == connection }
+            processor?.chargeClose(of: connection, world)
             world.close(from: processIndex, connection)
         case .hashBearerToken(let connection, let range):
             // A secret of 32 bytes is its own hash.
@@ -363,7 +364,7 @@ package final class SimulatedNode: SimulatedProcess {
                 running?.replica.bearerTokenHashed(connection, hash)
                 let token = running?.inPlace { $0.machine.bearerTokens.token(withHash: hash)?.id }
                 // The client may have closed the connection in the same turn.
-                let isOpen = unread.contains { $0.connection == connection }
+                let isOpen = unread.contains(connection)
                 if isOpen, let token = token ?? nil { bearerTokens.append((connection, token)) }
             }
         case .raiseOutputLimit, .logRefusal: break
@@ -403,8 +404,11 @@ package final class SimulatedNode: SimulatedProcess {
     /// Sends the queued packet of each connection.
     func sendPackets(_ world: World) {
         guard !driver.packets.isEmpty else { return }
-        for packet in driver.packets { world.send(from: processIndex, packet.connection, packet.bytes) }
-        driver.packets.removeAll(keepingCapacity: true)
+        for packet in driver.packets where !packet.bytes.isEmpty {
+            processor?.chargeWrite(to: packet.connection, world)
+            world.send(from: processIndex, packet.connection, packet.bytes)
+        }
+        driver.removePackets()
     }
 
     /// A node may stop by itself only for a reason that exists.

@@ -5,6 +5,14 @@ extension Plan {
     ///
     /// - Parameter faultDuration: Duration of the fault phase in milliseconds, or nil for a random one.
     package init(profile: Profile, seed: UInt64, faultDuration: Int? = nil) {
+        guard profile != .failover else {
+            self.init(failoverSeed: seed)
+            if let faultDuration {
+                truncate(to: faultDuration)
+                self.faultDuration = faultDuration
+            }
+            return
+        }
         guard profile != .flood else {
             self.init(profile: mix64(seed) % 2 == 0 ? .swarm : .http, seed: seed, faultDuration: faultDuration)
             self.profile = profile

@@ -24,6 +24,8 @@ extension Plan {
             if let message = validationError(of: change) { return "members[\(index)]: \(message)" }
         }
         if let message = declared?.validationError(nodes: nodes) { return "declared: \(message)" }
+        if usesTLS, failover == nil { return "processor.usesTLS needs failover: other clients have no handshakes" }
+        if failover != nil, clients > 0 || http != nil { return "a plan with failover has no other clients" }
         guard Set(faults.map(\.number)).count == faults.count else { return "two faults have the same number" }
         for fault in faults {
             if let message = validationError(of: fault) { return "fault #\(fault.number): \(message)" }
@@ -57,8 +59,10 @@ extension Plan {
         ] + snapshotRangeChecks + (work.contention?.rangeChecks ?? []) + (watching?.rangeChecks ?? [])
             + (access?.rangeChecks ?? []) + (identities?.rangeChecks ?? []) + (records?.rangeChecks ?? [])
             + (partitionGroup?.rangeChecks ?? [])
-            + (http?.rangeChecks ?? []) + (flood?.rangeChecks ?? [])
+            + (http?.rangeChecks ?? []) + (flood?.rangeChecks ?? []) + processorRangeChecks
     }
+
+    private var processorRangeChecks: [RangeCheck] { (processor?.rangeChecks ?? []) + (failover?.rangeChecks ?? []) }
 
     private var snapshotRangeChecks: [RangeCheck] {
         guard let snapshots else { return [] }

@@ -54,6 +54,10 @@ package struct Plan: Codable, Hashable, Sendable {
     package var http: HTTPPlan?
     /// A principal that floods the nodes. Nil means none.
     package var flood: FloodPlan?
+    /// Many clients that hold one lease each. Nil means none.
+    package var failover: FailoverPlan?
+    /// The processor time of nodes. Nil means that their work takes no time.
+    package var processor: ProcessorPlan?
     /// Membership changes in order of time.
     package var members: [MemberChange]?
     /// The lists of nodes that are declared by name. Nil means that nodes have fixed IDs.
@@ -73,6 +77,9 @@ package struct Plan: Codable, Hashable, Sendable {
 
     /// Whether the voters change during the run.
     var hasChangingVoters: Bool { members != nil || declared != nil }
+
+    /// Whether clients need TLS handshakes.
+    var usesTLS: Bool { processor?.usesTLS == true }
 
     /// The random choices of this run.
     package var choices: SeededChoices { SeededChoices(seed: seed) }

@@ -17,6 +17,8 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case http
     /// A run of `swarm` or `http` with small limits and a principal that floods the nodes.
     case flood
+    /// Many clients with one lease each, nodes with little processor time, and leaders that are killed.
+    case failover
     /// No faults. Any disturbance is a bug of the program.
     case quiet
 }

@@ -48,6 +48,9 @@ package enum Property {
         (43, "declared nodes found one cluster"),
         (44, "the automation keeps a live majority"),
         (45, "members are not exchanged without cause"),
+        (46, "no lease is lost at a failover"),
+        (47, "one election for each failover"),
+        (48, "a failover causes few dials"),
     ]
 
     /// The short name of a property.

@@ -33,6 +33,8 @@ package struct Report: Sendable {
     package var livenessFailures: [String] = []
     /// How much happened.
     package var statistics = RunStatistics()
+    /// What happened to the clients of a ``FailoverPlan`` at the start, and after each fault.
+    package var failovers: [FailoverFigures] = []
     /// Hash of all events.
     package var hash: UInt64 = 0
     /// The coverage marks that were reached.

@@ -11,6 +11,12 @@ extension RunStatistics {
         var missingItems: [String] = []
         if elections == 0 { missingItems.append("elections") }
         if plan.clients > 0, tenures == 0 { missingItems.append("tenures") }
+        if let failover = plan.failover, plan.faultDuration >= failover.settledAt {
+            if tenures < failover.clients { missingItems.append("lease for every client") }
+            if elections <= plan.faults.count(where: \.stopsProcesses) {
+                missingItems.append("election for every kill")
+            }
+        }
         guard plan.faultDuration >= 60_000, plan.clients > 1 else { return missingItems }
         if tenures >= 100 {
             // In some plans, hardly any client fails.

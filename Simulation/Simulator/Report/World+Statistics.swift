@@ -9,7 +9,7 @@ extension World {
         sum.events = eventCount
         sum.elections = UInt64(checks.electionCount)
         sum.entries = UInt64(committedLog.entries.count)
-        sum.tenures = UInt64(exclusion.tenureCount)
+        sum.tenures += UInt64(exclusion.tenureCount)
         sum.expirations = checks.claims.expirations
         sum.queuedGrants = checks.claims.queuedGrants
         sum.acceptedWrites = fencedResources.acceptedWrites

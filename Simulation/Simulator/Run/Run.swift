@@ -26,6 +26,11 @@ package struct Run {
     /// Where the run ends early, or nil.
     package var abort: Abort?
 
+    /// Receives the true time in nanoseconds, and the figures since the last fault.
+    package typealias Progress = (UInt64, FailoverFigures) -> Void
+    /// Called every few simulated seconds of a ``FailoverPlan``.
+    package var progress: Progress?
+
     /// Creates a run of a plan.
     package init(_ plan: Plan) { self.plan = plan }
 
@@ -41,6 +46,14 @@ package struct Run {
         world.findings = Findings(disabled: disabledProperties)
         world.abort = abort
         world.startAll()
+        world.failover?.run(in: world, progress: progress)
+        let report = report(of: world, stuck: world.failover == nil ? runPhases(in: world) : [])
+        world.discardEvents()
+        return (report, world.history)
+    }
+
+    /// Returns what did not happen in time after healing.
+    private func runPhases(in world: World) -> [String] {
         for _ in 0..<plan.clients { world.addClient() }
         world.addIntruder()
         world.addBearerTokenClient()
@@ -56,9 +69,7 @@ package struct Run {
         if world.violations.isEmpty { ReinstallCheck.checkAtEnd(of: world) }
         if backup != nil { world.statistics.backups += 1 }
         if world.violations.isEmpty { world.checkHistory() }
-        let report = report(of: world, stuck: recovery.livenessFailures)
-        world.discardEvents()
-        return (report, world.history)
+        return recovery.livenessFailures
     }
 
     private func report(of world: World, stuck: [String]) -> Report {
@@ -66,6 +77,7 @@ package struct Run {
         report.violations = world.violations
         report.livenessFailures = stuck
         report.statistics = world.collectStatistics()
+        report.failovers = world.failover?.finished ?? []
         report.hash = world.traceHash
         report.coverage = world.coverage
         report.nodeSummaries = world.nodes.map(\.summary)

@@ -27,6 +27,8 @@ package class SimulatedProcess {
     var suspendedUntil: UInt64 = 0
     /// Its turn waits for the disk or is preempted until this true time.
     var stalledUntil: UInt64 = 0
+    /// The processor time that it has used so far is over at this true time. What it sends leaves then.
+    var busyUntil: UInt64 = 0
     /// Whether its machine has no power. It accepts and answers nothing then.
     var isPoweredOff = false
     /// Number of faults that suspend its machine.

@@ -149,7 +149,7 @@ extension World {
         network.dials.removeAll(of: process)
         for slot in network.slots[process].indices {
             guard let entry = network.slots[process][slot] else { continue }
-            network.slots[process][slot] = nil
+            network.detach(process, ConnectionID(slot: slot, generation: entry.generation))
             network.closeSide(entry.link, entry.side)
             if notifiesPeers { notifyClose(entry.link, toward: 1 - entry.side) }
         }

@@ -11,8 +11,9 @@ extension World {
     /// reached.
     private static var maxBacklog: Int { 8 }
 
-    /// A process requests a connection.
-    func dial(from process: SimulatedProcess, tag: UInt64, address: String) {
+    /// A process requests a connection. Returns the number of the request.
+    @discardableResult
+    func dial(from process: SimulatedProcess, tag: UInt64, address: String) -> Int {
         let number = network.dials.add(
             process: process.processIndex, startCount: process.startCount, tag: tag,
             address: destination(of: address, from: process),
@@ -23,6 +24,7 @@ extension World {
         eventQueue.schedule(.dial(number, attempt: 0), at: now + delay)
         let limit = process.reading(at: now).monotonic + ConnectionTimeouts.dial
         eventQueue.schedule(.dialTimeout(number), at: process.clock.trueTime(of: limit, after: now))
+        return number
     }
 
     /// A process gives up a connection request. If it succeeds later, the kernel closes the connection.
@@ -53,6 +55,8 @@ extension World {
             dialer.isUnreachable || server.isUnreachable
             || isPacketLost(forward, dialer.processIndex, server.processIndex)
             || isPacketLost(back, server.processIndex, dialer.processIndex) || isBacklogFull(server)
+            || listener.kind == .client && plan.processor != nil
+                && (server as? SimulatedNode)?.processor?.isBacklogFull == true
         if isLost {
             guard attempt < Self.retryDelays.count else { return }
             return eventQueue.schedule(

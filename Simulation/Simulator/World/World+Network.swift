@@ -47,7 +47,8 @@ extension World {
         {
             damage(&sent, choices.bits(.corruption, process, other, count))
         }
-        var arrival = max(now, state.cloggedUntil) + packetDelay(process, other, count, state)
+        var arrival =
+            max(now, state.cloggedUntil, processes[process].busyUntil) + packetDelay(process, other, count, state)
         // The packet is lost once and retransmitted.
         if isLostOnce { arrival += 200_000_000 }
         let overtakes =

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+import LeaseholdClientCore
 import LeaseholdJournal
 import LeaseholdReplica
 
@@ -43,6 +44,8 @@ package final class World {
     var http: HTTPScene?
     /// The client that floods the nodes, if the plan has one.
     var flooder: Flooder?
+    /// The many clients of a plan with failovers.
+    let failover: FailoverScene?
     var faultEngine: FaultEngine
     /// The damage of disks, and where it is allowed.
     var atlas: FaultAtlas
@@ -87,6 +90,7 @@ package final class World {
         choices = plan.choices
         history = History(seed: plan.seed)
         checks = ClusterChecks(plan)
+        failover = plan.failover.map(FailoverScene.init)
         faultEngine = FaultEngine(plan)
         atlas = FaultAtlas(protecting: plan.core)
         core = plan.core
@@ -136,8 +140,8 @@ package final class World {
     }
 
     /// Adds and starts a process that is neither a node nor a client.
-    func addAndStart(_ process: SimulatedProcess) {
-        add(process)
+    func addAndStart(_ process: SimulatedProcess, beside host: SimulatedProcess? = nil) {
+        add(process, beside: host)
         prepareStart(of: process)
         scheduleTurn(process)
     }
@@ -199,7 +203,7 @@ package final class World {
         process.wakeAt = .max
         process.isTurnScheduled = false
         process.isInTurn = false
-        process.stalledUntil = 0
+        (process.stalledUntil, process.busyUntil) = (0, 0)
         // A new process is not paused by the signal, only by a suspended machine.
         process.pausedUntil = process.suspendedUntil
         process.isListening = true
@@ -384,7 +388,7 @@ package final class World {
         #endif
         let most = UInt64(plan.process.turnDelayAtMost + process.slowness) * 1_000 + 1
         let delay = choices.below(most, .turn, process.processIndex, process.choiceKey, process.turnCount)
-        enqueueTurn(of: process, at: max(now, process.pausedUntil) + delay)
+        enqueueTurn(of: process, at: max(now, process.pausedUntil, process.busyUntil) + delay)
     }
 
     /// Schedules the next turn or step of a process, and cancels an earlier one.
@@ -446,6 +450,7 @@ package final class World {
         var all = endedProcessCoverage
         for node in nodes { all.add(node) }
         for client in clients { all.add(client) }
+        for client in failover?.clients ?? [] { all.client |= client.marks.bits }
         return all
     }
 

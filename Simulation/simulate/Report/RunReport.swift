@@ -14,7 +14,7 @@ enum RunReport {
         }
         return ["seed \(report.plan.seed) profile \(report.plan.profile.rawValue) PASSED"]
             + ["  simulated   \(seconds(report.statistics.simulatedMilliseconds * 1_000_000))"]
-            + report.statistics.lines.map { "  " + $0 }
+            + (report.statistics.lines + report.failovers.map(\.line)).map { "  " + $0 }
             + ["  hash        \(hexadecimal(report.hash))"]
     }
 }

@@ -1,0 +1,67 @@
+import LeaseholdBase
+
+/// Many clients that hold one lease each, while the faults of the plan kill leaders. Times are in milliseconds.
+package struct FailoverPlan: Codable, Hashable, Sendable {
+    /// The most clients.
+    package static let maxClients = 500_000
+
+    /// Number of clients.
+    package var clients: Int
+    /// The TTL of their leases.
+    package var ttl = 15_000
+
+    /// The clients start evenly over this time: two renewal intervals, so that their renewals are spread evenly too.
+    var startDuration: Int { ttl * 2 / 3 }
+    /// By this time, all clients have their leases and connections. Until then, handshakes cost nothing: real clients
+    /// start over minutes or days.
+    var settledAt: Int { startDuration + 35_000 }
+
+    /// The valid ranges in a replay file.
+    var rangeChecks: [RangeCheck] {
+        [
+            RangeCheck("failover.clients", clients, 1...Self.maxClients),
+            RangeCheck("failover.ttl", ttl, 1_000...3_600_000),
+        ]
+    }
+}
+
+extension Plan {
+    /// Creates a plan with many clients and the limits of production, and without faults.
+    package init(seed: UInt64, nodes: Int, failoverClients: Int, _ processor: ProcessorPlan) {
+        self.init(seed: seed)
+        profile = .failover
+        (self.nodes, core, clients) = (nodes, Array(0..<nodes), 0)
+        (failover, self.processor) = (FailoverPlan(clients: failoverClients), processor)
+        (network.queueBytes, network.systemBytes, network.tailPerTenThousand) = (32 << 20, 4 << 20, 0)
+        (disk.journalBytes, disk.segmentBytes, disk.logMemoryBytes) = (8 << 30, 1 << 20, 64 << 20)
+        snapshots = nil
+    }
+
+    /// Creates a plan of the profile `failover`: a few hundred clients that stand for up to 10,000.
+    init(failoverSeed seed: UInt64) {
+        var random = SeededChoices(seed: seed).randomSource(.plan)
+        let clients = random.integer(in: 200...400)
+        var processor = ProcessorPlan()
+        processor.percent = 25 << random.integer(in: 0...1)
+        processor.clientWeight = random.integer(in: 6_000...10_000) / clients
+        processor.usesTLS = random.chance(3, in: 4)
+        self.init(seed: seed, nodes: random.chance(1, in: 4) ? 5 : 3, failoverClients: clients, processor)
+        let kinds: [FaultKind] = [.crash, .crash, .powerLoss, .gracefulStop]
+        killLeaders(
+            (0..<2).map { _ in kinds[random.integer(in: 0...kinds.count - 1)] }, every: 60_000,
+            downtime: random.integer(in: 2_000...20_000))
+    }
+
+    /// Stops the leader once for each kind of fault, after the clients have settled. The run ends an interval after the
+    /// last one. Times are in milliseconds.
+    package mutating func killLeaders(_ kinds: [FaultKind], every interval: Int, downtime: Int) {
+        let first = (failover?.settledAt ?? 0) + Int(choices.below(5_000, .schedule))
+        faults = kinds.enumerated().map { position, kind in
+            Fault(number: position + 1, kind: kind, at: first + position * interval, lasts: downtime, target: .leader)
+        }
+        faultDuration = first + kinds.count * interval
+    }
+
+    /// Some checks take time in proportion to the number of leases. They run this many times less often.
+    var samplingFactor: UInt64 { 1 + UInt64((failover?.clients ?? 0) / 100) }
+}

@@ -51,6 +51,8 @@ package struct ReplicaConfiguration: Sendable {
     package var maxClientConnections = ReplicaLimits.clientConnections
     /// Client connections of one principal that is no administrator. Nil: three quarters of all.
     package var maxConnectionsPerPrincipal: Int?
+    /// The connections that one turn tells about a new leader.
+    package var leaderNoticesPerTurn = 64
     /// How often a leader sends heartbeats.
     package var heartbeat: Nanoseconds = .milliseconds(50)
     /// The shortest election timeout. The longest is twice as long.

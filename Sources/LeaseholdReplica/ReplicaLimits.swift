@@ -34,8 +34,6 @@ package enum ReplicaLimits {
         min(clientConnections, max(memoryBytes / 2 / connectionBytes, 64))
     }
 
-    /// The connections that one turn tells about a new leader.
-    static let leaderNoticesPerTurn = 64
     /// The longest average time between two notices or frames of events, however busy the node is.
     package static let maxFrameInterval: Nanoseconds = .microseconds(200)
 

@@ -125,8 +125,9 @@ package final class SimulatedNode: SimulatedProcess {
             world.plan.http?.reduce(&configuration.admissionLimits)
             world.plan.flood?.reduce(&configuration.admissionLimits)
         }
-        // Each client has at most one connection to a node, and one that the node has not seen end.
-        if let failover = world.plan.failover { configuration.maxClientConnections += 2 * failover.clients }
+        if let processor = world.plan.processor {
+            configuration.leaderNoticesPerTurn = processor.scaled(configuration.leaderNoticesPerTurn)
+        }
         configuration.electionTimeout = .milliseconds(Int64(world.plan.process.electionTimeout(of: processIndex)))
         configuration.heartbeat = .milliseconds(Int64(world.plan.process.heartbeat))
         driver = NodeDriver(electionTimeout: configuration.electionTimeout, now: world.now)

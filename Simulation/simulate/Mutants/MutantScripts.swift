@@ -27,12 +27,38 @@ extension PlantedBug {
         case .watchConfirmedByOthers: Self.fewWatches(plan)
         case .foreignRenewalsNotUrgent: Self.noRoomForReads(plan)
         case .deletionKeepsOwnLease, .followedClaimNotAnnounced, .sessionChecksIgnored: Self.directAndCalm(plan)
+        case .noticesInOneTurn: Self.manyIdleClients(plan)
+        case .dialTimeoutFixed: Self.twoQuickKills(plan)
         default: nil
         }
     }
 
     /// Whether the bug needs such a plan.
     var hasScript: Bool { script(Plan(profile: .swarm, seed: 1)) != nil }
+
+    /// A write to every client of a node takes longer than an election timeout.
+    private static func manyIdleClients(_ plan: Plan) -> Plan {
+        var plan = slowCluster(plan, percent: 25, clientWeight: 300, ttl: 120_000)
+        plan.killLeaders([.crash], every: 10_000, downtime: 5_000)
+        return plan
+    }
+
+    /// The second kill leaves many clients without a connection, and their handshakes wait for more than a second.
+    private static func twoQuickKills(_ plan: Plan) -> Plan {
+        var plan = slowCluster(plan, percent: 10, clientWeight: 30, ttl: 60_000)
+        plan.killLeaders([.crash, .crash], every: 4_000, downtime: 2_000)
+        plan.faultDuration += 16_000
+        return plan
+    }
+
+    /// Three nodes with a hundred TLS clients.
+    private static func slowCluster(_ plan: Plan, percent: Int, clientWeight: Int, ttl: Int) -> Plan {
+        var processor = ProcessorPlan()
+        (processor.percent, processor.clientWeight, processor.usesTLS) = (percent, clientWeight, true)
+        var plan = Plan(seed: plan.seed, nodes: 3, failoverClients: 100, processor)
+        plan.failover?.ttl = ttl
+        return plan
+    }
 
     /// Each node in turn is paused, while a proxy keeps the requests that their callers have given up.
     private static func lateWrites(_ plan: Plan) -> Plan {

@@ -408,6 +408,12 @@ extension PlantedBug {
             Trial([42], "flood", seeds: 100, "commands of a principal without rights and claims are logged")
         case .readBeforeApply:
             Trial([17, 18], "flood", seeds: 1000, "a read is answered before its read index is applied")
+        case .noticesInOneTurn:
+            Trial([47, 48], "failover", seeds: 20, "a node tells all clients about a new leader in one turn")
+        case .everyClientDialsLeader:
+            Trial([16, 46, 47, 48], "failover", seeds: 20, "every client dials a new leader at once")
+        case .dialTimeoutFixed:
+            Trial([48], "failover", seeds: 50, "the dial timeout and the hedge delay never grow")
         case .assignmentIgnoresOwners:
             Trial([18], "swarm", seeds: 200, "the assignment moves partitions that could stay with their owners")
         case .partitionCountUnchecked:

@@ -199,6 +199,11 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case powerlessCommandLogged = "powerless-command-logged"
     case readBeforeApply = "read-before-apply"
 
+    // MARK: Failovers with many clients
+    case noticesInOneTurn = "notices-in-one-turn"
+    case everyClientDialsLeader = "every-client-dials-leader"
+    case dialTimeoutFixed = "dial-timeout-fixed"
+
     // MARK: Partitions
     case assignmentIgnoresOwners = "assignment-ignores-owners"
     case partitionCountUnchecked = "partition-count-unchecked"

@@ -107,6 +107,9 @@ struct ConnectionPool: Sendable {
     /// finish one before its client has left.
     /// - Parameter shortestTTL: The dial timeout grows to a quarter of it at most, and the hedge delay to a tenth.
     mutating func recordDialTimeout(shortestTTL: Nanoseconds?) {
+        #if PLANTED_BUGS
+        if planted(.dialTimeoutFixed) { return }
+        #endif
         let ttl = shortestTTL ?? configuration.callerTTL ?? .max
         let longest = Swift.min(configuration.dialTimeout * Self.maxDialTimeoutFactor, ttl / 4)
         dialTimeout = Swift.max(configuration.dialTimeout, Swift.min(dialTimeout * 2, longest))
@@ -468,6 +471,9 @@ struct ConnectionPool: Sendable {
         context.marks.hit(.spareDialed)
         (spareDialAt, spareDialsPausedUntil) = (nil, context.now + Self.spareDialInterval)
         dial(next.endpoint, &context)
+        #if PLANTED_BUGS
+        if planted(.dialTimeoutFixed) { return }
+        #endif
         endpoints[next.endpoint].dialTimeout = configuration.dialTimeout * Self.maxDialTimeoutFactor
     }
 

@@ -37,6 +37,9 @@ struct LeaderDemand: Sendable {
     private var wasServed = false
 
     init(prefersLeader: Bool, _ random: inout RandomSource) {
+        #if PLANTED_BUGS
+        let prefersLeader = prefersLeader || planted(.everyClientDialsLeader)
+        #endif
         self.prefersLeader = prefersLeader
         share = Int64(random.integer(in: 0...1_000))
     }

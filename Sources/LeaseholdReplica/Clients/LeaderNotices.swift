@@ -18,11 +18,15 @@ struct LeaderNotices: Sendable {
 
     /// Notifies the next clients, if that is due. Stops if the leader was lost in the meantime.
     mutating func sendSlice(
-        naming leader: LeaderHint, to sessions: borrowing SessionTable, now: MonotonicTime, _ output: inout TurnOutput
+        of count: Int, naming leader: LeaderHint, to sessions: borrowing SessionTable, now: MonotonicTime,
+        _ output: inout TurnOutput
     ) {
         if leader.node == nil { nextSlot = nil }
         guard let first = nextSlot, pacer.admitSlice(now: now) else { return }
-        let end = min(first + ReplicaLimits.leaderNoticesPerTurn, sessions.slotCount)
+        #if PLANTED_BUGS
+        let count = planted(.noticesInOneTurn) ? sessions.slotCount : count
+        #endif
+        let end = min(first + count, sessions.slotCount)
         let start = output.bytes.count
         LeaderNotice(leader: leader).encodeFrame(into: &output.bytes)
         let notice = start..<output.bytes.count

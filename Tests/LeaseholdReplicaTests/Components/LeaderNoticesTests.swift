@@ -21,7 +21,7 @@ struct LeaderNoticesTests {
     /// Returns the slots that one turn notifies.
     private mutating func runTurn(naming leader: LeaderHint) -> [Int] {
         var output = TurnOutput()
-        notices.sendSlice(naming: leader, to: sessions, now: .zero, &output)
+        notices.sendSlice(of: 64, naming: leader, to: sessions, now: .zero, &output)
         return output.effects.compactMap { if case .send(let connection, _) = $0 { connection.slot } else { nil } }
     }
 
@@ -29,7 +29,7 @@ struct LeaderNoticesTests {
         var turns: [[Int]] = []
         while notices.deadline != .never, turns.count < 100 { turns.append(runTurn(naming: leader)) }
         #expect(Array(turns.joined()) == (0..<1_000).filter { $0 != 7 })
-        #expect(turns.allSatisfy { $0.count <= ReplicaLimits.leaderNoticesPerTurn })
+        #expect(turns.allSatisfy { $0.count <= 64 })
     }
 
     @Test mutating func noticesStopDuringAnElectionAndBeginAgainAfterIt() {

@@ -39,7 +39,8 @@ struct DispatcherTests {
         ("crash-states --workload nope", "unknown workload 'nope'; see --list"),
         (
             "run 1 --profile some",
-            "unknown profile 'some'; profiles are smoke, swarm, clocks, disks, membership, declared, http, flood, quiet"
+            "unknown profile 'some'; profiles are smoke, swarm, clocks, disks, membership, declared, http, flood, "
+                + "failover, quiet"
         ),
         ("run 1 --time 5s --time 5s", "--time is given twice"), ("run 1 --json=x", "--json takes no value"),
         ("run 1 --profile", "--profile needs a value: --profile P"),
@@ -93,7 +94,10 @@ struct DispatcherTests {
     }
 
     @Test func fleetProfilesTakeTurns() {
-        #expect(Profile.supported == [.smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .quiet])
+        #expect(
+            Profile.supported == [
+                .smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .failover, .quiet,
+            ])
         #expect(Dispatcher(commands: Subcommand.all).run(["run", "1", "--profile", "restores"]) == 1)
     }
 

@@ -37,19 +37,22 @@ extension Plan {
         snapshots = nil
     }
 
-    /// Creates a plan of the profile `failover`: a few hundred clients that stand for up to 10,000.
+    /// Creates a plan of the profile `failover`: 100 to 200 clients that stand for up to 10,000.
     init(failoverSeed seed: UInt64) {
         var random = SeededChoices(seed: seed).randomSource(.plan)
-        let clients = random.integer(in: 200...400)
+        let clients = random.integer(in: 100...200)
         var processor = ProcessorPlan()
         processor.percent = 25 << random.integer(in: 0...1)
         processor.clientWeight = random.integer(in: 6_000...10_000) / clients
         processor.usesTLS = random.chance(3, in: 4)
         self.init(seed: seed, nodes: random.chance(1, in: 4) ? 5 : 3, failoverClients: clients, processor)
-        let kinds: [FaultKind] = [.crash, .crash, .powerLoss, .gracefulStop]
-        killLeaders(
-            (0..<2).map { _ in kinds[random.integer(in: 0...kinds.count - 1)] }, every: 60_000,
-            downtime: random.integer(in: 2_000...20_000))
+        // After a power loss, only TCP keepalive ends the spare connections to the node, and that is not simulated. So it
+        // can only be the last fault.
+        let first: FaultKind = random.chance(1, in: 3) ? .gracefulStop : .crash
+        let last: FaultKind = random.chance(1, in: 2) ? .powerLoss : random.chance(1, in: 3) ? .gracefulStop : .crash
+        killLeaders([first, last], every: 60_000, downtime: random.integer(in: 2_000...20_000))
+        // Two TTLs show all losses.
+        faultDuration -= 30_000
     }
 
     /// Stops the leader once for each kind of fault, after the clients have settled. The run ends an interval after the

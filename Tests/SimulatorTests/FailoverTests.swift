@@ -1,0 +1,85 @@
+import LeaseholdBase
+import LeaseholdReplica
+import Testing
+
+@testable import Simulator
+
+/// Processor time, and many clients through a failover.
+struct FailoverTests {
+    /// Twenty TLS clients with a short TTL, and one kill.
+    private static func plan(percent: Int, clientWeight: Int) -> Plan {
+        var processor = ProcessorPlan()
+        (processor.percent, processor.clientWeight, processor.usesTLS) = (percent, clientWeight, true)
+        var plan = Plan(seed: 1, nodes: 3, failoverClients: 20, processor)
+        plan.failover?.ttl = 4_000
+        plan.killLeaders([.crash], every: 6_000, downtime: 2_000)
+        return plan
+    }
+
+    @Test func clientsKeepTheirLeasesThroughAFailover() throws {
+        let report = Run(Self.plan(percent: 50, clientWeight: 20)).run()
+        #expect(report.verdict == .passed, "\(report.violations)")
+        #expect(report.failovers.map(\.holders) == [20, 20] && report.failovers.map(\.elections) == [1, 1])
+        let margin = try #require(report.failovers.last?.smallestMargin)
+        #expect(margin > .zero && margin < .seconds(3))
+    }
+
+    /// Each renewal takes at least a fifth of a second, and fifteen are due in a second.
+    @Test func overloadedNodesViolateAFailoverProperty() {
+        var run = Run(Self.plan(percent: 5, clientWeight: 500))
+        run.disabledProperties = [16, 23]
+        #expect([46, 47, 48].contains(run.run().violations.first?.property))
+    }
+
+    @Test func packetsLeaveAfterTheWorkBeforeThem() throws {
+        var plan = Plan(seed: 1)
+        plan.processor = ProcessorPlan()
+        plan.processor?.percent = 25
+        let world = World(plan)
+        world.startAll()
+        world.run(for: .seconds(2))
+        let node = world.nodes[0]
+        let slot = try #require(world.network.slots[0].compactMap(\.self).first)
+        let connection = world.network.links[slot.link].sides[slot.side].connection
+        let start = max(world.now, node.busyUntil)
+        for _ in 0..<1_000 { node.processor?.chargeWrite(to: connection, world) }
+        #expect(node.busyUntil == start + 4 * 1_000 * ProcessorCosts.write)
+        world.send(from: 0, connection, [0])
+        #expect(world.network.links[slot.link].sides[1 - slot.side].lastArrival > node.busyUntil)
+    }
+
+    @Test func readyConnectionsTakeTurnsWithTheListener() {
+        let ids = (0..<5).map { ConnectionID(slot: $0, generation: 1) }
+        var ready = ReadyConnections()
+        ready.append(.received(ids[0], [1]))
+        for id in ids[1...3] { ready.append(.accepted(id, .client, as: .anonymous)) }
+        ready.append(.received(ids[4], [1]))
+        ready.append(.closed(ids[0]))
+        #expect(ready.poll(maxEvents: 2, maxAccepts: 2).map(\.count) == [2, 1, 1])
+        #expect(ready.backlogCount == 1)
+        guard case .received(ids[4], _)? = ready.poll(maxEvents: 1, maxAccepts: 2).first?.first else {
+            Issue.record("the listener has overtaken a connection")
+            return
+        }
+        #expect(ready.poll(maxEvents: 2, maxAccepts: 2).count == 1 && ready.isEmpty)
+    }
+
+    @Test func endedConnectionDoesNotAffectItsSuccessor() {
+        let (old, new) = (ConnectionID(slot: 3, generation: 1), ConnectionID(slot: 3, generation: 2))
+        var map = ConnectionMap<Int>()
+        map[old] = 1
+        map[new] = 2
+        map[old] = nil
+        #expect(map[old] == nil && map[new] == 2)
+    }
+
+    @Test(arguments: [(0, 1, 30, [Int]()), (1, 1, 30, [46]), (0, 2, 30, [47]), (0, 1, 31, [48])])
+    func figuresAreChecked(losses: Int, elections: Int, dials: Int, properties: [Int]) {
+        var figures = FailoverFigures(
+            fault: Fault(number: 1, kind: .crash, at: 0, lasts: 1, target: .leader), clients: 10)
+        (figures.losses, figures.elections, figures.dials) = (losses, elections, dials)
+        var findings = Findings()
+        figures.check(&findings)
+        #expect(findings.violations.map(\.property) == properties)
+    }
+}

@@ -113,7 +113,7 @@ struct ConnectionPool: Sendable {
         let ttl = shortestTTL ?? configuration.callerTTL ?? .max
         let longest = Swift.min(configuration.dialTimeout * Self.maxDialTimeoutFactor, ttl / 4)
         dialTimeout = Swift.max(configuration.dialTimeout, Swift.min(dialTimeout * 2, longest))
-        hedgeDelay = Swift.max(configuration.hedgeDelay, Swift.min(hedgeDelay * 2, configuration.dialTimeout, ttl / 10))
+        hedgeDelay = Swift.max(configuration.hedgeDelay, Swift.min(hedgeDelay * 2, longest, ttl / 10))
     }
 
     private func dialID(_ index: Int) -> EndpointID {

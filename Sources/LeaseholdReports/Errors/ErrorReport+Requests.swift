@@ -74,6 +74,11 @@ extension ErrorReport {
         case .notReady:
             self.init(
                 "not_ready", "the nodes at \(list) know no leader or are behind, and cannot check this identity")
+        case .tooManyConnections:
+            self.init(
+                "unreachable",
+                "nothing was done: a node at \(list) accepts no more clients (\(code.name)); check --max-clients and "
+                    + "--max-clients-per-identity of serve")
         case .protocolUnsupported:
             self.init("not_supported", "the nodes at \(list) use an incompatible protocol version")
         default:

@@ -58,11 +58,12 @@ def test_only_the_clients_of_a_dead_node_connect_again(stage):
 
 
 def test_limits_on_clients_can_be_configured(stage):
-    cluster = SecureCluster(stage, nodes=1, max_clients=200, max_clients_per_identity=3)
+    cluster = SecureCluster(stage, nodes=1, max_clients=20, max_clients_per_identity=3)
     cluster.start()
-    for line, clients, flag in ((worker(cluster), 4, "--max-clients-per-identity"), (cluster.admin, 201, "--max-clients")):
-        status, _, error = line.run("bench", "--workload", "fleet", "--connections", str(clients), "--timeout", "3s")
-        assert status != 0 and f"as many as {flag} allows" in error, error
+    for line, clients in ((worker(cluster), 3), (cluster.admin, 17)):
+        Fleet(line, clients, "60s")
+        status, _, error = line.run("get", "bench/a", "--timeout", "2s")
+        assert status == 69 and "too_many_connections" in error and "--max-clients" in error, error
 
 
 @pytest.mark.nightly

@@ -83,7 +83,8 @@ extension ForwardedRequest {
             }
         guard canVouch else {
             let message = "the node that forwards the request has not proved that it is a member of the cluster"
-            return Refusal(.denied, message: message)
+            // A removed node forwards until it notices. The client is not at fault, and must not give up its leases.
+            return Refusal(.notReady, retryAfter: ReplicaLimits.retryDelay, message: message)
         }
         guard raft.isLeader else { return nil }
         #if PLANTED_BUGS

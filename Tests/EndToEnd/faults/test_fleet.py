@@ -57,6 +57,17 @@ def test_only_the_clients_of_a_dead_node_connect_again(stage):
     assert 50 < report["dials"] <= sockets[leader.id] + 10 and report["dials_max"] <= 2
 
 
+def test_clients_of_a_removed_follower_keep_their_leases(stage):
+    cluster = SecureCluster(stage)
+    leader = cluster.start()
+    fleet = Fleet(worker(cluster), 100, "9s")
+    follower = next(node for node in cluster.running if node is not leader)
+    assert cluster.admin.run("member", "remove", str(follower.id))[0] == 0
+    # Each client renews in this time, and some do so before their node knows of its removal.
+    time.sleep(4)
+    assert fleet.stop()["lost"] == 0
+
+
 def test_limits_on_clients_can_be_configured(stage):
     cluster = SecureCluster(stage, nodes=1, max_clients=20, max_clients_per_identity=3)
     cluster.start()

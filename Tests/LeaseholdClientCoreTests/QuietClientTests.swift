@@ -92,6 +92,17 @@ struct QuietClientTests {
         #expect(scene.harness.dials.count > 1)
     }
 
+    @Test func overloadedLeaderAttractsNoConnections() throws {
+        var scene = try Scene()
+        scene.run(.seconds(12)) { harness, request in harness.refuse(request, Refusal(.overloaded)) }
+        #expect(scene.harness.dials.count == 1 && scene.harness.core.counts.renewals > 4)
+    }
+
+    @Test func leaderIsKnownWithoutAConnectionToIt() throws {
+        let scene = try Scene()
+        #expect(scene.harness.core.knownLeader == NodeID(scene.others[0]))
+    }
+
     @Test func staleAnswersDoNotKeepAClientAtANodeWithoutALeader() throws {
         var scene = try Scene()
         Scene.knowNoLeader(&scene.harness, try scene.awaitRenewal())

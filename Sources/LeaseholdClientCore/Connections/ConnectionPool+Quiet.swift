@@ -27,10 +27,12 @@ extension ConnectionPool {
             return deadline
         }
         if needsSpare, let spare = nextSpareDial { deadline = Swift.min(deadline, spare.at) }
-        guard hasReadyRequests, !hasRoute(now: now) else { return deadline }
+        guard hasReadyRequests else { return deadline }
+        let needsPings = !hasRoute(now: now)
         for endpoint in endpoints where endpoint.openConnection != nil {
-            if endpoint.ping == nil { deadline = Swift.min(deadline, endpoint.nextPingAt) }
+            if needsPings, endpoint.ping == nil { deadline = Swift.min(deadline, endpoint.nextPingAt) }
             if endpoint.forwardingPausedUntil > now { deadline = Swift.min(deadline, endpoint.forwardingPausedUntil) }
+            if let admitsAt = endpoint.breaker.admitsAt, admitsAt > now { deadline = Swift.min(deadline, admitsAt) }
         }
         return deadline
     }

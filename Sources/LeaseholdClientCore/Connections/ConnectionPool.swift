@@ -39,6 +39,8 @@ struct ConnectionPool: Sendable {
     /// The leader according to the newest report, connected or not, and the term of that report.
     private(set) var reportedLeader: Int?
     private(set) var reportedTerm = Term.zero
+    /// The node that this report names.
+    private(set) var reportedNode: NodeID?
     /// Why the last connection ended, if a node has said so.
     private(set) var lastError: ConnectionErrorCode?
     /// What the node has said about it. Empty if it has said nothing.
@@ -369,7 +371,7 @@ struct ConnectionPool: Sendable {
         }
         // A term that is older than one with a known leader is over. A node that was paused may not know that yet.
         if isCurrent, node == endpoints[index].node {
-            setReportedLeader(index, hint.term)
+            setReportedLeader(index, hint)
             return follow(index, hint.term, &context)
         }
         endpoints[index].isLeader = false
@@ -379,7 +381,7 @@ struct ConnectionPool: Sendable {
             return .unchanged
         }
         let reported = endpoint(of: node, at: hint.clientAddress, isPinned: isPinned)
-        setReportedLeader(reported, hint.term)
+        setReportedLeader(reported, hint)
         // A node may name a dead leader until it notices.
         guard let reported, !endpoints[reported].isIdle || context.now >= endpoints[reported].nextDialAt
         else { return .unchanged }
@@ -395,11 +397,11 @@ struct ConnectionPool: Sendable {
         return index
     }
 
-    private mutating func setReportedLeader(_ index: Int?, _ term: Term) {
-        guard term >= reportedTerm else { return }
+    private mutating func setReportedLeader(_ index: Int?, _ hint: LeaderHint) {
+        guard hint.term >= reportedTerm else { return }
         // The history of the direct path belongs to the node as a leader.
         if let index, reportedLeader != index { endpoints[index].directPath = DirectPath() }
-        (reportedLeader, reportedTerm) = (index, term)
+        (reportedLeader, reportedTerm, reportedNode) = (index, hint.term, hint.node)
     }
 
     private mutating func follow(_ index: Int, _ term: Term, _ context: inout ClientContext) -> ReportResult {
@@ -524,6 +526,8 @@ struct ConnectionPool: Sendable {
     /// Records that a node served or forwarded a request.
     mutating func recordUsefulAnswer(from index: Int, isFromLeader: Bool) {
         demand.recordAnswer(isFromLeader: isFromLeader)
+        // Dials of a leader behind a firewall must not delay the search when this connection ends.
+        hedgeDelay = configuration.hedgeDelay
         (endpoints[index].reconnectAt, endpoints[index].reconnectCount) = (.never, 0)
         endpoints[index].forwardingFailures = 0
     }
@@ -569,7 +573,7 @@ struct ConnectionPool: Sendable {
     /// Forgets everything that was reported about another cluster.
     mutating func reset(forClusterOf current: Int) {
         (leader, leaderTerm, searchFailures) = (nil, .zero, 0)
-        (reportedLeader, reportedTerm) = (nil, .zero)
+        (reportedLeader, reportedTerm, reportedNode) = (nil, .zero, nil)
         recordError(nil)
         for index in endpoints.indices {
             (endpoints[index].node, endpoints[index].isLeader, endpoints[index].omitsClusterInHello) = (

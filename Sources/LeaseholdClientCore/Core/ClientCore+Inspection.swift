@@ -36,7 +36,7 @@ extension ClientCore {
     /// The addresses of the cluster, configured and discovered.
     package var knownAddresses: [String] { connections.endpoints.map(\.address) }
     /// The leader, if a connected node has reported it.
-    package var knownLeader: NodeID? { connections.leader.flatMap { connections.endpoints[$0].node } }
+    package var knownLeader: NodeID? { connections.leader == nil ? nil : connections.reportedNode }
     /// Counters since the start.
     package var counts: ClientCounts { context.counts }
 

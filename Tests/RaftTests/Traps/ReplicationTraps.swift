@@ -70,7 +70,7 @@ struct ReplicationTraps {
         #expect(commit(to: 3) == [.zero])
     }
 
-    @Test func trap13_announcedCommitIndexWaitsForTheMatchIndex() throws {
+    @Test func announcedCommitIndexWaitsForTheMatchIndex() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         leader.elect(by: [2])
         leader.accept(2, term: 2, from: 2)

@@ -118,12 +118,13 @@ extension Replica {
     package mutating func setBackpressure(on connection: ConnectionID, _ hasBackpressure: Bool) {
         sessions.update(connection) { $0.hasBackpressure = hasBackpressure }
         output.channels.setBackpressure(on: connection, hasBackpressure)
-        if !hasBackpressure { resumeReads(of: connection) }
+        if !hasBackpressure { reads.resume(waitingFor: connection) }
     }
 
     /// Reports that a connection has ended, for whatever reason. The end of a connection that this node closed is not
     /// reported.
     package mutating func closed(_ connection: ConnectionID, now: TimeReading) {
+        logAbandonedHandshake(of: connection)
         guard let session = removeSession(connection) else { return }
         switch session.role {
         case .newClient, .client: output.channels.remove(connection)

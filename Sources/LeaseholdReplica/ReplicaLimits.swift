@@ -48,9 +48,12 @@ package enum ReplicaLimits {
 
     // MARK: Channels
 
-    /// Channels within client connections. The connections of one principal get at most three quarters. Further ones are
-    /// refused with `too_many_connections`.
+    /// Channels within client connections. The connections of one principal get at most three quarters. Further ones
+    /// replace those of a principal with more than twice as many, or are refused with `too_many_connections`.
     package static let channels = 100_000
+    /// The channels that one bearer token may identify within one connection. A gateway needs one. Further ones are
+    /// refused with `too_many_connections`.
+    package static let channelsPerBearerToken = 4
     /// Channels that were opened in this turn, or whose bearer token is being checked, shared in the same way. Further
     /// ones are refused with `not_ready`. They leave half of ``pendingRefusals`` to connections.
     package static let channelHandshakes = pendingRefusals / 2
@@ -80,6 +83,8 @@ package enum ReplicaLimits {
     static let maxUnchargedDueWork = 30_000_000
     /// The ``Work`` after which a turn applies no further entry, in nanoseconds. Heartbeats and renewals then continue.
     package static let applyWorkPerTurn = 10_000_000
+    /// The ``Work`` of checking one session or watch after a revocation or a change of rights.
+    static let recheckWork = 200
     /// The bytes of entries that a node leaves to later turns. It applies further ones at once, to bound its memory.
     static let unappliedBytes = 64 << 20
     /// How often a driver ends a turn for completions of its own disk before it looks for input again. A single node

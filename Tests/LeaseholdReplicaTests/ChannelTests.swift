@@ -1,9 +1,10 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import LeaseholdReplica
 import LeaseholdWire
 import Testing
+
+@testable import LeaseholdReplica
 
 /// Many identities on one connection.
 struct ChannelTests {
@@ -76,6 +77,11 @@ struct ChannelTests {
             var hello: [UInt8] = []
             ClientHello(instance: ClientInstance(100 + number), credential: credential).encodeFrame(into: &hello)
             send(.open, number, hello)
+        }
+
+        /// Opens channels for which the gateway, a member, vouches.
+        mutating func openAsMember(_ numbers: ClosedRange<UInt64>) {
+            for number in numbers { open(number, Principal("client/1").map { .verifiedByMember($0) }) }
         }
 
         /// Opens the channels 1 and 2 with the tokens of these numbers.
@@ -240,15 +246,79 @@ struct ChannelTests {
     }
 
     @Test func openingIsLimitedInEachTurnAndTakesNoConnections() throws {
-        var scene = try Scene()
+        var scene = try Scene(gateway: "node/1")
         let (connections, share) = (scene.node.replica.clientConnectionCount, ReplicaLimits.channelHandshakes * 3 / 4)
-        for number in 1...UInt64(share) + 1 { scene.open(number, .bearerToken([1])) }
+        scene.openAsMember(1...UInt64(share) + 1)
         #expect(try scene.turn()[UInt64(share) + 1] == [.refused(.notReady), .closed])
         #expect(scene.node.replica.channelCount == share && scene.node.replica.clientConnectionCount == connections)
         scene.open(5_000, .bearerToken([1]))
         #expect(try scene.turn() == [5_000: [.identified("client/1")]])
         scene.node.replica.closed(scene.node.client, now: scene.node.now)
         #expect(scene.node.replica.channelCount == 0)
+    }
+
+    @Test func bearerTokenHasFewChannelsOnEachConnection() throws {
+        var scene = try Scene()
+        let extra = UInt64(ReplicaLimits.channelsPerBearerToken) + 1
+        for slot in [5, 6] {
+            try scene.connect(slot, as: "admin/gateway")
+            for number in 1...extra { scene.open(number, .bearerToken([1])) }
+            let refused = try scene.turn().filter { $0.value != [.identified("client/1")] }
+            #expect(refused == [extra: [.refused(.tooManyConnections), .closed]])
+        }
+        scene.send(.close, 1)
+        scene.open(extra, .bearerToken([1]))
+        #expect(try scene.turn() == [extra: [.identified("client/1")]])
+        scene.node.replica.closed(scene.node.client, now: scene.node.now)
+        #expect(scene.node.replica.channelCount == ReplicaLimits.channelsPerBearerToken)
+    }
+
+    @Test func idleChannelsDoNotLockOthersOut() throws {
+        var scene = try Scene()
+        scene.node.replica.output.channels = ChannelTable(capacity: 16)
+        var admitted: [Int] = []
+        for slot in 5...7 {
+            try scene.connect(slot, as: "client/gateway-\(slot)")
+            for number in 1...8 as ClosedRange<UInt8> { scene.open(UInt64(number), .bearerToken([1 + number % 2])) }
+            admitted.append(try scene.turn().count { $0.value.count == 1 })
+        }
+        #expect(admitted[0] == 8 && admitted[2] >= 3 && scene.node.replica.channelCount <= 16)
+    }
+
+    @Test func recheckOfChannelsCountsAsWorkOfTheTurn() throws {
+        var scene = try Scene(gateway: "node/1")
+        scene.openAsMember(1...100)
+        let before = scene.node.replica.turn.applyWork
+        scene.node.replica.enforceCredentials()
+        scene.node.replica.enforceRights()
+        #expect(scene.node.replica.turn.applyWork - before >= 200 * ReplicaLimits.recheckWork)
+    }
+
+    @Test(arguments: [true, false]) func leavingDuringTheCheckOfATokenIsLogged(closesCarrier: Bool) throws {
+        var scene = try Scene()
+        scene.open(1, .bearerToken([9]))
+        for case .hashBearerToken(let id, _) in scene.node.replica.effects {
+            scene.node.replica.bearerTokenHashed(id, try Scene.hash([9]))
+        }
+        let carrier = scene.node.client
+        if closesCarrier { scene.node.replica.closed(carrier, now: scene.node.now) } else { scene.send(.close, 1) }
+        #expect(scene.node.replica.effects.count { if case .logRefusal(carrier, _) = $0 { true } else { false } } == 1)
+    }
+
+    @Test func pausedReadsResumeOnlyWithWhatTheyWaitFor() throws {
+        var scene = try Scene()
+        scene.fillPage()
+        try scene.openBoth()
+        for _ in 0..<3 { scene.list(on: 1) }
+        _ = try scene.turn()
+        scene.node.replica.setBackpressure(on: scene.node.client, true)
+        scene.list(on: 2)
+        #expect(try scene.turn().isEmpty && scene.node.replica.reads.pausedCount == 3)
+        scene.node.replica.setBackpressure(on: scene.node.client, false)
+        #expect(scene.node.replica.reads.pausedCount == 2)
+        #expect(try scene.turn() == [2: [.response(.page)]])
+        scene.send(.close, 1)
+        #expect(try scene.turn().isEmpty && scene.node.replica.reads.count == 0)
     }
 
     @Test func channelThatIsBehindWaitsAndOthersDoNot() throws {
@@ -264,10 +334,10 @@ struct ChannelTests {
     }
 
     @Test func burstClosesTheChannelsThatCauseIt() throws {
-        var scene = try Scene()
+        var scene = try Scene(gateway: "node/1")
         scene.fillPage()
         try scene.openBoth()
-        for number in 10..<30 as Range<UInt64> { scene.open(number, .bearerToken([1])) }
+        scene.openAsMember(10...29)
         _ = try scene.turn()
         scene.node.replica.setBackpressure(on: scene.node.client, true)
         var answers: [[Message]] = []

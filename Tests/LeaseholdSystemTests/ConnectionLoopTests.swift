@@ -149,6 +149,17 @@ struct ConnectionLoopTests {
         #expect(loopback.isReadingPaused == [far: false])
     }
 
+    @Test func watermarksRiseWithTheOutputLimit() throws {
+        let loopback = try LoopbackConnections(over: Transport.allCases[0], limits: ConnectionLimits())
+        let (near, far) = try loopback.open()
+        loopback.loop.raiseOutputLimit(of: far, to: 1 << 30)
+        _ = loopback.send([UInt8](repeating: 7, count: 32 << 20), to: far)
+        loopback.loop.flush()
+        _ = loopback.send([1, 2, 3], to: near)
+        #expect(try loopback.receive(3, at: far) == [1, 2, 3] && loopback.isReadingPaused.isEmpty)
+        #expect(loopback.queued(for: far) > ConnectionLimits().outputHighWatermark)
+    }
+
     @Test(arguments: Transport.allCases) func fullInputPausesReadingUntilConsumed(over transport: Transport) throws {
         var limits = ConnectionLimits()
         limits.maxInputBytes = 1_000

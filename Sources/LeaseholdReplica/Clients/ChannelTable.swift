@@ -14,12 +14,24 @@ struct ChannelTable: Sendable {
         let number: UInt64
     }
 
+    /// Whether a channel may be opened.
+    enum Verdict: Equatable {
+        case admitted
+        /// The caller closes this channel of a larger user first.
+        case replacing(ConnectionID)
+        case refused(ConnectionErrorCode, reason: String)
+    }
+
     private struct Channel: Sendable {
         let id: ConnectionID
         /// Nil if the channel has ended.
         var route: Route?
         let owner: FairShare.Owner
+        /// The position in the ``Carrier/channelIDs`` of its carrier.
+        var position: Int
         var isInHandshake = true
+        /// The token that has identified the channel.
+        var bearerToken: BearerTokenID?
         /// The bytes that were sent in a burst of the carrier.
         var sent = (burst: 0, bytes: 0)
         var unacknowledgedBytes = 0
@@ -27,8 +39,11 @@ struct ChannelTable: Sendable {
     }
 
     private struct Carrier: Sendable {
+        var channelIDs: [ConnectionID] = []
         /// Never iterated.
         var channelByNumber: [UInt64: ConnectionID] = [:]
+        /// The number of channels that each token has identified. Never iterated.
+        var countByBearerToken: [BearerTokenID: Int] = [:]
         var hasBackpressure = false
         /// A burst is the output of one turn, or of all turns in which the connection has stayed under backpressure.
         var burst = (number: 0, bytes: 0, turn: 0)
@@ -39,16 +54,23 @@ struct ChannelTable: Sendable {
         }
     }
 
+    /// How many slots one search for a channel to replace visits.
+    private static var searchedSlots: Int { 32 }
+
     private var channels: [Channel] = []
     private var freeSlots: [Int] = []
     /// Never iterated.
     private var carriers: [ConnectionID: Carrier] = [:]
-    private var openChannels = FairShare(capacity: ReplicaLimits.channels)
+    private var openChannels: FairShare
     private var handshakes = FairShare(capacity: ReplicaLimits.channelHandshakes)
     /// The owners of handshakes that have ended in this turn. These count until its end, which bounds its work.
     private var endedHandshakes: [FairShare.Owner] = []
     private var overflowed: [ConnectionID] = []
     private var turn = 0
+    /// Where the last search for a channel to replace has ended.
+    private var searchedSlot = 0
+
+    init(capacity: Int = ReplicaLimits.channels) { openChannels = FairShare(capacity: capacity) }
 
     /// The number of channels.
     var count: Int { openChannels.used }
@@ -73,24 +95,54 @@ struct ChannelTable: Sendable {
 
     // MARK: Opening and closing
 
-    /// Why an owner may not open a channel now. Nil if it may.
-    func refusal(for owner: FairShare.Owner) -> (code: ConnectionErrorCode, reason: String)? {
-        guard openChannels.admits(1, for: owner) else {
-            return (.tooManyConnections, "this client has used its share of the channels of this node")
+    /// Decides whether an owner may open a channel now.
+    ///
+    /// Idle channels stay open, so shares would never converge by themselves. An owner that has used its share therefore
+    /// takes a channel from one that has more than twice as many.
+    mutating func admit(for owner: FairShare.Owner) -> Verdict {
+        guard handshakes.admits(1, for: owner) else {
+            return .refused(.notReady, reason: "this client opens too many channels at once")
         }
-        return handshakes.admits(1, for: owner) ? nil : (.notReady, "this client opens too many channels at once")
+        if openChannels.admits(1, for: owner) { return .admitted }
+        return findChannel(ofOwnerWithMoreThan: 2 * (openChannels.usage(of: owner) + 1)).map(Verdict.replacing)
+            ?? .refused(.tooManyConnections, reason: "this client has used its share of the channels of this node")
+    }
+
+    /// Returns a channel of the largest user in the next few slots. Large users fill most slots, so a retry finds one.
+    private mutating func findChannel(ofOwnerWithMoreThan count: Int) -> ConnectionID? {
+        var largest: (channel: ConnectionID?, usage: Int) = (nil, count)
+        for _ in 0..<min(Self.searchedSlots, channels.count) {
+            searchedSlot = (searchedSlot + 1) % channels.count
+            let channel = channels[searchedSlot]
+            let usage = openChannels.usage(of: channel.owner)
+            if channel.route != nil, usage > largest.usage { largest = (channel.id, usage) }
+        }
+        return largest.channel
     }
 
     /// Adds a channel whose number is not in use on its carrier.
     mutating func open(_ route: Route, for owner: FairShare.Owner) -> ConnectionID {
         let slot = freeSlots.popLast() ?? channels.count
         let generation = slot < channels.count ? channels[slot].id.generation &+ 1 : 1
-        let channel = Channel(id: ConnectionID(channelSlot: slot, generation: generation), route: route, owner: owner)
+        let channel = Channel(
+            id: ConnectionID(channelSlot: slot, generation: generation), route: route, owner: owner,
+            position: carriers[route.carrier]?.channelIDs.count ?? 0)
         if slot < channels.count { channels[slot] = channel } else { channels.append(channel) }
         carriers[route.carrier, default: Carrier()].channelByNumber[route.number] = channel.id
+        carriers[route.carrier]?.channelIDs.append(channel.id)
         openChannels.take(1, for: owner)
         handshakes.take(1, for: owner)
         return channel.id
+    }
+
+    /// Counts a channel against its token. Returns false if the token has too many on that carrier, and true for other IDs.
+    mutating func admitBearerToken(_ token: BearerTokenID, on id: ConnectionID) -> Bool {
+        guard let route = route(of: id), let slot = id.channelSlot else { return true }
+        let count = carriers[route.carrier]?.countByBearerToken[token] ?? 0
+        guard count < ReplicaLimits.channelsPerBearerToken else { return false }
+        carriers[route.carrier]?.countByBearerToken[token] = count + 1
+        channels[slot].bearerToken = token
+        return true
     }
 
     /// Records that a channel is identified. Ignores other IDs.
@@ -105,16 +157,22 @@ struct ChannelTable: Sendable {
         guard let route = route(of: id), let slot = id.channelSlot else { return }
         endHandshake(of: id)
         carriers[route.carrier]?.channelByNumber[route.number] = nil
+        if let last = carriers[route.carrier]?.channelIDs.popLast(), last != id, let lastSlot = last.channelSlot {
+            let position = channels[slot].position
+            carriers[route.carrier]?.channelIDs[position] = last
+            channels[lastSlot].position = position
+        }
+        if let token = channels[slot].bearerToken, let count = carriers[route.carrier]?.countByBearerToken[token] {
+            carriers[route.carrier]?.countByBearerToken[token] = count > 1 ? count - 1 : nil
+        }
         openChannels.release(1, of: channels[slot].owner)
         channels[slot].route = nil
         freeSlots.append(slot)
     }
 
     /// Forgets a connection, and returns its channels. The caller removes them.
-    /// - Complexity: O(channels) if the connection has any.
     mutating func removeCarrier(_ connection: ConnectionID) -> [ConnectionID] {
-        guard carriers.removeValue(forKey: connection)?.channelByNumber.isEmpty == false else { return [] }
-        return channels.compactMap { $0.route?.carrier == connection ? $0.id : nil }
+        carriers.removeValue(forKey: connection)?.channelIDs ?? []
     }
 
     /// Returns the shares that count for one turn.

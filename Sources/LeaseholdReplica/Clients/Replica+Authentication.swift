@@ -67,6 +67,9 @@ extension Replica {
         _ connection: ConnectionID, as principal: Principal, by credential: Session.Credential
     ) {
         if isBlocked(principal) { return refuseBlocked(connection, principal) }
+        if case .bearerToken(let token) = credential, !output.channels.admitBearerToken(token, on: connection) {
+            return refuseConnection(connection, .tooManyConnections, "the bearer token has too many channels")
+        }
         sessions.update(connection) {
             ($0.principal, $0.credential, $0.identityProblem) = (principal, credential, nil)
         }
@@ -80,6 +83,13 @@ extension Replica {
     mutating func refuseIdentity(_ connection: ConnectionID, _ code: ConnectionErrorCode, _ reason: String) {
         output.append(.logRefusal(connection, reason))
         refuseConnection(connection, code, reason)
+    }
+
+    /// Logs a client that leaves while its bearer token is being checked. A valid token is accepted at once, so the
+    /// client could otherwise test tokens unnoticed.
+    mutating func logAbandonedHandshake(of connection: ConnectionID) {
+        guard sessions[connection]?.pendingHandshake != nil else { return }
+        output.append(.logRefusal(connection, "the client left before its bearer token was accepted"))
     }
 
     // MARK: Bearer tokens
@@ -159,6 +169,7 @@ extension Replica {
         #if PLANTED_BUGS
         if planted(.revokedBearerTokenStays) { return }
         #endif
+        turn.applyWork += sessions.allSlotCount * ReplicaLimits.recheckWork
         for connection in sessions.connections {
             guard let session = sessions[connection] else { continue }
             if case .peer(let sender) = session.role,

@@ -25,7 +25,8 @@ extension Replica {
         case (.open, let channel?): refuseConnection(channel, .handshakeExpected, "the channel is open already")
         case (.data, let channel?): deliver(bytes, to: channel, now: now)
         case (.close, let channel?): closed(channel, now: now)
-        case (.acknowledge, let channel?): if output.channels.acknowledge(channel) { resumeReads(of: channel) }
+        case (.acknowledge, let channel?):
+            if output.channels.acknowledge(channel) { reads.resume(waitingFor: channel) }
         // This node has closed the channel, and the client did not know yet.
         case (_, nil): break
         }
@@ -35,7 +36,11 @@ extension Replica {
     private mutating func openChannel(_ number: UInt64, on carrier: Session, now: TimeReading) -> ConnectionID? {
         let route = ChannelTable.Route(carrier: carrier.connection, number: number)
         let owner = unsafe admission.owner(carrier.principal.bytes.span.bytes)
-        if let (code, reason) = output.channels.refusal(for: owner) {
+        switch output.channels.admit(for: owner) {
+        case .admitted: break
+        case .replacing(let other):
+            refuseConnection(other, .tooManyConnections, "this client has more than its share of the channels")
+        case .refused(let code, let reason):
             output.refuseChannel(at: route, code, reason)
             return nil
         }
@@ -66,24 +71,24 @@ extension Replica {
     }
 
     /// Whether a connection is under backpressure. A channel is if its carrier is, or if its window is full.
-    func hasBackpressure(_ connection: ConnectionID) -> Bool {
-        sessions[transport(of: connection)]?.hasBackpressure == true || output.channels.isWindowFull(connection)
-    }
+    func hasBackpressure(_ connection: ConnectionID) -> Bool { causeOfBackpressure(on: connection) != nil }
 
-    /// Resumes the paused reads of a connection and its channels, or of one channel.
-    mutating func resumeReads(of connection: ConnectionID) {
-        let channels = output.channels
-        reads.resume { $0 == connection || channels.transport(of: $0) == connection }
+    /// The connection or channel that must send its output before this one gets more. Nil without backpressure.
+    func causeOfBackpressure(on connection: ConnectionID) -> ConnectionID? {
+        if output.channels.isWindowFull(connection) { return connection }
+        let transport = transport(of: connection)
+        return sessions[transport]?.hasBackpressure == true ? transport : nil
     }
 
     /// Removes a session with everything that belongs to a client: its paused reads, watches, downloads and channels.
     @discardableResult
     mutating func removeSession(_ connection: ConnectionID) -> Session? {
-        if hasBackpressure(connection) { resumeReads(of: connection) }
+        reads.resume(waitingFor: connection)
         let session = sessions.remove(connection)
         snapshots.downloads.removeClient(connection)
         watches.removeConnection(connection)
         for channel in output.channels.removeCarrier(connection) {
+            logAbandonedHandshake(of: channel)
             removeSession(channel)
             output.channels.remove(channel)
         }

@@ -165,6 +165,7 @@ extension Replica {
     /// Such a watch is not denied here, because a later entry may have restored the right already. The client requests
     /// it again from its position, and is denied then.
     mutating func enforceRights() {
+        turn.applyWork += (sessions.allSlotCount + watches.count) * ReplicaLimits.recheckWork
         for connection in sessions.connections {
             guard let principal = sessions[connection]?.principal, isBlocked(principal) else { continue }
             #if PLANTED_BUGS

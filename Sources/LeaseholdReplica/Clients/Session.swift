@@ -256,6 +256,9 @@ struct SessionTable: Sendable {
     /// The number of slots, used or not.
     var slotCount: Int { slots.count }
 
+    /// The number of slots that ``connections`` visits: also those of channels.
+    var allSlotCount: Int { slots.count + channels.count }
+
     /// The connection in a slot, if it is that of a client whose handshake is complete.
     func clientConnection(at slot: Int) -> ConnectionID? {
         if case .client? = slots[slot]?.role { slots[slot]?.connection } else { nil }

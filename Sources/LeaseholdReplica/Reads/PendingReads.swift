@@ -52,9 +52,11 @@ struct PendingReads: Sendable {
         var forwardedPrincipal: [UInt8]?
     }
 
-    private struct PausedRead {
-        var read: Read
-        var since: MonotonicTime
+    /// The reads that wait for one connection or channel.
+    private struct PausedReads {
+        let connection: ConnectionID
+        var reads: [Read] = []
+        let since: MonotonicTime
     }
 
     /// A quorum has confirmed the reads up to a number. They may be answered once an index is applied.
@@ -102,12 +104,14 @@ struct PendingReads: Sendable {
     private var laneOrder = Deque<Lane>()
     /// The bytes that the first queue has sent in its turn.
     private var bytesOfFirstLane = 0
-    private var paused: [PausedRead] = []
+    private var paused: [PausedReads] = []
+    /// Positions in ``paused``. Never iterated.
+    private var pausedPositions: [ConnectionID: Int] = [:]
     /// The bytes of responses to reads in this turn, with a surcharge for large leases.
     private(set) var bytesThisTurn = 0
     private(set) var count = 0
 
-    var pausedCount: Int { paused.count }
+    var pausedCount: Int { paused.reduce(0) { $0 + $1.reads.count } }
 
     mutating func add(_ read: Read) {
         unconfirmed.append(read)
@@ -116,7 +120,7 @@ struct PendingReads: Sendable {
 
     /// Removes all reads, confirmed or not.
     mutating func removeAll() -> [Read] {
-        resume { _ in true }
+        while let last = paused.last { resume(waitingFor: last.connection) }
         confirmations.removeAll()
         while let read = unconfirmed.popFirst() { enqueue(read) }
         var removed: [Read] = []
@@ -185,24 +189,30 @@ struct PendingReads: Sendable {
 
     // MARK: Backpressure
 
-    /// Pauses a confirmed read until its connection has sent what is queued.
-    mutating func pause(_ read: Read, now: MonotonicTime) {
-        paused.append(PausedRead(read: read, since: now))
+    /// Pauses a confirmed read until a connection or channel has sent what is queued.
+    mutating func pause(_ read: Read, waitingFor connection: ConnectionID, now: MonotonicTime) {
+        let position = pausedPositions[connection] ?? paused.count
+        if position == paused.count {
+            paused.append(PausedReads(connection: connection, since: now))
+            pausedPositions[connection] = position
+        }
+        paused[position].reads.append(read)
         count += 1
     }
 
-    /// Resumes the paused reads of some connections.
-    /// - Complexity: O(paused reads).
-    mutating func resume(where matches: (ConnectionID) -> Bool) {
-        let resumed = paused.filter { matches($0.read.requester.connection) }
-        guard !resumed.isEmpty else { return }
-        paused.removeAll { matches($0.read.requester.connection) }
-        for entry in resumed { enqueue(entry.read) }
+    /// Resumes the reads that wait for a connection or channel.
+    /// - Complexity: O(resumed reads).
+    mutating func resume(waitingFor connection: ConnectionID) {
+        guard let position = pausedPositions.removeValue(forKey: connection) else { return }
+        paused.swapAt(position, paused.count - 1)
+        for read in paused.removeLast().reads { enqueue(read) }
+        if position < paused.count { pausedPositions[paused[position].connection] = position }
     }
 
-    /// The connection whose read has been paused for longest, if that began before a time.
+    /// The connection or channel that reads have waited for longest, if that began before a time.
+    /// - Complexity: O(connections with paused reads).
     func connectionPaused(before time: MonotonicTime) -> ConnectionID? {
-        paused.first.flatMap { $0.since < time ? $0.read.requester.connection : nil }
+        paused.min { $0.since < $1.since }.flatMap { $0.since < time ? $0.connection : nil }
     }
 
     /// The invariants that do not hold after a turn. O(1).

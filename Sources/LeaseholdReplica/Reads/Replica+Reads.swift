@@ -133,9 +133,9 @@ extension Replica {
         reads.recordApplied(appliedIndex)
         while reads.hasRoomThisTurn, let read = reads.nextConfirmed() {
             let session = sessions[read.requester.connection]
-            if hasBackpressure(read.requester.connection) {
+            if let cause = causeOfBackpressure(on: read.requester.connection) {
                 output.hit(.readPaused)
-                reads.pause(read, now: turn.endedAt)
+                reads.pause(read, waitingFor: cause, now: turn.endedAt)
                 reads.charge(0)
                 continue
             }

@@ -54,9 +54,12 @@ extension ConnectionLoop {
         return table[slot].queuedOutputCount
     }
 
-    /// Lets more output be queued before a connection is closed. The watermarks stay.
+    /// Lets more output be queued before a connection is closed. The watermarks rise in proportion.
     package mutating func raiseOutputLimit(of id: ConnectionID, to bytes: Int) {
         guard let slot = table.slot(of: id), bytes > table[slot].output.limit else { return }
+        let factor = max(1, bytes / table[slot].flowControl.limits.maxOutputBytes)
+        table[slot].flowControl.limits.outputHighWatermark *= factor
+        table[slot].flowControl.limits.outputLowWatermark *= factor
         table[slot].flowControl.limits.maxOutputBytes = bytes
         table[slot].output.limit = bytes
     }

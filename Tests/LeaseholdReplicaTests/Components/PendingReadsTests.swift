@@ -63,12 +63,14 @@ struct PendingReadsTests {
         for number in 1...4 as ClosedRange<UInt64> { reads.add(read(number, on: number == 2 ? 1 : 0)) }
         confirm(&reads, through: 3)
         for _ in 1...2 {
-            if let read = reads.nextConfirmed() { reads.pause(read, now: MonotonicTime(5)) }
+            if let read = reads.nextConfirmed() {
+                reads.pause(read, waitingFor: read.requester.connection, now: MonotonicTime(5))
+            }
         }
         #expect(reads.pausedCount == 2 && reads.count == 4)
         #expect(reads.connectionPaused(before: MonotonicTime(6)) == connections[0])
         #expect(reads.connectionPaused(before: MonotonicTime(5)) == nil)
-        reads.resume { $0 == connections[1] }
+        reads.resume(waitingFor: connections[1])
         let next = [reads.nextConfirmed(), reads.nextConfirmed(), reads.nextConfirmed()]
         #expect(next.map { $0?.number.rawValue } == [3, 2, nil])
         #expect(reads.removeAll().map(\.number.rawValue) == [1, 4] && reads.violations(isLeader: false) == [])

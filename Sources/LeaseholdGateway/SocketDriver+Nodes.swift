@@ -12,18 +12,18 @@ extension SocketDriver {
         httpEvents.removeAll(keepingCapacity: true)
         let start = SystemClocks.monotonic
         clients.beginTurn(now: start)
-        runClients(start)
+        runClients(start, hasPolled: false)
         if clients.events.isEmpty {
             try loop.wait(until: min(limit, clients.deadline), into: &loopEvents)
             let now = SystemClocks.monotonic
             for event in loopEvents where !handleNodeEvent(event, now) { httpEvents.append(event) }
-            runClients(now)
+            runClients(now, hasPolled: true)
         }
         loop.flush()
     }
 
-    private func runClients(_ now: MonotonicTime) {
-        clients.run(now: now)
+    private func runClients(_ now: MonotonicTime, hasPolled: Bool) {
+        clients.run(now: now, hasPolled: hasPolled)
         var next = 0
         while next < clients.effects.count {
             perform(clients.effects[next], now)

@@ -35,10 +35,10 @@ struct ClientMultiplexerTests {
         }
 
         /// Runs a turn. Dials succeed at once.
-        mutating func turn(after delay: Nanoseconds = .zero) throws {
+        mutating func turn(after delay: Nanoseconds = .zero, hasPolled: Bool = true) throws {
             now = now + delay
             clients.beginTurn(now: now)
-            clients.run(now: now)
+            clients.run(now: now, hasPolled: hasPolled)
             for case .dial(let tag, _, _, true) in clients.effects {
                 dialCount += 1
                 connection = ConnectionID(slot: dialCount, generation: 1)
@@ -141,6 +141,54 @@ struct ClientMultiplexerTests {
             if isSilent { try scene.turn(after: .milliseconds(50)) } else { try scene.answer(after: .milliseconds(50)) }
         }
         #expect(scene.closeCount == 1 && scene.dialCount == 2)
+    }
+
+    @Test func clientThatHasShutDownGetsNoChannel() throws {
+        var scene = try Scene(identities: 65)
+        try scene.answer()
+        let waiting = try #require((1...65).first { scene.channels[$0] == nil })
+        scene.clients.cores[waiting].shutDown(now: scene.now)
+        scene.clients.scheduleTurn(of: waiting)
+        try scene.turn()
+        try scene.answer()
+        #expect(!scene.clients.usedClients.contains(waiting))
+    }
+
+    @Test func stalledGatewayPollsBeforeItDropsAConnection() throws {
+        var scene = try Scene(identities: 1)
+        try scene.answer()
+        try scene.turn(after: .seconds(2), hasPolled: false)
+        try scene.answer()
+        #expect(scene.closeCount == 0)
+    }
+
+    @Test func leaderNoticeEndsThePeriodWithoutALeader() throws {
+        var scene = try Scene(identities: 1)
+        let elected = exchange(&scene.leader, with: .none)
+        for _ in 0..<2 { try scene.answer() }
+        scene.send(on: nil, LeaderNotice(leader: elected).encodeFrame)
+        scene.now = scene.now + .seconds(1)
+        scene.send(on: nil, Pong(correlation: CorrelationID(1), logTime: .zero, leader: .none).encodeFrame)
+        try scene.turn()
+        #expect(scene.closeCount == 0)
+    }
+
+    @Test(
+        arguments: [ConnectionErrorCode.notReady, .wrongCluster, .authentication, .tooManyConnections], [true, false])
+    func nodeThatFailsAllChannelsIsReplaced(code: ConnectionErrorCode, servesAnother: Bool) throws {
+        var scene = try Scene(identities: 3)
+        for _ in 0..<3 { try scene.answer() }
+        scene.send(on: scene.channels[1], ConnectionErrorMessage(code: code, message: "no").encodeFrame)
+        if servesAnother {
+            scene.send(on: scene.channels[3]) { bytes in
+                let header = ResponseHeader(correlation: CorrelationID(0), logTime: .zero, kind: .unknown)
+                FrameWriter.finish(at: header.begin(in: &bytes), in: &bytes)
+            }
+        }
+        scene.now = scene.now + .seconds(2)
+        scene.send(on: scene.channels[2], ConnectionErrorMessage(code: code, message: "no").encodeFrame)
+        let isReplaced = scene.clients.effects.contains(.close(scene.connection))
+        #expect(isReplaced == (!servesAnother && (code == .notReady || code == .wrongCluster)))
     }
 
     @Test func processedBytesAreAcknowledged() throws {

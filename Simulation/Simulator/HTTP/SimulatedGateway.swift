@@ -97,7 +97,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         let now = reading(at: world.now).monotonic
         clients.beginTurn(now: now)
         let httpInputs = exchange(&inbox, with: []).filter { !handleInputOfClient($0, now) }
-        clients.run(now: now)
+        clients.run(now: now, hasPolled: true)
         performEffects()
         gateway.handleClientEvents(clients.events, used: clients.usedClients, now)
         for input in httpInputs {

@@ -3,6 +3,9 @@ package import LeaseholdWire
 
 /// Connections: the driver's reports, timeouts, and the search for the leader.
 extension ClientCore {
+    /// Whether the client still waits for the result of a dial.
+    package func isDialing(_ endpoint: EndpointID) -> Bool { connections.dialingEndpoint(endpoint) != nil }
+
     /// Reports that a dial has succeeded. If the client no longer needs the connection, it closes it.
     /// - Parameter credential: How the client authenticates. Nil: by its certificate, if it has one.
     package mutating func connected(

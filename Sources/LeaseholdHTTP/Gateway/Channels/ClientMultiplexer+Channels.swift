@@ -34,14 +34,14 @@ extension ClientMultiplexer {
     }
 
     /// Dials, times out, opens channels and pings, as far as that is due.
-    mutating func maintain(_ carrier: Int, _ now: MonotonicTime) {
+    mutating func maintain(_ carrier: Int, _ now: MonotonicTime, hasPolled: Bool) {
         switch (carriers[carrier].state, now >= carriers[carrier].deadline) {
         case (.idle, true):
             lastDialTag += 1
             carriers[carrier].beginDial(tag: lastDialTag, now: now)
             let (address, node) = (carriers[carrier].address, carriers[carrier].expectedNode)
             effects.append(.dial(tag: lastDialTag, address: address, node: node, isShared: true))
-        case (_, true): disconnect(carrier, now)
+        case (_, true): if hasPolled { disconnect(carrier, now) }
         case (.open(let connection), false):
             openChannels(on: carrier, now)
             guard carriers[carrier].beginPing(now: now) else { return }
@@ -76,11 +76,15 @@ extension ClientMultiplexer {
                 handleEnd(ofChannel: slot, now)
             }
         }
-        for dial in carriers[carrier].markDisconnected(now: now)
-        where clients[dial.client].generation == dial.generation {
+        for dial in carriers[carrier].markDisconnected(now: now) where isWanted(dial) {
             cores[dial.client].dialFailed(dial.endpoint, now: now)
             schedule.schedule(dial.client)
         }
+    }
+
+    /// Whether the client of a dial still waits for it. One that has shut down may never have another turn.
+    private func isWanted(_ dial: SharedConnection.Dial) -> Bool {
+        clients[dial.client].generation == dial.generation && cores[dial.client].isDialing(dial.endpoint)
     }
 
     // MARK: Channels
@@ -91,7 +95,7 @@ extension ClientMultiplexer {
         while count < carriers[carrier].dials.count, carriers[carrier].handshakeCount < SharedConnection.maxHandshakes {
             let dial = carriers[carrier].dials[count]
             count += 1
-            guard clients[dial.client].generation == dial.generation else { continue }
+            guard isWanted(dial) else { continue }
             let slot = freeChannels.popLast() ?? channels.count
             let generation = slot < channels.count ? channels[slot].id.generation &+ 1 : 1
             let id = ConnectionID(slot: slot, generation: generation)
@@ -194,6 +198,7 @@ extension ClientMultiplexer {
             return end
         case (.open, .pong): handlePong(try Pong(decoding: body), on: carrier, now)
         case (.open, .leaderNotice):
+            carriers[carrier].recordLeader(try LeaderNotice(decoding: body).leader, now: now)
             for slot in channels.indices where channels[slot].carrier == carrier && channels[slot].state == .open {
                 deliver(bytes.extracting(0..<length), toChannel: slot, now)
             }
@@ -217,6 +222,7 @@ extension ClientMultiplexer {
             channels[slot].unacknowledgedBytes -= ChannelHeader.acknowledgedBytes
             send(over: connection) { ChannelHeader(.acknowledge, number: header.number).encodeFrame(into: &$0) }
         }
+        if carriers[carrier].recordAnswer(frames, now: now) { disconnect(carrier, now) }
     }
 
     /// Answers the pings of clients.

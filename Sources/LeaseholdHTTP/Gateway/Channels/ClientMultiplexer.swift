@@ -12,8 +12,8 @@ package import LeaseholdWire
 ///     client of identity B ── channel 2 ──┴── shared connection ──► node
 ///     own client ──────────────────────────── own connection ─────► node
 ///
-/// In each turn the driver calls ``beginTurn(now:)``, reports the events of its sockets, and calls ``run(now:)``. Then it
-/// performs ``effects``, and passes ``events`` to the ``GatewayCore``. A turn costs nothing for an idle client.
+/// In each turn the driver calls ``beginTurn(now:)``, reports the events of its sockets, and calls ``run(now:hasPolled:)``.
+/// Then it performs ``effects``, and passes ``events`` to the ``GatewayCore``. A turn costs nothing for an idle client.
 package struct ClientMultiplexer {
     /// What the driver does next.
     package enum Effect: Equatable {
@@ -100,7 +100,7 @@ package struct ClientMultiplexer {
 
     // MARK: The turn
 
-    /// When ``run(now:)`` is due.
+    /// When ``run(now:hasPolled:)`` is due.
     package var deadline: MonotonicTime {
         carriers.indices.reduce(schedule.deadline) { min($0, carriers[$1].deadline) }
     }
@@ -118,7 +118,9 @@ package struct ClientMultiplexer {
     }
 
     /// Runs the clients that are scheduled or due, and maintains the shared connections.
-    package mutating func run(now: MonotonicTime) {
+    /// - Parameter hasPolled: Whether the driver has just reported its sockets. Otherwise no shared connection times out,
+    ///   because its answer may have arrived while this process was stalled.
+    package mutating func run(now: MonotonicTime, hasPolled: Bool) {
         schedule.scheduleDue(now: now)
         // The second pass sends the hellos of the channels that the first one has asked for.
         for _ in 0..<2 {
@@ -128,7 +130,7 @@ package struct ClientMultiplexer {
                 performEffects(of: client, now)
                 usedClients.append(client)
             }
-            for carrier in carriers.indices { maintain(carrier, now) }
+            for carrier in carriers.indices { maintain(carrier, now, hasPolled: hasPolled) }
         }
     }
 
@@ -146,7 +148,7 @@ package struct ClientMultiplexer {
             case .completed, .leaseChanged, .watchUpdated, .clusterChanged: events.append((client, effect))
             case _ where client == Self.own: performOwnEffect(effect)
             case .dial(let endpoint, let address): requestChannel(to: address, for: endpoint, of: client, now)
-            // The client closes the channel if it still gets one.
+            // The dial is skipped when its turn comes.
             case .cancelDial: break
             case .send(let channel, let range):
                 let bytes = cores[client].context.outgoing

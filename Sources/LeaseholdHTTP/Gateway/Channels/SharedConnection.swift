@@ -36,6 +36,10 @@ struct SharedConnection {
     private static let pingTimeout = Nanoseconds.seconds(3)
     /// How long a node behind a load balancer may know no leader, before the next connection tries another one.
     private static let leaderlessTimeout = Nanoseconds.seconds(1)
+    /// How long such a node may fail all channels, although it names a leader.
+    private static let failureTimeout = Nanoseconds.seconds(2)
+    /// Failures that are further apart are unrelated.
+    private static let failureGap = Nanoseconds.seconds(10)
 
     let address: String
     /// The node that must answer. Nil: any node.
@@ -54,6 +58,8 @@ struct SharedConnection {
     private var failures = 0
     private var lastNode: NodeID?
     private var leaderlessSince: MonotonicTime?
+    /// The first and the last time that the node has failed a channel since it served one.
+    private var failing: (since: MonotonicTime, last: MonotonicTime)?
 
     init(address: String, expectedNode: NodeID?, mayChangeNodes: Bool) {
         (self.address, self.expectedNode, self.mayChangeNodes) = (address, expectedNode, mayChangeNodes)
@@ -92,7 +98,7 @@ struct SharedConnection {
     mutating func markDisconnected(now: MonotonicTime) -> [Dial] {
         failures = min(failures + 1, 4)
         state = .idle(until: now + Self.redialDelay * Int64(failures))
-        (waitingPings, needsPing, ping, leaderlessSince) = ([], false, nil, nil)
+        (waitingPings, needsPing, ping, leaderlessSince, failing) = ([], false, nil, nil, nil)
         return exchange(&dials, with: [])
     }
 
@@ -110,8 +116,44 @@ struct SharedConnection {
 
     /// Records the answer to the ping, and returns the pings of clients that were waiting when it was sent.
     mutating func endPing(leader: LeaderHint, now: MonotonicTime) -> [ChannelPing] {
-        leaderlessSince = leader.node == nil ? leaderlessSince ?? now : nil
+        recordLeader(leader, now: now)
         return ping.take()?.covered ?? []
+    }
+
+    // MARK: Changing nodes
+
+    mutating func recordLeader(_ leader: LeaderHint, now: MonotonicTime) {
+        leaderlessSince = leader.node == nil ? leaderlessSince ?? now : nil
+    }
+
+    /// Records the frames of a channel. Returns whether the node has only failed for so long that another may be better.
+    mutating func recordAnswer(_ frames: RawSpan, now: MonotonicTime) -> Bool {
+        guard mayChangeNodes, let isServed = try? Self.isServed(by: frames) else { return false }
+        if isServed {
+            failing = nil
+            return false
+        }
+        let since = failing.flatMap { now - $0.last < Self.failureGap ? $0.since : nil } ?? now
+        failing = (since, now)
+        return now - since >= Self.failureTimeout
+    }
+
+    /// Whether the first frame shows that the node can serve clients. Nil if it does not tell, for example because it
+    /// refuses an identity for its credential or its share.
+    private static func isServed(by frames: RawSpan) throws(ByteDecodingError) -> Bool? {
+        guard case .frame(let header, let range, _) = FrameParser.next(in: frames) else { return nil }
+        let body = frames.extracting(range)
+        if header.kind == .connectionError {
+            let code = try ConnectionErrorMessage(decoding: body).code
+            return code == .notReady || code == .wrongCluster ? false : nil
+        }
+        guard header.kind == .response else { return nil }
+        let response = try ClientResponseView(decoding: body)
+        switch response.header.kind {
+        case .notLeader, .attemptOutcomeUnknown: return false
+        case .refused: return try Refusal(decoding: response.body).code == .notReady ? false : nil
+        default: return true
+        }
     }
 
     /// Whether another connection to the same address may be more useful.

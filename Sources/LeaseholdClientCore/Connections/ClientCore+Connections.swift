@@ -116,7 +116,9 @@ extension ClientCore {
             let endpoint = connections.endpoints[index]
             guard let timeout = endpoint.timeout, context.now >= timeout else { continue }
             context.marks.hit(endpoint.ping == nil ? .dialTimedOut : .pingTimedOut)
-            if endpoint.ping == nil { connections.recordDialTimeout(shortestTTL: leases.shortestTTL) }
+            if endpoint.ping == nil {
+                connections.dialTiming.recordTimeout(shortestTTL: leases.shortestTTL ?? configuration.callerTTL)
+            }
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout)
         }
@@ -153,7 +155,7 @@ extension ClientCore {
         if endpoint.isIdle {
             guard context.now >= endpoint.nextDialAt else { return searchForLeader() }
             connections.dial(leader, &context)
-        } else if let since = endpoint.connectingSince, context.now - since >= connections.hedgeDelay {
+        } else if let since = endpoint.connectingSince, context.now - since >= connections.dialTiming.hedgeDelay {
             context.marks.hit(.hedgeDialed)
             searchForLeader()
         } else if needsSpareConnection, endpoint.openConnection != nil {

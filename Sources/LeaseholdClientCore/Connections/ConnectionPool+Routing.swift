@@ -36,7 +36,7 @@ extension ConnectionPool {
     func awaitsDirectPath(now: MonotonicTime) -> Bool {
         guard configuration.prefersLeader, let index = leader ?? reportedLeader else { return false }
         guard endpoints[index].dialFailures == 0, endpoints[index].directPath.failures == 0 else { return false }
-        if let since = endpoints[index].connectingSince { return now - since < hedgeDelay }
+        if let since = endpoints[index].connectingSince { return now - since < dialTiming.hedgeDelay }
         return endpoints[index].isIdle
     }
 
@@ -50,7 +50,7 @@ extension ConnectionPool {
     func hedgeEnd(now: MonotonicTime) -> MonotonicTime? {
         var end = now
         for endpoint in endpoints {
-            if let since = endpoint.connectingSince { end = Swift.max(end, since + hedgeDelay) }
+            if let since = endpoint.connectingSince { end = Swift.max(end, since + dialTiming.hedgeDelay) }
         }
         return end > now ? end : nil
     }
@@ -83,8 +83,8 @@ extension ConnectionPool {
         }
         let isConnecting = hedgeEnd(now: now) != nil
         for endpoint in endpoints {
-            if isSearching, let since = endpoint.connectingSince, since + hedgeDelay > now {
-                deadline = Swift.min(deadline, since + hedgeDelay)
+            if isSearching, let since = endpoint.connectingSince, since + dialTiming.hedgeDelay > now {
+                deadline = Swift.min(deadline, since + dialTiming.hedgeDelay)
             }
             if isForwarding { continue }
             if isSearching {

@@ -25,8 +25,6 @@ struct ConnectionPool: Sendable {
     /// A spare connection is dialed at a random time within two TTLs, and within this time. When a node fails, its clients
     /// all need one.
     private static let maxSpareDialSpread = Nanoseconds.seconds(30)
-    /// The dial timeout grows up to this factor. Nodes end a handshake after 5 s.
-    private static let maxDialTimeoutFactor: Int64 = 4
     private static let maxRecordedChanges = 64
 
     let configuration: ClientConfiguration
@@ -57,10 +55,7 @@ struct ConnectionPool: Sendable {
     private var spareDialsPausedUntil = MonotonicTime.zero
     /// When the next spare connection is dialed. Nil while none is planned.
     private var spareDialAt: MonotonicTime?
-    /// How long the next dial may take.
-    private var dialTimeout: Nanoseconds
-    /// How long a dial may take before the next endpoint is dialed too.
-    private(set) var hedgeDelay: Nanoseconds
+    var dialTiming: DialTiming
     var demand: LeaderDemand
 
     init(_ configuration: ClientConfiguration, instance: ClientInstance, _ random: inout RandomSource) {
@@ -69,7 +64,7 @@ struct ConnectionPool: Sendable {
             Endpoint(address: $0, isDiscovered: false)
         }
         if !endpoints.isEmpty { searchCursor = random.integer(in: 0...endpoints.count - 1) }
-        (dialTimeout, hedgeDelay) = (configuration.dialTimeout, configuration.hedgeDelay)
+        dialTiming = DialTiming(configuration)
         demand = LeaderDemand(prefersLeader: configuration.prefersLeader, &random)
     }
 
@@ -99,23 +94,10 @@ struct ConnectionPool: Sendable {
     mutating func dial(_ index: Int, _ context: inout ClientContext) {
         guard endpoints[index].isIdle else { return }
         context.counts.dials += 1
-        endpoints[index].dialTimeout = dialTimeout
+        endpoints[index].dialTimeout = dialTiming.timeout
         endpoints[index].dialGeneration &+= 1
         endpoints[index].state = .dialing(since: context.now)
         context.effects.append(.dial(dialID(index), address: endpoints[index].address))
-    }
-
-    /// Gives later dials twice the time, and hedges them later. A node with a queue of handshakes would otherwise never
-    /// finish one before its client has left.
-    /// - Parameter shortestTTL: The dial timeout grows to a quarter of it at most, and the hedge delay to a tenth.
-    mutating func recordDialTimeout(shortestTTL: Nanoseconds?) {
-        #if PLANTED_BUGS
-        if planted(.dialTimeoutFixed) { return }
-        #endif
-        let ttl = shortestTTL ?? configuration.callerTTL ?? .max
-        let longest = Swift.min(configuration.dialTimeout * Self.maxDialTimeoutFactor, ttl / 4)
-        dialTimeout = Swift.max(configuration.dialTimeout, Swift.min(dialTimeout * 2, longest))
-        hedgeDelay = Swift.max(configuration.hedgeDelay, Swift.min(hedgeDelay * 2, longest, ttl / 10))
     }
 
     private func dialID(_ index: Int) -> EndpointID {
@@ -149,7 +131,7 @@ struct ConnectionPool: Sendable {
     mutating func open(_ index: Int, _ connection: ConnectionID, _ welcome: ServerHello, now: MonotonicTime) {
         endpoints[index].state = .open(connection)
         recordChange(.opened, of: index)
-        (dialTimeout, hedgeDelay) = (configuration.dialTimeout, configuration.hedgeDelay)
+        dialTiming.recordSuccess()
         if let node = endpoints[index].node, node != welcome.node { endpoints[index].hasChangedNodes = true }
         endpoints[index].node = welcome.node
         endpoints[index].principal = welcome.principal
@@ -473,10 +455,7 @@ struct ConnectionPool: Sendable {
         context.marks.hit(.spareDialed)
         (spareDialAt, spareDialsPausedUntil) = (nil, context.now + Self.spareDialInterval)
         dial(next.endpoint, &context)
-        #if PLANTED_BUGS
-        if planted(.dialTimeoutFixed) { return }
-        #endif
-        endpoints[next.endpoint].dialTimeout = configuration.dialTimeout * Self.maxDialTimeoutFactor
+        endpoints[next.endpoint].dialTimeout = dialTiming.longestTimeout
     }
 
     // MARK: Direct path and forwarding
@@ -526,8 +505,7 @@ struct ConnectionPool: Sendable {
     /// Records that a node served or forwarded a request.
     mutating func recordUsefulAnswer(from index: Int, isFromLeader: Bool) {
         demand.recordAnswer(isFromLeader: isFromLeader)
-        // Dials of a leader behind a firewall must not delay the search when this connection ends.
-        hedgeDelay = configuration.hedgeDelay
+        dialTiming.recordAnswer()
         (endpoints[index].reconnectAt, endpoints[index].reconnectCount) = (.never, 0)
         endpoints[index].forwardingFailures = 0
     }

@@ -182,9 +182,9 @@ def test_client_sends_nothing_to_another_node_at_the_address_of_the_leader(stage
     line = cluster.line(cluster.identity, f"{follower.client_address},{other.client_address}")
     for shown in (other, leader):
         with Impostor(f"{cluster.certs}/node-{shown.id}", leader.http_address) as server:
-            # A follower forwards the requests of a client that cannot reach the leader.
-            status, _, error = line.run("run", "a", "--", "true")
-        assert status == 0, f"exit status of run without a direct path to the leader ({error.strip()})"
+            # A benchmark dials the leader. A follower forwards its requests while that fails.
+            status, _, error = line.run("bench", "--workload", "cycle", "--connections", "1", "--seconds", "2")
+        assert status == 0, f"exit status of bench without a direct path to the leader ({error.strip()})"
         assert server.connections > 0, "the client was not directed to the leader"
         assert bool(server.received) == (shown is leader), f"whether node {shown.id} has passed for node {leader.id}"
 

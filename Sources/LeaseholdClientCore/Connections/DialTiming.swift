@@ -1,0 +1,45 @@
+import LeaseholdBase
+
+/// How long a dial may take, and when another node is dialed beside it. Both times double with each timeout.
+///
+/// With fixed times, a node with a queue of handshakes would never finish one before its client has left.
+struct DialTiming: Sendable {
+    /// The timeout grows up to this factor. Nodes end a handshake after 5 s.
+    private static let maxTimeoutFactor: Int64 = 4
+
+    private let initial: (timeout: Nanoseconds, hedgeDelay: Nanoseconds)
+    /// How long the next dial may take.
+    private(set) var timeout: Nanoseconds
+    /// How long a dial may take before the next endpoint is dialed too.
+    private(set) var hedgeDelay: Nanoseconds
+
+    init(_ configuration: ClientConfiguration) {
+        initial = (configuration.dialTimeout, configuration.hedgeDelay)
+        (timeout, hedgeDelay) = initial
+    }
+
+    /// The timeout of a dial that nobody waits for.
+    var longestTimeout: Nanoseconds {
+        #if PLANTED_BUGS
+        if planted(.dialTimeoutFixed) { return initial.timeout }
+        #endif
+        return initial.timeout * Self.maxTimeoutFactor
+    }
+
+    /// - Parameter shortestTTL: The timeout grows to a quarter of it at most, and the hedge delay to a tenth.
+    mutating func recordTimeout(shortestTTL: Nanoseconds?) {
+        #if PLANTED_BUGS
+        if planted(.dialTimeoutFixed) { return }
+        #endif
+        let ttl = shortestTTL ?? .max
+        let longest = Swift.min(longestTimeout, ttl / 4)
+        timeout = Swift.max(initial.timeout, Swift.min(timeout * 2, longest))
+        hedgeDelay = Swift.max(initial.hedgeDelay, Swift.min(hedgeDelay * 2, longest, ttl / 10))
+    }
+
+    /// Records that a connection was opened.
+    mutating func recordSuccess() { (timeout, hedgeDelay) = initial }
+
+    /// Records that a connection works. Dials of a leader behind a firewall must not delay the search when it ends.
+    mutating func recordAnswer() { hedgeDelay = initial.hedgeDelay }
+}

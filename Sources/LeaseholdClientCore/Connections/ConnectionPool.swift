@@ -381,6 +381,7 @@ struct ConnectionPool: Sendable {
 
     private mutating func setReportedLeader(_ index: Int?, _ hint: LeaderHint) {
         guard hint.term >= reportedTerm else { return }
+        if hint.term > reportedTerm { demand.recordElection() }
         // The history of the direct path belongs to the node as a leader.
         if let index, reportedLeader != index { endpoints[index].directPath = DirectPath() }
         (reportedLeader, reportedTerm, reportedNode) = (index, hint.term, hint.node)

@@ -76,6 +76,9 @@ struct LeaderDemand: Sendable {
         moveAt = isBusy ? Swift.min(moveAt, now + Self.moveSpread / 1_000 * share) : .never
     }
 
+    /// Records that a node knows the leader of a new term. So it is not cut off, and the next attempt begins a new wait.
+    mutating func recordElection() { (searchAt, awaitsLeader) = (.never, false) }
+
     /// Records that a node has served or forwarded a request.
     mutating func recordAnswer(isFromLeader: Bool) {
         guard isFromLeader || !awaitsLeader else { return }

@@ -240,7 +240,8 @@ struct PrincipalTests {
             let response = try respond(
                 toForwarded: "client/worker", as: "client/worker", from: node, verifiedAs: try #require(Principal(peer))
             )
-            #expect(try response.refusal().code == .denied)
+            // The client is not at fault, and tries another node.
+            #expect(try response.refusal().code == .notReady)
         }
     }
 }

@@ -24,11 +24,11 @@ struct FailoverTests {
         #expect(margin > .zero && margin < .seconds(3))
     }
 
-    /// Each renewal takes at least a fifth of a second, and fifteen are due in a second.
-    @Test func overloadedNodesViolateAFailoverProperty() {
-        var run = Run(Self.plan(percent: 5, clientWeight: 500))
-        run.disabledProperties = [16, 23]
-        #expect([46, 47, 48].contains(run.run().violations.first?.property))
+    /// Two of the three nodes are down for longer than the TTL.
+    @Test func lostLeasesAreReported() {
+        var plan = Self.plan(percent: 50, clientWeight: 20)
+        plan.killLeaders([.crash, .crash], every: 6_000, downtime: 14_000)
+        #expect(Run(plan).run().violations.first?.property == 46)
     }
 
     @Test func packetsLeaveAfterTheWorkBeforeThem() throws {

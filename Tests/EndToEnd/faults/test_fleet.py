@@ -33,8 +33,8 @@ def kill_leaders(cluster, kills, pause, before=lambda node: ()):
     elections = []
     for _ in range(kills):
         victim = cluster.leader(60)
+        earlier = {number: count for number, count in leader_changes(cluster).items() if number != victim.id}
         victim.kill()
-        earlier = leader_changes(cluster)
         cluster.leader(60, other_than=victim.id)
         victim.start(before=before(victim))
         cluster.ready(60)

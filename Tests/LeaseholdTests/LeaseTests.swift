@@ -154,15 +154,11 @@ struct LeaseTests {
         let client = try LeaseClient(endpoints: [node.endpoint])
         _ = try await client.get("lease/sent")
         await node.setOutput(.delayed)
-        let acquiring = Task { try await client.acquire("lease/sent", ttl: .seconds(30), timeout: .seconds(600)) }
-        await node.waitForDelayedOutput()
-        // The request was sent before this time, and is answered 500 ms later.
-        let answered = SystemClocks.monotonic
-        await onOwnThread { SystemClocks.sleep(.milliseconds(500)) }
-        await node.setOutput(.sent)
-        let lease = try await acquiring.value
+        try node.sendDelayedOutput(after: .milliseconds(500))
+        let began = SystemClocks.monotonic
+        let lease = try await client.acquire("lease/sent", ttl: .seconds(30), timeout: .seconds(600))
         let (remaining, now) = (lease.remaining, SystemClocks.monotonic)
-        let passed = Duration.nanoseconds(Int64(now.rawValue - answered.rawValue))
+        let passed = Duration.nanoseconds(Int64(now.rawValue - began.rawValue))
         #expect(passed >= .milliseconds(500))
         #expect(remaining > .zero)
         #expect(remaining <= .seconds(30) - .milliseconds(500))

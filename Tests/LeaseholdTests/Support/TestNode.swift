@@ -92,6 +92,17 @@ final class TestNode: Sendable {
         }
     }
 
+    /// Sends the next delayed output after a time, and returns at once. A thread does the waiting, because a task beside
+    /// other tests can be late by more than a TTL.
+    func sendDelayedOutput(after delay: Nanoseconds) throws {
+        _ = try SystemThread(name: "test-delay") {
+            _ = self.control.wait { control -> Bool? in control.delayedCount > 0 ? true : nil }
+            SystemClocks.sleep(delay)
+            self.control.withLock { $0.outputMode = .sent }
+            self.wakeUp.signal()
+        }
+    }
+
     /// Waits until some output is delayed.
     func waitForDelayedOutput() async {
         await onOwnThread { _ = self.control.wait { control -> Bool? in control.delayedCount > 0 ? true : nil } }

@@ -14,10 +14,13 @@ enum {
     control_certificate_list_limit = 51,
     control_clear_mode = 78,
     control_chain_certificate = 89,
+    control_build_chain = 105,
     control_minimum_version = 123,
     version_tls_1_3 = 0x0304,
-    // Partial writes, a buffer that may move, and no buffers for idle connections.
-    mode = 1 | 2 | 16,
+    // Partial writes, a buffer that may move, no chain building in handshakes, and no buffers for idle connections.
+    mode = 1 | 2 | 8 | 16,
+    // Without the root, and as far as it can be built.
+    chain_flags = 2 | 8 | 16,
     // Handling any number of control messages within one read.
     mode_auto_retry = 4,
     // The largest message with certificates, in bytes. It limits the work for a hostile chain.
@@ -104,6 +107,15 @@ static int add_authorities(SSL_CTX *context, const leasehold_tls_options *option
     return 0;
 }
 
+// Adds the intermediate CAs of ca.crt to a certificate that came without a chain.
+//
+// OpenSSL would do that in each handshake, and send the root too. The other side has the root, and would spend a
+// quarter of the handshake decoding it.
+static void complete_chain(SSL_CTX *context) {
+    openssl.SSL_CTX_ctrl(context, control_build_chain, chain_flags, NULL);
+    openssl.ERR_clear_error();
+}
+
 static int use_certificates(SSL_CTX *context, const leasehold_tls_options *options, char *reason, size_t capacity) {
     int32_t index = 0, is_malformed = 0;
     size_t offset = 0;
@@ -121,6 +133,7 @@ static int use_certificates(SSL_CTX *context, const leasehold_tls_options *optio
             return 0;
         }
     }
+    if (index == 1) complete_chain(context);
     if (index > 0 && index <= chain_max && !is_malformed) return 1;
     snprintf(
         reason, capacity,

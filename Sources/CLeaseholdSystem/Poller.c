@@ -146,6 +146,7 @@ static uint64_t nanoseconds_of(clockid_t clock) {
 uint64_t leasehold_clock_monotonic(void) { return nanoseconds_of(MONOTONIC_CLOCK); }
 uint64_t leasehold_clock_wall(void) { return nanoseconds_of(CLOCK_REALTIME); }
 uint64_t leasehold_clock_thread(void) { return nanoseconds_of(CLOCK_THREAD_CPUTIME_ID); }
+uint64_t leasehold_clock_process(void) { return nanoseconds_of(CLOCK_PROCESS_CPUTIME_ID); }
 
 int32_t leasehold_processor_count(void) {
 #ifdef __linux__

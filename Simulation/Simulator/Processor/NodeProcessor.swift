@@ -14,6 +14,8 @@ final class NodeProcessor {
     private var clients = ConnectionMap<Void>()
     private var handshakes: SimulatedHandshakes?
     private var appliedIndex: LogIndex
+    /// The processor time that both threads have used.
+    var usedTime = Nanoseconds.zero
 
     /// The server's limits: the connections that its poller reports at once, those that it accepts in a turn, and those
     /// that wait for that in the kernel.
@@ -100,6 +102,7 @@ final class NodeProcessor {
     }
 
     private func charge(_ cost: UInt64, _ world: World) {
+        usedTime = usedTime + Nanoseconds(Int64(cost))
         node.busyUntil = max(node.busyUntil, world.now) + duration(of: cost, isShared: handshakes?.isRunning == true)
     }
 

@@ -20,7 +20,7 @@ enum ProcessorCosts {
     /// The first step of a TLS handshake with X25519: the key exchange and the node's signature.
     static let firstHandshakeStep: UInt64 = 400_000
     /// The second step, which verifies the client's certificate.
-    static let secondHandshakeStep: UInt64 = 300_000
+    static let secondHandshakeStep: UInt64 = 500_000
     /// Finding out that the client of a step has closed its connection.
     static let abandonedHandshakeStep: UInt64 = 5_000
 }

@@ -135,7 +135,7 @@ final class SimulatedHandshakes {
 
     private func runNextStep(_ world: World) {
         while !isRunning, !isPaused {
-            switch scheduler.next(now: node.reading(at: world.now).monotonic) {
+            switch scheduler.next(now: node.reading(at: world.now).monotonic, processTime: processor.usedTime) {
             case .idle: return
             case .wait(let delay):
                 isPaused = true
@@ -157,6 +157,7 @@ final class SimulatedHandshakes {
         world.schedule(after: Nanoseconds(Int64(duration))) { [weak self, unowned world] in
             guard let self else { return }
             isRunning = false
+            processor.usedTime = processor.usedTime + cost
             scheduler.charge(cost, to: handshake.source, now: node.reading(at: world.now).monotonic)
             handshakes[connection]?.cost = handshake.cost + cost
             finishedSteps.append(connection)

@@ -106,6 +106,8 @@ uint64_t leasehold_clock_monotonic(void);
 uint64_t leasehold_clock_wall(void);
 // The processor time that the calling thread has used.
 uint64_t leasehold_clock_thread(void);
+// The processor time that all threads have used.
+uint64_t leasehold_clock_process(void);
 // The number of processors on which the process may run.
 int32_t leasehold_processor_count(void);
 void leasehold_sleep(int64_t nanoseconds);

@@ -1,21 +1,22 @@
 package import LeaseholdBase
 
-/// Handshakes that can continue. Those that have begun come first, in the order in which their data has arrived.
+/// Handshakes that can continue. Those that have begun come first, in the order in which their data has arrived. Of the
+/// others, the newest comes first.
 ///
-/// With round-robin scheduling, all handshakes would finish at the same time. On a busy machine their clients would
-/// have timed out by then, and all would start again.
+/// Under overload, the oldest handshake is the one whose client is about to time out, so work on it is lost (Maurer,
+/// "Fail at Scale", 2015). With round-robin scheduling, all handshakes would finish at the same time, and as late.
 struct HandshakeQueue<Item: Equatable & Sendable>: Sendable {
     private var begun: [Item] = []
     private var new: [Item] = []
 
     var isEmpty: Bool { begun.isEmpty && new.isEmpty }
-    var first: Item? { begun.first ?? new.first }
+    var first: Item? { begun.first ?? new.last }
     /// Whether the first handshake has begun.
     var hasBegun: Bool { !begun.isEmpty }
 
     mutating func append(_ item: Item, hasBegun: Bool) { if hasBegun { begun.append(item) } else { new.append(item) } }
 
-    mutating func popFirst() -> Item? { hasBegun ? begun.removeFirst() : new.isEmpty ? nil : new.removeFirst() }
+    mutating func popFirst() -> Item? { hasBegun ? begun.removeFirst() : new.popLast() }
 
     mutating func remove(_ item: Item) {
         if let index = begun.firstIndex(of: item) { begun.remove(at: index) }
@@ -41,11 +42,12 @@ package struct HandshakeSource: Hashable, Sendable {
 /// Decides which step of a TLS handshake runs next, and when. It has no clock and does no I/O, so the simulator
 /// runs it too.
 ///
-/// - Handshakes get a quarter of the process's processors. Unused time is saved for ten seconds, so a burst after a
+/// - Handshakes use idle time, until the whole process takes three quarters of its processors.
+/// - Beyond that, they get a quarter of the processors. Unused time is saved for ten seconds, so a burst after a
 ///   failover runs at full speed.
 /// - The source that has used the least time recently goes first. The time of its neighbors counts too, unless a caller
 ///   at its address was identified before.
-/// - A source whose handshakes mostly fail is held back: it goes last, and cannot use the saved time.
+/// - A source whose handshakes mostly fail is held back: it goes last, and gets neither idle nor saved time.
 /// - Members go first, with a further twentieth of the processors. Beyond that, they are ordinary sources.
 package struct HandshakeScheduler: Sendable {
     /// Identifies a step. Later steps have higher numbers.
@@ -81,6 +83,31 @@ package struct HandshakeScheduler: Sendable {
         }
     }
 
+    /// The processor time that the process has recently left unused.
+    private struct IdleTime {
+        /// The processor time that the process may use for each unit of elapsed time.
+        let rate: Double
+        private var credit = Nanoseconds.zero
+        private var lastReading: (now: MonotonicTime, processTime: Nanoseconds)?
+
+        /// The period of a container's quota. Time that was unused in an earlier period is gone.
+        private static var window: Nanoseconds { .milliseconds(100) }
+
+        init(rate: Double) { self.rate = rate }
+
+        var isAvailable: Bool { credit > .zero }
+
+        mutating func update(now: MonotonicTime, processTime: Nanoseconds) {
+            guard let last = exchange(&lastReading, with: (now, processTime)) else { return }
+            let (limit, used) = (allowance(for: Self.window), processTime - last.processTime)
+            credit = min(max(credit + allowance(for: now - last.now) - used, .zero - limit), limit)
+        }
+
+        private func allowance(for time: Nanoseconds) -> Nanoseconds {
+            Nanoseconds(Int64(Double(time.rawValue) * rate))
+        }
+    }
+
     private struct Account: Hashable {
         var network: NetworkSource
         var port: Int32
@@ -100,8 +127,8 @@ package struct HandshakeScheduler: Sendable {
         var isHeldBack: Bool { failed >= HandshakeScheduler.notableUsage && failed * 2 > total }
     }
 
-    /// Lower ranks go first: by class, usage, progress and age.
-    private typealias Rank = (class: Int, usage: Nanoseconds, isNew: Int, ticket: Ticket)
+    /// Lower ranks go first: by class, by usage, and as in a ``HandshakeQueue``.
+    private typealias Rank = (class: Int, usage: Nanoseconds, position: Ticket)
 
     private static var savedTime: Nanoseconds { .seconds(10) }
     /// Usage is halved this often.
@@ -118,6 +145,9 @@ package struct HandshakeScheduler: Sendable {
 
     private var budget: Budget
     private var memberBudget: Budget
+    private var idleTime: IdleTime
+    /// Whether the step that runs was given idle time. It costs no budget then.
+    private var usesIdleTime = false
     private var usage: [Account: Usage] = [:]
     /// The listeners limit the number of steps.
     private var waiting: [HandshakeSource: HandshakeQueue<Ticket>] = [:]
@@ -131,6 +161,7 @@ package struct HandshakeScheduler: Sendable {
         // One thread cannot use more than one processor.
         let usable = min(max(processors, 0.01), 4)
         (budget, memberBudget) = (Budget(rate: usable / 4), Budget(rate: usable / 20))
+        idleTime = IdleTime(rate: usable * 3 / 4)
         (refilledAt, nextDecay) = (now, now + Self.halfLife)
     }
 
@@ -145,32 +176,36 @@ package struct HandshakeScheduler: Sendable {
     }
 
     /// Removes and returns the next step, if the budget allows it.
+    /// - Parameter processTime: The processor time that all threads have used since the process started.
     /// - Complexity: O(sources that wait).
-    package mutating func next(now: MonotonicTime) -> Decision {
+    package mutating func next(now: MonotonicTime, processTime: Nanoseconds) -> Decision {
         advance(to: now)
-        var best: (source: HandshakeSource, rank: Rank)?
+        idleTime.update(now: now, processTime: processTime)
+        var best: (source: HandshakeSource, ticket: Ticket, rank: Rank)?
         var heaviest: (source: HandshakeSource?, total: Nanoseconds) = (nil, Self.notableUsage)
         for (source, queue) in waiting {
+            guard let ticket = queue.first else { continue }
             let own = usage[Account(source)] ?? Usage()
-            let rank = rank(of: source, own, queue)
-            if best.map({ rank < $0.rank }) ?? true { best = (source, rank) }
+            let rank = rank(of: source, own, position: queue.hasBegun ? ticket : .max - ticket)
+            if best.map({ rank < $0.rank }) ?? true { best = (source, ticket, rank) }
             if own.total >= heaviest.total { heaviest = (source, own.total) }
         }
         guard let best else { return .idle }
-        let delay = delay(forClass: best.rank.class)
+        usesIdleTime = best.rank.class == Self.ordinaryClass && idleTime.isAvailable
+        let delay = usesIdleTime ? .zero : delay(forClass: best.rank.class)
         guard delay == .zero else {
             heldBack = heaviest.source ?? heldBack
             return .wait(delay)
         }
-        remove(best.rank.ticket, from: best.source)
-        return .run(best.rank.ticket)
+        remove(best.ticket, from: best.source)
+        return .run(best.ticket)
     }
 
-    /// Records the processor time of a step.
+    /// Records the processor time of the step that ``next(now:processTime:)`` has returned last.
     package mutating func charge(_ cost: Nanoseconds, to source: HandshakeSource, now: MonotonicTime) {
         if usesMemberBudget(source) {
             memberBudget.credit = memberBudget.credit - cost
-        } else {
+        } else if !usesIdleTime {
             budget.credit = budget.credit - cost
         }
         advance(to: now)
@@ -191,13 +226,13 @@ package struct HandshakeScheduler: Sendable {
 
     private func usesMemberBudget(_ source: HandshakeSource) -> Bool { source.isMember && memberBudget.credit > .zero }
 
-    private func rank(of source: HandshakeSource, _ own: Usage, _ queue: HandshakeQueue<Ticket>) -> Rank {
+    private func rank(of source: HandshakeSource, _ own: Usage, position: Ticket) -> Rank {
         var total = max(own.total - Self.freeUsage, .zero)
         for level in 1..<NetworkSource.levelCount where !source.isKnown {
             total = total + max((usage[Account(source, level: level)]?.total ?? .zero) - Self.freeUsage, .zero)
         }
         let ownClass = own.isHeldBack ? Self.heldBackClass : Self.ordinaryClass
-        return (usesMemberBudget(source) ? Self.memberClass : ownClass, total, queue.hasBegun ? 0 : 1, queue.first ?? 0)
+        return (usesMemberBudget(source) ? Self.memberClass : ownClass, total, position)
     }
 
     private func delay(forClass rankClass: Int) -> Nanoseconds {

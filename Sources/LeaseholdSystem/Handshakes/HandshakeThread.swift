@@ -159,7 +159,7 @@ package final class HandshakeThread: Sendable {
 
     private static func nextWork(_ state: inout State) -> Work? {
         while !state.isStopping {
-            switch state.scheduler.next(now: SystemClocks.monotonic) {
+            switch state.scheduler.next(now: SystemClocks.monotonic, processTime: SystemClocks.processTime) {
             case .idle: return nil
             case .wait(let delay):
                 state.pausedTime = state.pausedTime + min(delay, maxPause)

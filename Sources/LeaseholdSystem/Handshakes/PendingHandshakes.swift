@@ -47,20 +47,20 @@ package struct PendingHandshakes {
 
     /// The connection to close at the limit. It belongs to the most crowded source, so no source can lock out another.
     ///
-    /// If most connections of that source wait for this side, it is the newest of those. Closing the oldest would close
-    /// each one just before its turn. Otherwise it is the oldest one that waits for the other side.
+    /// If most connections of that source wait for this side, it is the oldest of those, whose turn comes last.
+    /// Otherwise it is the oldest one that waits for the other side.
     package func victim(isWaitingForTurn: (ConnectionID) -> Bool) -> ConnectionID? {
         guard let source = mostCrowdedSource else { return nil }
-        var (oldestSilent, newestWaiting): (ConnectionID?, ConnectionID?) = (nil, nil)
+        var (oldestSilent, oldestWaiting): (ConnectionID?, ConnectionID?) = (nil, nil)
         var waitingMajority = 0
         for entry in entries where entry.source == source {
             if isWaitingForTurn(entry.id) {
-                (newestWaiting, waitingMajority) = (entry.id, waitingMajority + 1)
+                (oldestWaiting, waitingMajority) = (oldestWaiting ?? entry.id, waitingMajority + 1)
             } else {
                 (oldestSilent, waitingMajority) = (oldestSilent ?? entry.id, waitingMajority - 1)
             }
         }
-        return waitingMajority > 0 ? newestWaiting : oldestSilent
+        return waitingMajority > 0 ? oldestWaiting : oldestSilent
     }
 
     private var mostCrowdedSource: NetworkSource? {

@@ -11,6 +11,8 @@ package enum SystemClocks {
     package static var now: TimeReading { TimeReading(monotonic: monotonic, wall: wall) }
     /// The processor time that the calling thread has used.
     static var threadTime: Nanoseconds { Nanoseconds(Int64(leasehold_clock_thread())) }
+    /// The processor time that all threads have used.
+    static var processTime: Nanoseconds { Nanoseconds(Int64(leasehold_clock_process())) }
 
     /// Blocks the calling thread. Never call it on the thread of an event loop.
     package static func sleep(_ time: Nanoseconds) {

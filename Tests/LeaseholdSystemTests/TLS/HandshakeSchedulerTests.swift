@@ -16,6 +16,9 @@ struct HandshakeSchedulerTests {
         var now = MonotonicTime.zero
         var scheduler = HandshakeScheduler(processors: 1, now: .zero)
         var sources: [HandshakeSource] = []
+        /// How much of the processor the other threads use, in percent.
+        var load: Int64 = 100
+        private var stepTime = Nanoseconds.zero
 
         mutating func add(_ source: HandshakeSource, hasBegun: Bool = false) {
             scheduler.add(UInt64(sources.count), from: source, hasBegun: hasBegun)
@@ -25,11 +28,11 @@ struct HandshakeSchedulerTests {
         /// Waits for the budget, and runs one step.
         @discardableResult mutating func step(fails: Bool = false) -> HandshakeSource? {
             while true {
-                switch scheduler.next(now: now) {
+                switch scheduler.next(now: now, processTime: stepTime + (now - .zero) * load / 100) {
                 case .idle: return nil
                 case .wait(let delay): now = now + delay
                 case .run(let ticket):
-                    now = now + .milliseconds(1)
+                    (now, stepTime) = (now + .milliseconds(1), stepTime + .milliseconds(1))
                     scheduler.charge(.milliseconds(1), to: sources[Int(ticket)], now: now)
                     if fails { scheduler.recordFailure(costing: .milliseconds(1), of: sources[Int(ticket)]) }
                     return sources[Int(ticket)]
@@ -61,6 +64,20 @@ struct HandshakeSchedulerTests {
         model.run(500, of: honest)
         #expect(abs((model.run(1_000, of: honest) - .seconds(4)).rawValue) < 10_000_000)
         #expect(model.scheduler.heldBack == honest)
+    }
+
+    @Test(arguments: [(0, 75), (30, 45), (60, 25)] as [(Int64, Int64)])
+    func idleTimeIsUsedUpToThreeQuartersOfTheProcessors(load: Int64, share: Int64) {
+        var model = Model()
+        model.load = load
+        model.run(20_000, of: honest)
+        #expect(abs((model.run(Int(share) * 100, of: honest) - .seconds(10)).rawValue) < 200_000_000)
+    }
+
+    @Test func failingSourceGetsNoIdleTime() {
+        var model = Model()
+        model.load = 0
+        #expect(model.run(2_000, of: hostile, fails: true) > .seconds(7))
     }
 
     @Test func failingSourceGoesLastAndLeavesTheSavedTime() {
@@ -139,7 +156,18 @@ struct HandshakeSchedulerTests {
         var scheduler = HandshakeScheduler(processors: 1, now: .zero)
         for ticket in 0..<4 as Range<UInt64> { scheduler.add(ticket, from: honest, hasBegun: ticket > 0) }
         scheduler.remove(2, from: honest)
-        #expect((0..<4).map { _ in scheduler.next(now: .zero) } == [.run(1), .run(3), .run(0), .idle])
+        #expect(
+            (0..<4).map { _ in scheduler.next(now: .zero, processTime: .zero) } == [.run(1), .run(3), .run(0), .idle])
+    }
+
+    @Test(arguments: [1, 3] as [UInt64])
+    func newestHandshakeBeginsFirst(addresses: UInt64) {
+        var scheduler = HandshakeScheduler(processors: 1, now: .zero)
+        for ticket in 0..<3 as Range<UInt64> {
+            let source = HandshakeSource(address: .ipv4(10, 0, 0, ticket % addresses), port: 1)
+            scheduler.add(ticket, from: source, hasBegun: false)
+        }
+        #expect((0..<3).map { _ in scheduler.next(now: .zero, processTime: .zero) } == [.run(2), .run(1), .run(0)])
     }
 
     @Test(arguments: [("0::/a/b", "memory.max"), ("4:memory:/a/b", "memory/memory.limit_in_bytes")])
@@ -198,9 +226,9 @@ struct PendingHandshakesTests {
         #expect("\(one) \(ipv6[0])" == "1.0.0.1 2001:db8:7:1::/64")
     }
 
-    /// Otherwise more clients than slots behind one address would push each other out, and none would get in.
-    @Test func queueOfOneSourceKeepsItsOrder() {
-        #expect(pending([one, one, one, one, one]).victim { (1...3).contains($0.slot) }?.slot == 3)
+    /// A handshake that has begun waits for its client. More clients than slots behind one address must not push it out.
+    @Test func sourceWithAQueueLosesItsOldestWaitingHandshake() {
+        #expect(pending([one, one, one, one, one]).victim { (1...3).contains($0.slot) }?.slot == 1)
         #expect(pending([one, one, one, one, one]).victim { $0.slot < 2 }?.slot == 2)
     }
 

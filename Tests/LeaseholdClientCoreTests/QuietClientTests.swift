@@ -172,8 +172,9 @@ struct QuietClientTests {
     }
 
     /// A node with a queue of handshakes needs longer than the first timeout.
-    @Test(arguments: [(nil, [1_000, 2_000, 4_000, 4_000]), (6, [1_000, 1_500, 1_500, 1_500])] as [(Int64?, [Int64])])
-    func dialTimeoutGrowsUpToAQuarterOfTheTTL(ttl: Int64?, expected: [Int64]) throws {
+    @Test(
+        arguments: [(nil, [1_000, 2_000, 4_000, 4_000]), (15, [1_000, 1_500, 1_500, 1_500])] as [(Int64?, [Int64])])
+    func dialTimeoutOfTheOnlyEndpointGrowsUpToATenthOfTheTTL(ttl: Int64?, expected: [Int64]) throws {
         var harness = ClientHarness(endpoints: ["n1:7401"]) {
             ($0.connectsEagerly, $0.callerTTL) = (true, ttl.map(Nanoseconds.seconds))
         }

@@ -117,7 +117,9 @@ extension ClientCore {
             guard let timeout = endpoint.timeout, context.now >= timeout else { continue }
             context.marks.hit(endpoint.ping == nil ? .dialTimedOut : .pingTimedOut)
             if endpoint.ping == nil {
-                connections.dialTiming.recordTimeout(shortestTTL: leases.shortestTTL ?? configuration.callerTTL)
+                connections.dialTiming.recordTimeout(
+                    shortestTTL: leases.shortestTTL ?? configuration.callerTTL,
+                    canHedge: connections.endpoints.count > 1)
             }
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout)

@@ -26,13 +26,15 @@ struct DialTiming: Sendable {
         return initial.timeout * Self.maxTimeoutFactor
     }
 
-    /// - Parameter shortestTTL: The timeout grows to a quarter of it at most, and the hedge delay to a tenth.
-    mutating func recordTimeout(shortestTTL: Nanoseconds?) {
+    /// - Parameters:
+    ///   - shortestTTL: The next dial begins within a tenth of it, and a dial takes a quarter at most.
+    ///   - canHedge: Whether another endpoint can be dialed meanwhile. Otherwise the next dial waits for the timeout.
+    mutating func recordTimeout(shortestTTL: Nanoseconds?, canHedge: Bool) {
         #if PLANTED_BUGS
         if planted(.dialTimeoutFixed) { return }
         #endif
         let ttl = shortestTTL ?? .max
-        let longest = Swift.min(longestTimeout, ttl / 4)
+        let longest = Swift.min(longestTimeout, ttl / (canHedge ? 4 : 10))
         timeout = Swift.max(initial.timeout, Swift.min(timeout * 2, longest))
         hedgeDelay = Swift.max(initial.hedgeDelay, Swift.min(hedgeDelay * 2, longest, ttl / 10))
     }

@@ -75,6 +75,10 @@ struct FleetLoad: ~Copyable {
         let end = plan.duration.map { start + $0 } ?? .never
         while SystemClocks.monotonic < end, try runTurn(until: end) {}
         clearProgress()
+        if SystemClocks.monotonic - start < plan.ttl {
+            StandardStream.error.write(
+                "leasehold: the run was shorter than the TTL, so it cannot show lost leases; raise --seconds\n")
+        }
         let dials = zip(dialCounts, dialsBefore).map(-)
         return statistics.report(dials: dials, since: start, now: SystemClocks.monotonic)
     }
@@ -113,12 +117,10 @@ struct FleetLoad: ~Copyable {
 
     /// Until when an acquired lease is held. Any other result ends the benchmark, because the fleet would be incomplete.
     private func validityEnd(of result: RequestResult) throws(CommandError) -> MonotonicTime {
-        switch result {
-        case .done(.acquired(let acquired)) where acquired.lease != nil: return acquired.heldUntil
-        case .done(let answer): throw ClientSession.unexpectedAnswerError(answer)
-        case .notDone(let reason): throw CommandError(reason, endpoints: endpoints, timeout: plan.timeout)
-        case .unknown: throw CommandError(.unreachable, "an acquire was not answered in time; try a longer --timeout")
+        guard case .done(.acquired(let acquired)) = result, acquired.lease != nil else {
+            throw CommandError(failedAcquire: result, plan, endpoints: endpoints)
         }
+        return acquired.heldUntil
     }
 
     private mutating func showProgress(_ now: MonotonicTime) {
@@ -129,4 +131,15 @@ struct FleetLoad: ~Copyable {
     }
 
     private func clearProgress() { if StandardStream.error.isTerminal { StandardStream.error.write("\r\u{1B}[K") } }
+}
+
+extension CommandError {
+    /// A benchmark did not get one of the leases that it needs.
+    init(failedAcquire result: RequestResult, _ plan: BenchOptions, endpoints: [Endpoint]) {
+        switch result {
+        case .done(let answer): self = ClientSession.unexpectedAnswerError(answer)
+        case .notDone(let reason): self.init(reason, endpoints: endpoints, timeout: plan.timeout)
+        case .unknown: self.init(.unreachable, "an acquire was not answered in time; try a longer --timeout")
+        }
+    }
 }

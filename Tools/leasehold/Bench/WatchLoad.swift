@@ -17,6 +17,7 @@ struct WatchLoad: ~Copyable {
     /// The number of acknowledged updates.
     private var updateCount = 0
     private var failureCount = 0
+    private var firstFailure: RequestResult?
     private var lastUpdate = MonotonicTime.zero
     private var longestGap = Nanoseconds.zero
 
@@ -27,17 +28,17 @@ struct WatchLoad: ~Copyable {
 
     /// Runs the load and returns the report.
     static func run(_ plan: BenchOptions, endpoints: [Endpoint]) throws(CommandError) -> BenchReport {
-        do throws(SystemError) {
-            CurrentProcess.raiseDescriptorLimit()
-            var load = try open(plan, endpoints)
-            return try load.run()
-        } catch { throw CommandError(error) }
+        CurrentProcess.raiseDescriptorLimit()
+        var load: WatchLoad
+        do throws(SystemError) { load = try open(plan, endpoints) } catch { throw CommandError(error) }
+        try load.prepare(endpoints)
+        do throws(SystemError) { return try load.run() } catch { throw CommandError(error) }
     }
 
     private static func open(_ plan: BenchOptions, _ endpoints: [Endpoint]) throws(SystemError) -> WatchLoad {
         var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
         configuration.maxConcurrentRequests = 8_192
-        configuration.requestTimeout = .seconds(30)
+        configuration.requestTimeout = plan.timeout
         let core = ClientCore(
             configuration: configuration, instance: ClientInstance(try SystemRandom.next()),
             seed: try SystemRandom.next(), now: SystemClocks.monotonic)
@@ -59,21 +60,36 @@ struct WatchLoad: ~Copyable {
         self.signals = signals
     }
 
-    private mutating func run() throws(SystemError) -> BenchReport {
+    /// Acquires the leases, and waits until a node serves each watcher.
+    private mutating func prepare(_ endpoints: [Endpoint]) throws(CommandError) {
         for number in 0..<Self.leaseCount {
             let acquire = Acquire(name: plan.name(number), holder: "bench:\(CurrentProcess.id)", ttl: plan.ttl)
             submit { (core, now) throws(SubmissionError) in try core.acquire(acquire, isManaged: true, now: now) }
         }
-        while try signals.next() == nil, claims.count + failureCount < Self.leaseCount || !receivers.areAllServed {
-            try turn(until: SystemClocks.monotonic + .milliseconds(5))
+        let deadline = SystemClocks.monotonic + plan.timeout
+        do throws(SystemError) {
+            while try signals.next() == nil, firstFailure == nil,
+                inFlight > 0 || !receivers.areAllServed && SystemClocks.monotonic < deadline
+            {
+                try turn(until: SystemClocks.monotonic + .milliseconds(5))
+            }
+        } catch { throw CommandError(error) }
+        if let firstFailure { throw CommandError(failedAcquire: firstFailure, plan, endpoints: endpoints) }
+        guard claims.count == Self.leaseCount, receivers.areAllServed else {
+            throw CommandError(
+                .unreachable,
+                "not all watchers were served; try a longer --timeout, or fewer --connections than --max-clients of serve"
+            )
         }
-        (failureCount, updateCount) = (0, 0)
+    }
+
+    private mutating func run() throws(SystemError) -> BenchReport {
         let start = SystemClocks.monotonic
         lastUpdate = start
         let end = start + (plan.duration ?? .seconds(86_400))
         while try signals.next() == nil, plan.count.map({ submitted < $0 }) ?? true {
             let now = SystemClocks.monotonic
-            guard now < end, !claims.isEmpty else { break }
+            guard now < end else { break }
             let due = Int((now - start).rawValue / (1_000_000_000 / Int64(plan.changes)))
             while submitted < due { updateNextLease(now) }
             try turn(until: now + .milliseconds(1))
@@ -100,7 +116,7 @@ struct WatchLoad: ~Copyable {
                 updateCount += 1
                 longestGap = max(longestGap, now - lastUpdate)
                 lastUpdate = now
-            default: failureCount += 1
+            default: (failureCount, firstFailure) = (failureCount + 1, firstFailure ?? result)
             }
         }
         try receivers.turn(until: limit)

@@ -27,7 +27,7 @@ extension Replica {
                 connection: connection, role: role, principal: principal, sourceHost: sourceHost,
                 openedAt: now.monotonic))
         if listener == .client, let reason = connectionLimitReason(for: principal) {
-            refuseConnection(connection, .tooManyConnections, reason)
+            refuseIdentity(connection, .tooManyConnections, reason)
         }
         if isBlocked(principal) { return refuseBlocked(connection, principal) }
         if listener == .peer, !principal.mayBePeer {
@@ -44,7 +44,7 @@ extension Replica {
         sessions.insert(
             Session(connection: connection, role: .newClient, identityProblem: problem, openedAt: now.monotonic))
         if let reason = connectionLimitReason(for: nil) {
-            refuseConnection(connection, .tooManyConnections, reason)
+            refuseIdentity(connection, .tooManyConnections, reason)
         }
     }
 
@@ -52,16 +52,17 @@ extension Replica {
     /// - Parameter principal: Nil while it is unknown.
     func connectionLimitReason(for principal: Principal?) -> String? {
         let (count, limit) = (sessions.clientCount, configuration.maxClientConnections)
-        if count > limit { return "this node has \(limit) clients, as many as --max-clients allows; try another" }
+        if count > limit { return "this node has \(limit) clients, as many as --max-clients allows" }
         switch principal?.kind {
         // Without identities, all clients are one.
         case .anonymous, .administrator, .node, .namedNode, .anyNode: return nil
         case .client, .other, nil: break
         }
-        if count > limit - min(ReplicaLimits.reservedConnections, limit / 2) {
-            return "the last connections of this node are reserved for administrators; try another"
+        let reserved = min(ReplicaLimits.reservedConnections, limit / 2)
+        if count > limit - reserved {
+            return "the last \(reserved) of the \(limit) connections that --max-clients allows are for administrators"
         }
-        let share = configuration.maxConnectionsPerPrincipal ?? limit / 4 * 3
+        let share = configuration.maxConnectionsPerPrincipal ?? max(limit * 3 / 4, 1)
         guard let principal, sessions.connectionCount(of: principal) > share else { return nil }
         return "\(principal) has \(share) connections to this node, as many as --max-clients-per-identity allows"
     }

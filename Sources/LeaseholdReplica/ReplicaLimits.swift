@@ -55,7 +55,7 @@ package enum ReplicaLimits {
     /// refused with `too_many_connections`.
     package static let channelsPerBearerToken = 4
     /// Channels that were opened in this turn, or whose bearer token is being checked, shared in the same way. Further
-    /// ones are refused with `not_ready`. They leave half of ``pendingRefusals`` to connections.
+    /// ones are refused with `too_many_connections`. They leave half of ``pendingRefusals`` to connections.
     package static let channelHandshakes = pendingRefusals / 2
     /// The bytes of a channel that its client has not acknowledged. Beyond this, its reads are paused, and its stale and
     /// forwarded reads are refused with `overloaded`.

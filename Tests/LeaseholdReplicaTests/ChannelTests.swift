@@ -249,7 +249,7 @@ struct ChannelTests {
         var scene = try Scene(gateway: "node/1")
         let (connections, share) = (scene.node.replica.clientConnectionCount, ReplicaLimits.channelHandshakes * 3 / 4)
         scene.openAsMember(1...UInt64(share) + 1)
-        #expect(try scene.turn()[UInt64(share) + 1] == [.refused(.notReady), .closed])
+        #expect(try scene.turn()[UInt64(share) + 1] == [.refused(.tooManyConnections), .closed])
         #expect(scene.node.replica.channelCount == share && scene.node.replica.clientConnectionCount == connections)
         scene.open(5_000, .bearerToken([1]))
         #expect(try scene.turn() == [5_000: [.identified("client/1")]])

@@ -101,7 +101,7 @@ struct ChannelTable: Sendable {
     /// takes a channel from one that has more than twice as many.
     mutating func admit(for owner: FairShare.Owner) -> Verdict {
         guard handshakes.admits(1, for: owner) else {
-            return .refused(.notReady, reason: "this client opens too many channels at once")
+            return .refused(.tooManyConnections, reason: "this client opens too many channels at once")
         }
         if openChannels.admits(1, for: owner) { return .admitted }
         return findChannel(ofOwnerWithMoreThan: 2 * (openChannels.usage(of: owner) + 1)).map(Verdict.replacing)

@@ -74,12 +74,12 @@ extension Replica {
             ($0.principal, $0.credential, $0.identityProblem) = (principal, credential, nil)
         }
         if !connection.isChannel, let reason = connectionLimitReason(for: principal) {
-            return refuseConnection(connection, .tooManyConnections, reason)
+            return refuseIdentity(connection, .tooManyConnections, reason)
         }
         completeHandshake(connection)
     }
 
-    /// Refuses a client because of its identity, and logs its address.
+    /// Refuses a client because of its identity or a limit on clients, and logs its address.
     mutating func refuseIdentity(_ connection: ConnectionID, _ code: ConnectionErrorCode, _ reason: String) {
         output.append(.logRefusal(connection, reason))
         refuseConnection(connection, code, reason)

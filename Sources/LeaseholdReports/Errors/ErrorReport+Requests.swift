@@ -59,26 +59,33 @@ extension ErrorReport {
         self.init(code, asking: list, error.message)
     }
 
+    /// A node has closed the connection because of a limit on its clients. Nil if it had another reason.
+    package init?(limitRefusal error: ConnectionErrorMessage, at list: String) {
+        guard error.code == .tooManyConnections else { return nil }
+        self.init(.tooManyConnections, asking: list, error.message)
+    }
+
     private init(
-        _ code: ConnectionErrorCode, asking list: String, _ message: String = "credentials are missing"
+        _ code: ConnectionErrorCode, asking list: String, _ message: String? = nil
     ) {
         switch code {
         case .wrongCluster, .wrongNode:
             self.init("wrong_identity", "the nodes at \(list) belong to different clusters; check --endpoints")
         case .authentication:
-            self.init("unauthenticated", "the nodes at \(list) refuse this identity: \(message)")
+            self.init(
+                "unauthenticated", "the nodes at \(list) refuse this identity: \(message ?? "credentials are missing")")
         case .tlsRequired:
             self.init("tls_required", "the nodes at \(list) accept only TLS: use --tls DIR, or set LEASE_TLS")
         case .tlsUnavailable:
-            self.init("tls_unavailable", "the nodes at \(list) cannot check bearer tokens: \(message)")
+            self.init("tls_unavailable", "the nodes at \(list) cannot check bearer tokens: \(message ?? "TLS is off")")
         case .notReady:
             self.init(
                 "not_ready", "the nodes at \(list) know no leader or are behind, and cannot check this identity")
         case .tooManyConnections:
             self.init(
                 "unreachable",
-                "nothing was done: a node at \(list) accepts no more clients (\(code.name)); check --max-clients and "
-                    + "--max-clients-per-identity of serve")
+                "nothing was done: a node at \(list) accepts no more clients (\(code.name)): "
+                    + (message ?? "check --max-clients and --max-clients-per-identity of serve"))
         case .protocolUnsupported:
             self.init("not_supported", "the nodes at \(list) use an incompatible protocol version")
         default:

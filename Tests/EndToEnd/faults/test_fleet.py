@@ -71,10 +71,28 @@ def test_clients_of_a_removed_follower_keep_their_leases(stage):
 def test_limits_on_clients_can_be_configured(stage):
     cluster = SecureCluster(stage, nodes=1, max_clients=20, max_clients_per_identity=3)
     cluster.start()
-    for line, clients in ((worker(cluster), 3), (cluster.admin, 17)):
+    for line, clients, limit in (
+        (worker(cluster), 3, "--max-clients-per-identity allows"),
+        (cluster.admin, 17, "--max-clients allows"),
+    ):
         Fleet(line, clients, "60s")
-        status, _, error = line.run("get", "bench/a", "--timeout", "2s")
-        assert status == 69 and "too_many_connections" in error and "--max-clients" in error, error
+        for command in (["get", "bench/a"], ["status"]):
+            status, _, error = line.run(*command, "--timeout", "1s")
+            assert status == 69 and "too_many_connections" in error and limit in error, error
+    wait_for(lambda: "as many as --max-clients" in cluster.nodes[1].said(), 10, "a refusal in the log")
+
+
+def test_watch_benchmark_reports_why_it_cannot_begin(stage):
+    cluster = Cluster(stage, "fleet")
+    cluster.start()
+    line = CommandLine(stage.binary, cluster.endpoints)
+    words = "bench --workload watch --connections 3 --seconds 1 --prefix same/ --timeout".split()
+    assert line.run(*words, "30s")[0] == 0
+    status, _, error = line.run(*words, "30s")
+    assert status != 0 and "same/" in error and "held" in error, error
+    for node in cluster.running:
+        node.kill()
+    assert line.run(*words, "1s")[0] == 69
 
 
 @pytest.mark.nightly

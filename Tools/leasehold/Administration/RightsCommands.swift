@@ -133,7 +133,7 @@ extension Subcommand {
         try arguments.output.write(result, done: "\(principal) is blocked") {
             var fields = [
                 ("principal", principal), ("blocked", "yes"),
-                ("connections ended", "by node \(nodes.applied.map(\.description).joined(separator: ", "))"),
+                ("enforced", "by node \(nodes.applied.map(\.description).joined(separator: ", "))"),
             ]
             if !nodes.missing.isEmpty {
                 let missing = nodes.missing.map(\.description).joined(separator: ", ")

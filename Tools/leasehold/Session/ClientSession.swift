@@ -149,7 +149,7 @@ package struct ClientSession: ~Copyable {
 
     /// The error for a request that was not done.
     package func notDoneError(_ reason: NotDone) -> CommandError {
-        if case .unreachable = reason, let identityError { return identityError }
+        if case .unreachable = reason, let error = identityError ?? limitError { return error }
         return CommandError(reason, endpoints: endpoints, timeout: timeout)
     }
 
@@ -157,6 +157,11 @@ package struct ClientSession: ~Copyable {
     private var identityError: CommandError? {
         if let failure = loop.tlsFailure { return CommandError(failure, endpoints: endpoints) }
         return loop.cores[coreIndex].connectionError.flatMap { CommandError(identityRefusal: $0, at: endpoints) }
+    }
+
+    /// Which limit on clients the last node has reached. Nil if it had no such reason.
+    private var limitError: CommandError? {
+        loop.cores[coreIndex].connectionError.flatMap { CommandError(limitRefusal: $0, at: endpoints) }
     }
 
     /// The time left until the command's timeout ends.

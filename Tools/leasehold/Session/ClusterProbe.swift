@@ -54,6 +54,8 @@ package struct ClusterProbe: ~Copyable {
     private(set) var closed: [Endpoint] = []
     /// Why a node does not accept this identity, or why it is not trusted. Nil if no node had such a reason.
     private(set) var identityError: CommandError?
+    /// Which limit on clients a node has reached. Nil if no node has refused the connection for that.
+    private(set) var limitError: CommandError?
 
     private let question: Question
     private let deadline: MonotonicTime
@@ -225,6 +227,7 @@ extension ClusterProbe {
                     identityError = CommandError(.notSupported, message)
                     finish(index)
                 } else {
+                    limitError = CommandError(limitRefusal: error, at: [targets[index].endpoint]) ?? limitError
                     handleClosed(connection)
                 }
             case .invalid: finish(index)

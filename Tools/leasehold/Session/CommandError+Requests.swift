@@ -36,6 +36,12 @@ extension CommandError {
         self.init(report)
     }
 
+    /// A node has closed the connection because of a limit on its clients. Nil if it had another reason.
+    init?(limitRefusal error: ConnectionErrorMessage, at endpoints: [Endpoint]) {
+        guard let report = ErrorReport(limitRefusal: error, at: Self.list(endpoints)) else { return nil }
+        self.init(report)
+    }
+
     private static func list(_ endpoints: [Endpoint]) -> String {
         endpoints.map(\.description).joined(separator: ",")
     }

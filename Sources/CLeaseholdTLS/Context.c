@@ -109,8 +109,8 @@ static int add_authorities(SSL_CTX *context, const leasehold_tls_options *option
 
 // Adds the intermediate CAs of ca.crt to a certificate that came without a chain.
 //
-// OpenSSL would do that in each handshake, and send the root too. The other side has the root, and would spend a
-// quarter of the handshake decoding it.
+// OpenSSL would do that in each handshake, and send the root too. The other side has the root, and would
+// decode it in vain.
 static void complete_chain(SSL_CTX *context) {
     openssl.SSL_CTX_ctrl(context, control_build_chain, chain_flags, NULL);
     openssl.ERR_clear_error();

@@ -120,7 +120,8 @@ def test_ten_thousand_tls_clients_lose_no_lease_on_slow_nodes(stage, cores, kill
 @pytest.mark.alone
 @pytest.mark.timeout(600)
 def test_thirty_thousand_clients_lose_no_lease(stage):
-    cluster = Cluster(stage, "fleet")
+    # All clients have one address. Beyond 14,000 connections to one node, Linux searches long for each free port.
+    cluster = Cluster(stage, "fleet", nodes=5)
     cluster.start()
     fleet = Fleet(CommandLine(stage.binary, cluster.endpoints), 30_000, "15s")
     elections = kill_leaders(cluster, 1, 20)

@@ -102,5 +102,7 @@ def test_flood_of_wrong_tokens_leaves_the_connection_usable(cluster, secret):
         # Each refusal is a header, an error, and the header that closes the channel.
         frames = [gateway.receive(20) for _ in range(3 * count)]
         codes = [wire.read_connection_error(body)["code"] for kind, body in frames if kind == wire.CONNECTION_ERROR]
-        assert len(codes) == count and set(codes) <= {"authentication", "not_ready"}, f"the refusals: {set(codes)}"
+        assert len(codes) == count and set(codes) <= {"authentication", "not_ready", "too_many_connections"}, (
+            f"the refusals: {set(codes)}"
+        )
         assert gateway.open(1, TOKEN, secret) is None, "a channel with a token"

@@ -32,12 +32,18 @@ struct ServiceMember {
         }
     }
 
-    /// Prints the members after every change.
+    /// Prints the members now, and after every change.
     private func showMembers() async throws {
-        for try await _ in client.watch(name: Self.service) {
-            let members = try await client.members(of: Self.service)
-            report("sees \(members.count): \(members.compactMap(\.valueString).joined(separator: ", "))")
+        let service = try await client.get(Self.service)
+        show(service.holders)
+        // Without a position, the watch would miss the changes until it has reached a node.
+        for try await _ in client.watch(name: Self.service, after: WatchPosition(service.readPoint)) {
+            show(try await client.members(of: Self.service))
         }
+    }
+
+    private func show(_ members: [LeaseHolder]) {
+        report("sees \(members.count): \(members.compactMap(\.valueString).joined(separator: ", "))")
     }
 }
 

@@ -98,6 +98,12 @@ struct QuietClientTests {
         #expect(scene.harness.dials.count == 1 && scene.harness.core.counts.renewals > 4)
     }
 
+    @Test func clientLeavesAFollowerThatHasNoRoomToForward() throws {
+        var scene = try Scene()
+        scene.run(.seconds(12)) { harness, request in harness.refuse(request, Refusal(.overloaded, scope: .forwarder)) }
+        #expect(scene.harness.dials.count > 1)
+    }
+
     @Test func leaderIsKnownWithoutAConnectionToIt() throws {
         let scene = try Scene()
         #expect(scene.harness.core.knownLeader == NodeID(scene.others[0]))

@@ -57,10 +57,12 @@ extension ClientCore {
         case .refused:
             let refusal = try Refusal(decoding: answer.body)
             requests[index].resolveAttempt(at: position)
-            if attempt.isForwarded, refusal.code == .notReady { handleForwardingFailure(of: endpoint) }
-            // A connection to a leader that refuses commands would only add to its load.
-            if refusal.code == .overloaded || refusal.code == .diskLow, !requests[index].kind.isReadOnly {
-                connections.demand.recordAnswer(isFromLeader: true)
+            if refusal.scope == .node {
+                if attempt.isForwarded, refusal.code == .notReady { handleForwardingFailure(of: endpoint) }
+                // A connection to a leader that refuses commands would only add to its load.
+                if refusal.code == .overloaded || refusal.code == .diskLow, !requests[index].kind.isReadOnly {
+                    connections.demand.recordAnswer(isFromLeader: true)
+                }
             }
             handleRefusal(refusal, of: index, isNewest: isNewest)
             return

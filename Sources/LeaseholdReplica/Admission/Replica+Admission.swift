@@ -5,7 +5,8 @@ extension Replica {
     /// Takes units of a principal's share for a request, or refuses the request as `overloaded`.
     /// - Returns: The ticket, which the caller must release. Nil if the request was refused.
     mutating func admit(
-        _ requester: Requester, as principal: RawSpan, to resource: Admission.Resource, units: Int, isUrgent: Bool
+        _ requester: Requester, as principal: RawSpan, to resource: Admission.Resource, units: Int, isUrgent: Bool,
+        scope: Refusal.Scope = .node
     ) -> Admission.Ticket? {
         let units = resource == .proposals ? configuration.admissionLimits.charge(units, isUrgent: isUrgent) : units
         let ticket = Admission.Ticket(
@@ -14,7 +15,7 @@ extension Replica {
             output.hit(.shareUsedUp)
             admission.heldBack.record(ticket, of: principal)
             let message = "this client has used its share of the requests that may wait at this node"
-            refuseRequest(requester, with: Refusal(.overloaded, retryAfter: retryDelay, message: message))
+            refuseRequest(requester, with: Refusal(.overloaded, scope: scope, retryAfter: retryDelay, message: message))
             return nil
         }
         admission.take(ticket)

@@ -93,7 +93,7 @@ extension Replica {
             let requester = Requester(connection: client.connection, correlation: correlation)
             let principal = sessions[client.connection]?.principal.bytes ?? []
             guard let error = unsafe machine.readError(for: principal.span.bytes, name: name.span.bytes) else {
-                return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5)))
+                return refuseRequest(requester, with: Refusal(.notReady, scope: .request, retryAfter: .milliseconds(5)))
             }
             refuseInvalidRequest(requester, with: error)
         }

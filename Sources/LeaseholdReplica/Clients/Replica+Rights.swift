@@ -103,7 +103,7 @@ extension Replica {
         if case .denied(let principal, let right, let name, _) = error,
             unsafe machine.rights.allows(Array(principal.utf8).span.bytes, right, Array(name.utf8).span.bytes)
         {
-            return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5)))
+            return refuseRequest(requester, with: Refusal(.notReady, scope: .request, retryAfter: .milliseconds(5)))
         }
         refuseInvalidRequest(requester, with: error)
     }

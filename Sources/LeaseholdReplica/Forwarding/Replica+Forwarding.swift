@@ -59,7 +59,10 @@ extension Replica {
             return nil
         }
         // Estimating the response reads this node's state, and can take as long as a stale read.
-        guard var estimation = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: isUrgent) else {
+        guard
+            var estimation = admit(
+                requester, as: principal, to: .localReads, units: 1, isUrgent: isUrgent, scope: .forwarder)
+        else {
             return nil
         }
         let isAllowed = authorizationError(for: principal, operation, body) == nil
@@ -69,7 +72,8 @@ extension Replica {
             admission.take(estimation)
         }
         return admit(
-            requester, as: principal, to: .forwarding, units: body.byteCount + responseBytes, isUrgent: isUrgent)
+            requester, as: principal, to: .forwarding, units: body.byteCount + responseBytes, isUrgent: isUrgent,
+            scope: .forwarder)
     }
 
     /// The leader, if it is another node that is connected.

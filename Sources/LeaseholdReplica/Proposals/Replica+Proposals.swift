@@ -139,7 +139,9 @@ extension Replica {
     mutating func respondWithoutEntry(to command: [UInt8], from requester: Requester, as principal: RawSpan) {
         guard machine.isPowerless(principal), admission.usage(of: .proposals, by: admission.owner(principal)) == 0,
             let view = try? CommandView(unsafe command.span.bytes)
-        else { return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(5))) }
+        else {
+            return refuseRequest(requester, with: Refusal(.notReady, scope: .request, retryAfter: .milliseconds(5)))
+        }
         output.hit(.answeredWithoutEntry)
         let start = output.bytes.count
         let frame = responseHeader(for: requester, .outcome).begin(in: &output.bytes)

@@ -20,9 +20,9 @@ extension Replica {
             return refuseInvalidRequest(requester, with: .nameInvalid)
         }
         let metadata = ReadMetadata(index: appliedIndex, staleness: staleness(at: now))
-        guard request.minIndex <= appliedIndex, metadata.staleness <= ReplicaLimits.maxFollowerStaleness,
-            stopState == .running
-        else { return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(10))) }
+        if let refusal = refusal(ofLocalReadAt: request.minIndex, now: now) {
+            return refuseRequest(requester, with: refusal)
+        }
         guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else { return }
         var examinedClaims = 0
         var content: AssignmentResponse.Content =

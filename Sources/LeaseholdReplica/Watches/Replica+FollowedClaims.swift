@@ -16,9 +16,9 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         // A claim ID is the index of its acquire. A follower applies that entry a moment after the leader.
-        guard claims.allSatisfy({ $0.rawValue <= appliedIndex.rawValue }),
-            staleness(at: now) <= ReplicaLimits.maxFollowerStaleness, stopState == .running
-        else { return refuseRequest(requester, with: Refusal(.notReady, retryAfter: .milliseconds(10))) }
+        if let refusal = refusal(ofLocalReadAt: LogIndex(claims.max()?.rawValue ?? 0), now: now) {
+            return refuseRequest(requester, with: refusal)
+        }
         var shortestTTL = Limits.ttl.upperBound
         for claim in claims {
             guard let ttl = machine.ttl(ofWaiter: claim, principal: principal) else {
@@ -49,5 +49,13 @@ extension Replica {
     private mutating func respond(to requester: Requester, with claims: FollowedClaims) {
         let header = responseHeader(for: requester, .followedClaims)
         output.send(to: requester.connection) { claims.encodeFrame(header, into: &$0) }
+    }
+
+    /// Why this node cannot answer from its own state, which must include an entry. Nil if it can.
+    func refusal(ofLocalReadAt index: LogIndex, now: TimeReading) -> Refusal? {
+        let isCurrent = staleness(at: now) <= ReplicaLimits.maxFollowerStaleness && stopState == .running
+        if isCurrent, index <= appliedIndex { return nil }
+        // A client can name any index, which must not make the node look unhealthy.
+        return Refusal(.notReady, scope: isCurrent ? .request : .node, retryAfter: .milliseconds(10))
     }
 }

@@ -122,15 +122,28 @@ package struct ClientResponseView: ~Escapable {
 
 /// Tells a client that a node refused an attempt.
 package struct Refusal: Hashable, Sendable {
+    /// What a refusal applies to. Clients use it to decide whether another connection would help.
+    package enum Scope: UInt8, Sendable, CaseIterable {
+        /// The node that serves the request. For a forwarded request, that is the leader.
+        case node = 0
+        /// Only this request, for example because it names an index that is not applied yet. The node is healthy.
+        case request = 1
+        /// The follower that was asked to forward the request. The leader has not seen it.
+        case forwarder = 2
+    }
+
     /// The reason. ``RefusalCode/internalError`` if this build does not know it.
     package var code: RefusalCode
     /// When to retry. Zero if the node does not say. Whole milliseconds.
     package var retryAfter: Nanoseconds
     /// An explanation. May be empty.
     package var message: String
+    /// ``Scope/node`` if this build does not know it.
+    package var scope: Scope
 
-    package init(_ code: RefusalCode, retryAfter: Nanoseconds = .zero, message: String = "") {
+    package init(_ code: RefusalCode, scope: Scope = .node, retryAfter: Nanoseconds = .zero, message: String = "") {
         self.code = code
+        self.scope = scope
         self.retryAfter = retryAfter
         self.message = message
     }
@@ -143,6 +156,7 @@ package struct Refusal: Hashable, Sendable {
         bytes.append(uint16: code.rawValue)
         bytes.append(milliseconds: retryAfter)
         bytes.append(longText: message, upTo: WireLimits.messageBytes)
+        bytes.append(scope.rawValue)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -152,6 +166,7 @@ package struct Refusal: Hashable, Sendable {
         code = RefusalCode(rawValue: try reader.uint16()) ?? .internalError
         retryAfter = try reader.milliseconds()
         message = try reader.longText(upTo: WireLimits.messageBytes)
+        scope = Scope(rawValue: try reader.byte()) ?? .node
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

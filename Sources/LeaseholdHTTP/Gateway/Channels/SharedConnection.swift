@@ -139,7 +139,7 @@ struct SharedConnection {
     }
 
     /// Whether the first frame shows that the node can serve clients. Nil if it does not tell, for example because it
-    /// refuses an identity for its credential or its share.
+    /// refuses an identity for its credential, its share or its request.
     private static func isServed(by frames: RawSpan) throws(ByteDecodingError) -> Bool? {
         guard case .frame(let header, let range, _) = FrameParser.next(in: frames) else { return nil }
         let body = frames.extracting(range)
@@ -151,7 +151,9 @@ struct SharedConnection {
         let response = try ClientResponseView(decoding: body)
         switch response.header.kind {
         case .notLeader, .attemptOutcomeUnknown: return false
-        case .refused: return try Refusal(decoding: response.body).code == .notReady ? false : nil
+        case .refused:
+            let refusal = try Refusal(decoding: response.body)
+            return refusal.code == .notReady && refusal.scope != .request ? false : nil
         default: return true
         }
     }

@@ -1,8 +1,9 @@
 import LeaseModel
 import LeaseholdBase
-import LeaseholdClientCore
 import LeaseholdWire
 import Testing
+
+@testable import LeaseholdClientCore
 
 /// A client that sends little stays at its node, so that an election causes no handshakes.
 struct QuietClientTests {
@@ -192,5 +193,23 @@ struct QuietClientTests {
             harness.run(.milliseconds(1))
             #expect(harness.abandoned.count == round + 1)
         }
+    }
+
+    @Test func dialsOfTheOnlyEndpointAreAtMostATenthOfTheTTLApart() {
+        var harness = ClientHarness(endpoints: ["n1:7401"]) {
+            ($0.connectsEagerly, $0.callerTTL) = (true, .seconds(15))
+        }
+        harness.turn()
+        for _ in 0..<20 {
+            let count = harness.dials.count
+            harness.run(.milliseconds(1_502))
+            #expect(harness.dials.count > count)
+        }
+    }
+
+    @Test func dialTimeoutWithSeveralEndpointsGrowsUpToAQuarterOfTheTTL() {
+        var timing = DialTiming(ClientConfiguration(endpoints: ["n1:7401", "n2:7401"]))
+        for _ in 0..<8 { timing.recordTimeout(shortestTTL: .seconds(6), canHedge: true) }
+        #expect(timing.timeout == .milliseconds(1_500) && timing.hedgeDelay == .milliseconds(600))
     }
 }

@@ -1,9 +1,10 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
-import LeaseholdHTTP
 import LeaseholdWire
 import Testing
+
+@testable import LeaseholdHTTP
 
 struct ClientMultiplexerTests {
     /// A multiplexer whose clients each have a read to send. The test plays the only node.
@@ -201,5 +202,15 @@ struct ClientMultiplexerTests {
         }
         try scene.turn()
         #expect(scene.acknowledgements == 2)
+    }
+
+    @Test func onlyAFailedDialDoublesTheTimeout() {
+        var carrier = SharedConnection(address: "node:1", expectedNode: nil, mayChangeNodes: true)
+        carrier.open(ConnectionID(slot: 0, generation: 1), to: NodeID(1))
+        for seconds: Int64 in [1, 2, 2] {
+            _ = carrier.markDisconnected(now: .zero)
+            carrier.beginDial(tag: 1, now: .zero)
+            #expect(carrier.deadline == MonotonicTime.zero + .seconds(seconds))
+        }
     }
 }

@@ -119,7 +119,7 @@ extension ClientCore {
             if endpoint.ping == nil {
                 connections.dialTiming.recordTimeout(
                     shortestTTL: leases.shortestTTL ?? configuration.callerTTL,
-                    canHedge: connections.endpoints.count > 1)
+                    canHedge: connections.canHedge)
             }
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout)

@@ -46,6 +46,10 @@ extension ConnectionPool {
         !endpoints[index].isDiscovered && (configuration.endpoints.count == 1 || endpoints[index].hasChangedNodes)
     }
 
+    /// Whether another endpoint can be dialed while a dial hangs. Discovered addresses do not count: they may be
+    /// unreachable for a client of a load balancer.
+    var canHedge: Bool { configuration.endpoints.count > 1 }
+
     /// Until when no other node is dialed, because a recent dial may still succeed. Nil if there is no such dial.
     func hedgeEnd(now: MonotonicTime) -> MonotonicTime? {
         var end = now

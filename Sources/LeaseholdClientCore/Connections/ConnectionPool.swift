@@ -169,6 +169,8 @@ struct ConnectionPool: Sendable {
         _ index: Int, at time: MonotonicTime, shortestTTL: Nanoseconds?, _ context: inout ClientContext
     ) {
         let wasOpen = endpoints[index].openConnection != nil
+        // Without another endpoint, nothing was tried during a failed dial. So its time counts as backoff.
+        let backoffStart = canHedge ? time : endpoints[index].connectingSince ?? time
         recordChange(wasOpen ? .closed : .failed, of: index)
         spareDialAt = nil
         endpoints[index].state = .idle
@@ -186,8 +188,8 @@ struct ConnectionPool: Sendable {
         var backoff = configuration.dialBackoff
         // A dial must not wait for longer than the retry of a renewal.
         if let ttl = shortestTTL ?? configuration.callerTTL { backoff.longest = Swift.min(backoff.longest, ttl / 10) }
-        endpoints[index].nextDialAt =
-            time + backoff.delay(afterFailures: endpoints[index].dialFailures, &context.random)
+        let delay = backoff.delay(afterFailures: endpoints[index].dialFailures, &context.random)
+        endpoints[index].nextDialAt = Swift.max(time, backoffStart + delay)
         if leader == index || reportedLeader == index { recordDirectPathFailure(index, at: time, &context) }
         guard leader == index else { return }
         leader = nil

@@ -26,7 +26,7 @@ struct SharedConnection {
     /// Channels whose hello is not answered. A node admits several times as many, so several gateways can share a
     /// certificate.
     static let maxHandshakes = 64
-    /// How long a dial and its handshake may take. After a failure, they may take twice as long.
+    /// How long a dial and its handshake may take. After a failed dial, they may take twice as long.
     private static let dialTimeout = Nanoseconds.seconds(1)
     /// The delay after a failure, for each failure in a row, up to four.
     private static let redialDelay = Nanoseconds.milliseconds(50)
@@ -56,6 +56,8 @@ struct SharedConnection {
     var needsPing = false
     private var ping: (covered: [ChannelPing], sentAt: MonotonicTime, expiresAt: MonotonicTime)?
     private var failures = 0
+    /// Whether a dial has begun since the connection was last open.
+    private var isRedial = false
     private var lastNode: NodeID?
     private var leaderlessSince: MonotonicTime?
     /// The first and the last time that the node has failed a channel since it served one.
@@ -85,13 +87,14 @@ struct SharedConnection {
     }
 
     mutating func beginDial(tag: UInt64, now: MonotonicTime) {
-        state = .dialing(tag: tag, until: now + Self.dialTimeout * (failures == 0 ? 1 : 2))
+        state = .dialing(tag: tag, until: now + Self.dialTimeout * (isRedial ? 2 : 1))
+        isRedial = true
     }
 
     /// Completes the handshake.
     mutating func open(_ connection: ConnectionID, to node: NodeID) {
         if let lastNode, lastNode != node { mayChangeNodes = true }
-        (state, lastNode, failures) = (.open(connection), node, 0)
+        (state, lastNode, failures, isRedial) = (.open(connection), node, 0, false)
     }
 
     /// Records the end of a connection or a dial. Returns the dials of clients, which fail with it.

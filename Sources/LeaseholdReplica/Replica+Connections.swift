@@ -125,7 +125,6 @@ extension Replica {
     /// Reports that a connection has ended, for whatever reason. The end of a connection that this node closed is not
     /// reported.
     package mutating func closed(_ connection: ConnectionID, now: TimeReading) {
-        logAbandonedHandshake(of: connection)
         guard let session = removeSession(connection) else { return }
         switch session.role {
         case .newClient, .client: output.channels.remove(connection)

@@ -294,14 +294,23 @@ struct ChannelTests {
         #expect(scene.node.replica.turn.applyWork - before >= 200 * ReplicaLimits.recheckWork)
     }
 
-    @Test(arguments: [true, false]) func leavingDuringTheCheckOfATokenIsLogged(closesCarrier: Bool) throws {
+    enum Exit: CaseIterable { case closeCarrier, closeChannel, violateProtocol }
+
+    @Test(arguments: Exit.allCases) func leavingDuringTheCheckOfATokenIsLogged(exit: Exit) throws {
         var scene = try Scene()
         scene.open(1, .bearerToken([9]))
         for case .hashBearerToken(let id, _) in scene.node.replica.effects {
             scene.node.replica.bearerTokenHashed(id, try Scene.hash([9]))
         }
         let carrier = scene.node.client
-        if closesCarrier { scene.node.replica.closed(carrier, now: scene.node.now) } else { scene.send(.close, 1) }
+        switch exit {
+        case .closeCarrier: scene.node.replica.closed(carrier, now: scene.node.now)
+        case .closeChannel: scene.send(.close, 1)
+        case .violateProtocol:
+            var ping: [UInt8] = []
+            Ping(correlation: CorrelationID(1)).encodeFrame(into: &ping)
+            scene.send(.data, 1, ping)
+        }
         #expect(scene.node.replica.effects.count { if case .logRefusal(carrier, _) = $0 { true } else { false } } == 1)
     }
 

@@ -55,7 +55,7 @@ extension Replica {
             return refuseIdentity(session.connection, .notReady, "this node does not know \(certificate) as a member")
         }
         guard let principal = unsafe Principal(name.span.bytes), principal != .anonymous else {
-            return refuseConnection(session.connection, .malformed, "the handshake names no principal")
+            return refuseIdentity(session.connection, .malformed, "the handshake names no principal")
         }
         identify(
             session.connection, as: principal,
@@ -68,7 +68,7 @@ extension Replica {
     ) {
         if isBlocked(principal) { return refuseBlocked(connection, principal) }
         if case .bearerToken(let token) = credential, !output.channels.admitBearerToken(token, on: connection) {
-            return refuseConnection(connection, .tooManyConnections, "the bearer token has too many channels")
+            return refuseIdentity(connection, .tooManyConnections, "the bearer token has too many channels")
         }
         sessions.update(connection) {
             ($0.principal, $0.credential, $0.identityProblem) = (principal, credential, nil)
@@ -82,14 +82,8 @@ extension Replica {
     /// Refuses a client because of its identity or a limit on clients, and logs its address.
     mutating func refuseIdentity(_ connection: ConnectionID, _ code: ConnectionErrorCode, _ reason: String) {
         output.append(.logRefusal(connection, reason))
+        sessions.update(connection) { $0.pendingHandshake = nil }
         refuseConnection(connection, code, reason)
-    }
-
-    /// Logs a client that leaves while its bearer token is being checked. A valid token is accepted at once, so the
-    /// client could otherwise test tokens unnoticed.
-    mutating func logAbandonedHandshake(of connection: ConnectionID) {
-        guard sessions[connection]?.pendingHandshake != nil else { return }
-        output.append(.logRefusal(connection, "the client left before its bearer token was accepted"))
     }
 
     // MARK: Bearer tokens

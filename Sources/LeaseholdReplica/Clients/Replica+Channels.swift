@@ -85,10 +85,13 @@ extension Replica {
     mutating func removeSession(_ connection: ConnectionID) -> Session? {
         reads.resume(waitingFor: connection)
         let session = sessions.remove(connection)
+        // A valid token is accepted at once, so a client could otherwise test tokens unnoticed.
+        if session?.pendingHandshake != nil {
+            output.append(.logRefusal(connection, "the connection ended before its bearer token was accepted"))
+        }
         snapshots.downloads.removeClient(connection)
         watches.removeConnection(connection)
         for channel in output.channels.removeCarrier(connection) {
-            logAbandonedHandshake(of: channel)
             removeSession(channel)
             output.channels.remove(channel)
         }

@@ -51,7 +51,7 @@ package struct ReplicaConfiguration: Sendable {
     package var maxClientConnections = ReplicaLimits.clientConnections
     /// Client connections of one principal that is no administrator. Nil: three quarters of all.
     package var maxConnectionsPerPrincipal: Int?
-    /// The connections that one turn tells about a new leader.
+    /// The connections that a turn tells about a new leader, and the interrupted requests that it answers.
     package var leaderNoticesPerTurn = 64
     /// How often a leader sends heartbeats.
     package var heartbeat: Nanoseconds = .milliseconds(50)

@@ -148,6 +148,20 @@ struct ForwardingTests {
                 && scene.follower.node.replica.forwardedByteCount == 0)
     }
 
+    @Test func lostRequestsAreAnsweredInSlices() throws {
+        var scene = try Scene()
+        for number: UInt64 in 1...150 { scene.ask(.command, correlation: number) }
+        #expect(try scene.take().forwarded.count == 150)
+        var (replica, now) = (scene.follower.node.replica, scene.follower.node.now)
+        replica.closed(scene.link, now: now)
+        for (count, isDone) in [(64, false), (64, false), (22, true)] {
+            replica.endTurn(now: now)
+            #expect(Self.frames(of: replica).count { $0.kind == .response } == count)
+            #expect(isDone || replica.deadline <= now.monotonic)
+            replica.clearEffects()
+        }
+    }
+
     @Test func leaderChangeMakesTheAttemptUnknown() throws {
         var scene = try Scene()
         scene.ask()

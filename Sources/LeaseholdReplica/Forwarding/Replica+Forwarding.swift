@@ -93,15 +93,15 @@ extension Replica {
         forwarded.handleResponse(response, on: session.connection, sessions, &admission, now: now.monotonic, &output)
     }
 
-    /// Answers the clients whose forwarded requests have lost their leader or have expired.
+    /// Ends the forwarded requests that have lost their leader or have expired.
     mutating func failLostForwardedRequests(now: TimeReading) {
         guard forwarded.count > 0 else { return }
         let lost = forwarded.maintain(route: forwardingRoute, sessions, &admission, now: now.monotonic)
-        for requester in lost { respondAttemptOutcomeUnknown(to: requester) }
+        for requester in lost { interrupted.append(.forwarded, of: requester) }
     }
 
     /// Responds that this node will not learn the outcome of this attempt, and who leads now.
-    private mutating func respondAttemptOutcomeUnknown(to requester: Requester) {
+    mutating func respondAttemptOutcomeUnknown(to requester: Requester) {
         #if PLANTED_BUGS
         if planted(.forwardedUnknownAsNotDone) {
             return refuseRequest(requester, with: Refusal(.notSupported, message: "the leader was lost"))

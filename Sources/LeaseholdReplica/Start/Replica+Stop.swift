@@ -37,6 +37,7 @@ extension Replica {
             stopState = .closingJournal(until: now.monotonic + ReplicaLimits.journalCloseTimeout)
             raft.step(.stop, now: now, into: &turn.raftEffects)
             processRaftEffects(now: now)
+            respondToInterruptedRequests()
             journal.recordCommit(through: raft.commitIndex)
             journal.stop(now: now.monotonic, into: &output.diskEffects)
         }

@@ -101,6 +101,7 @@ extension Replica {
                     handleFrame(header.kind, rest.extracting(body), session, now: now)
                 }
                 consumed += length
+                if consumed == bytes.byteCount, session.frameStartedAt == nil { return consumed }
             }
         }
         return bytes.byteCount

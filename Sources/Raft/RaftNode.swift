@@ -124,8 +124,8 @@ public struct RaftNode: Sendable {
             return .appended(log.lastIndex, term)
         }
         #endif
-        guard let leader = role.leaderState else { return .notLeader }
-        guard leader.transfer == nil else {
+        guard let logTime = leaderLogTime else { return .notLeader }
+        guard !isTransferring else {
             marks.hit(.proposalRefusedDuringTransfer)
             return .transferring
         }
@@ -134,7 +134,7 @@ public struct RaftNode: Sendable {
             marks.hit(.logFull)
             return .tooManyUncommitted
         }
-        appendAsLeader(kind, payload: payload, logTime: leader.logClock.logTime, wallTime: now.wall)
+        appendAsLeader(kind, payload: payload, logTime: logTime, wallTime: now.wall)
         return .appended(log.lastIndex, term)
     }
 

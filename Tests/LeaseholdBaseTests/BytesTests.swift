@@ -46,4 +46,13 @@ struct BytesTests {
         bytes.overwrite(uint64: 0, at: 4)
         #expect(bytes == [UInt8](repeating: 0, count: 12) + [9])
     }
+
+    @Test(arguments: 0..<17) func tailIsTheLittleEndianNumberOfTheLastBytes(length: Int) {
+        let bytes = (0..<length).map { UInt8(0xA1 + $0) }
+        for offset in max(length - 7, 0)...length {
+            let tail = bytes.span.bytes.tail(from: offset)
+            let expected: UInt64 = bytes[offset...].reversed().reduce(0) { $0 << 8 | UInt64($1) }
+            #expect(tail == expected)
+        }
+    }
 }

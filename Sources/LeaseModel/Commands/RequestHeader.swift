@@ -65,8 +65,7 @@ extension RequestHeader {
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(request)
-        bytes.append(uint64: lowestUnanswered.rawValue)
-        bytes.append(uint64: newestSeen.rawValue)
+        bytes.append(uint64: lowestUnanswered.rawValue, newestSeen.rawValue)
         bytes.append(prefixedText: principal)
     }
 }

@@ -30,8 +30,7 @@ extension ClaimStatus {
             bytes.append(uint32: position)
         case .holding(let token, let validFor):
             bytes.append(2)
-            bytes.append(uint64: token.rawValue)
-            bytes.append(uint64: UInt64(bitPattern: validFor.rawValue))
+            bytes.append(uint64: token.rawValue, UInt64(bitPattern: validFor.rawValue))
         case .ending(let reason, let validFor, let note):
             bytes.append(3)
             bytes.append(reason.rawValue)

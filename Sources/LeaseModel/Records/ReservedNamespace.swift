@@ -34,9 +34,12 @@ package enum ReservedNamespace: String, Sendable, CaseIterable {
     /// The namespace of a name, if it is in one.
     package init?(of name: RawSpan) {
         guard name.byteCount >= 4 else { return nil }
-        let namespace: ReservedNamespace = name[0] == UInt8(ascii: "k") ? .kubernetes : .consul
-        guard name.hasPrefix(text: namespace.rawValue) else { return nil }
-        self = namespace
+        switch name[0] {
+        case UInt8(ascii: "k"): self = .kubernetes
+        case UInt8(ascii: "c"): self = .consul
+        default: return nil
+        }
+        guard name.hasPrefix(text: rawValue) else { return nil }
     }
 
     /// Whether a name belongs to Kubernetes or Consul, whose clients read a lease before they renew it.

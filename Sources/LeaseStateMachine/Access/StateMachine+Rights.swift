@@ -9,19 +9,7 @@ extension StateMachine {
         let principal = command.header.principal
         // The cluster's own commands have no principal.
         if principal.byteCount == 0, command.header.request.instance.isReserved { return nil }
-        // The answer to an acquire with a disruption budget describes the service.
-        if case .acquire(let acquire) = command.operation, acquire.budget != nil,
-            let error = authorizationError(for: principal, .read, name: acquire.service)
-        {
-            return error
-        }
-        // A worker can be assigned any partition, and sets the count of its whole group.
-        if case .acquire(let acquire) = command.operation, acquire.worker != nil,
-            let parsed = GroupLeaseName(acquire.name)
-        {
-            return authorizationError(
-                for: principal, .hold, name: acquire.name.extracting(0..<parsed.groupByteCount + 1))
-        }
+        if case .acquire(let acquire) = command.operation { return authorizationError(for: principal, acquire) }
         switch command.traits.right {
         case .none: return nil
         case .toName(let right): return authorizationError(for: principal, right, name: command.operation.subject.name)
@@ -31,6 +19,19 @@ extension StateMachine {
             if Principal.Kind(of: principal) == .administrator, !rights.isBlocked(principal) { return nil }
             return .denied(principal: Text.string(principal), .administer, name: "")
         }
+    }
+
+    private func authorizationError(for principal: RawSpan, _ acquire: borrowing AcquireView) -> LeaseError? {
+        // The answer to an acquire with a disruption budget describes the service.
+        if acquire.budget != nil, let error = authorizationError(for: principal, .read, name: acquire.service) {
+            return error
+        }
+        // A worker can be assigned any partition, and sets the count of its whole group.
+        if acquire.worker != nil, let parsed = GroupLeaseName(acquire.name) {
+            return authorizationError(
+                for: principal, .hold, name: acquire.name.extracting(0..<parsed.groupByteCount + 1))
+        }
+        return authorizationError(for: principal, .hold, name: acquire.name)
     }
 
     /// Returns the error if a principal lacks a right, or nil. `name` is a lease name or a prefix of lease names.

@@ -72,8 +72,8 @@ package struct ApplyOutput: Sendable {
     mutating func removeAll() {
         outcome = nil
         isExecuted = false
-        if scheduledEnd != nil { scheduledEnd = nil }
-        if replacedRules != nil { replacedRules = nil }
+        scheduledEnd = nil
+        replacedRules = nil
         if !statuses.isEmpty { statuses.removeAll(keepingCapacity: true) }
         if !renewedClaims.isEmpty { renewedClaims.removeAll(keepingCapacity: true) }
         if !renewalMargins.isEmpty { renewalMargins.removeAll(keepingCapacity: true) }

@@ -167,14 +167,7 @@ struct ClaimStore: Sendable {
         details: ClaimDetails = ClaimDetails()
     ) -> ClaimSlot {
         var claim = claim
-        if principal.byteCount == 0 {
-            claim.textSlot = texts.insert(holder)
-        } else {
-            var text: [UInt8] = []
-            text.append(bytes: holder)
-            text.append(bytes: principal)
-            claim.textSlot = unsafe texts.insert(text.span.bytes)
-        }
+        claim.textSlot = texts.insert(holder, suffix: principal)
         claim.lease = lease
         claim.valueLength = UInt16(truncatingIfNeeded: value.byteCount)
         claim.holderLength = UInt8(truncatingIfNeeded: holder.byteCount)

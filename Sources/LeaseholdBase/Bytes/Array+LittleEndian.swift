@@ -9,6 +9,11 @@ extension [UInt8] {
     /// Appends eight bytes.
     @inlinable public mutating func append(uint64 value: UInt64) { appendInteger(value.littleEndian) }
 
+    /// Appends two fields of eight bytes, at the cost of one append.
+    @inlinable public mutating func append(uint64 first: UInt64, _ second: UInt64) {
+        appendInteger((UInt128(second) << 64 | UInt128(first)).littleEndian)
+    }
+
     /// Appends borrowed bytes.
     @inlinable public mutating func append(bytes: RawSpan) {
         guard bytes.byteCount > 0 else { return }

@@ -38,7 +38,7 @@ public struct ByteReader: ~Escapable {
     @inlinable public mutating func uint64() throws(ByteDecodingError) -> UInt64 { try load(UInt64.self).littleEndian }
 
     /// Reads the given number of bytes. The result borrows from the reader's input.
-    @inlinable @_lifetime(copy self)
+    @inlinable @inline(__always) @_lifetime(copy self)
     public mutating func slice(_ count: Int) throws(ByteDecodingError) -> RawSpan {
         guard count >= 0, count <= remaining else { throw .truncated }
         let start = position

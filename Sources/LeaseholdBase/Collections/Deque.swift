@@ -71,7 +71,7 @@
     }
 
     /// Doubles the buffer. The filler initializes unused slots and is never read.
-    @usableFromInline mutating func grow(with filler: Element) {
+    @inlinable @inline(never) mutating func grow(with filler: Element) {
         var larger = [Element](repeating: filler, count: Swift.max(8, slots.count * 2))
         for position in 0..<used { larger[position] = self[position] }
         slots = larger

@@ -34,8 +34,7 @@ package enum RecordCodec {
     }
 
     private static func appendHeader(_ kind: RecordKind, count: Int, into bytes: inout [UInt8]) {
-        bytes.append(uint32: UInt32(kind.rawValue))
-        bytes.append(uint32: UInt32(count))
+        bytes.append(uint64: UInt64(kind.rawValue) | UInt64(UInt32(count)) << 32)
     }
 
     /// Decodes the next record, or returns nil if only padding is left.

@@ -83,8 +83,7 @@ package import LeaseholdBase
     /// ``FrameWriter/finish(at:in:)``.
     package func begin(in bytes: inout [UInt8]) -> Int {
         let start = FrameWriter.begin(.response, in: &bytes)
-        bytes.append(uint64: correlation.rawValue)
-        bytes.append(uint64: logTime.rawValue)
+        bytes.append(uint64: correlation.rawValue, logTime.rawValue)
         bytes.append(milliseconds: minRenewalInterval)
         bytes.append(kind.rawValue)
         return start

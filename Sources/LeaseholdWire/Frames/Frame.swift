@@ -77,8 +77,7 @@ package enum FrameWriter {
     /// Starts a frame and returns its offset. Append the body, then call ``finish(at:in:)``.
     @inlinable package static func begin(_ kind: FrameKind, group: UInt32 = 0, in bytes: inout [UInt8]) -> Int {
         let start = bytes.count
-        bytes.append(uint64: 0)
-        bytes.append(uint64: UInt64(FrameHeader.format) | UInt64(kind.rawValue) << 8 | UInt64(group) << 32)
+        bytes.append(uint64: 0, UInt64(FrameHeader.format) | UInt64(kind.rawValue) << 8 | UInt64(group) << 32)
         return start
     }
 

@@ -17,7 +17,8 @@ package enum JSON: Sendable {
     package static func decimalString(_ value: UInt64) -> JSON { .string(String(value)) }
 
     /// An integer, clamped to the range of `Int64`, which most JSON readers support.
-    package static func number(_ value: some BinaryInteger) -> JSON {
+    @specialized(where Value == Int) @specialized(where Value == Int64) @specialized(where Value == UInt64)
+    package static func number<Value: BinaryInteger>(_ value: Value) -> JSON {
         .integer(Int128(Int64(clamping: value)))
     }
 

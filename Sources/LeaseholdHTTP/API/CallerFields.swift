@@ -81,7 +81,8 @@ package struct CallerFields: Sendable {
 
 extension HTTPResponse {
     /// Adds what a caller needs for its next request ID, once a client has reached its cluster.
-    mutating func addClusterFields(of core: borrowing ClientCore) {
+    /// - Parameter core: It is not changed. A driver would copy it for a borrow.
+    mutating func addClusterFields(of core: inout ClientCore) {
         guard core.clusterID != .uninitialized else { return }
         fields.reserveCapacity(fields.count + 2)
         fields.append(("Leasehold-Cluster", core.clusterID.description))

@@ -69,5 +69,5 @@ struct GatewayConnection {
     var unreadBytes = 0
 
     /// Whether the next request can be parsed.
-    var canBegin: Bool { id != nil && check == nil && call == nil && stream == nil }
+    @inline(__always) var canBegin: Bool { id != nil && check == nil && call == nil && stream == nil }
 }

@@ -83,16 +83,17 @@ extension GatewayCore {
             step = .failure(error)
         }
         driver.scheduleTurn(of: client)
-        for request in call.channel.pending where !before.pending.contains(request) {
+        let after = call.channel
+        for request in after.pending where !before.pending.contains(request) {
             clients[client].wait(for: request, on: id)
         }
-        if call.channel.watch != before.watch {
+        if after.watch != before.watch {
             if let watch = before.watch { clients[client].forget(watch) }
-            if let watch = call.channel.watch { clients[client].follow(watch, on: id) }
+            if let watch = after.watch { clients[client].follow(watch, on: id) }
         }
-        nextTimer = min(nextTimer, call.channel.timer)
+        nextTimer = min(nextTimer, after.timer)
         connections[id.slot].call = call
-        if call.channel.pending.isEmpty { release(.lists, of: id) }
+        if after.pending.isEmpty { release(.lists, of: id) }
         switch step {
         case .success(.wait): break
         case .success(.respond(let response)):
@@ -110,7 +111,7 @@ extension GatewayCore {
     /// Adds the fields that every call of the JSON API responds with.
     func completing(_ response: HTTPResponse, for id: ConnectionID) -> HTTPResponse {
         var response = response
-        if connections[id.slot].mayKnowCluster { response.addClusterFields(of: driver[connections[id.slot].client]) }
+        if connections[id.slot].mayKnowCluster { response.addClusterFields(of: &driver[connections[id.slot].client]) }
         return response
     }
 

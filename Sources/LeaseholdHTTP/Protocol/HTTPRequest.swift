@@ -59,9 +59,11 @@ package struct HTTPRequest: Sendable {
 
     private func indexOfField(named name: String, from start: Int) -> Int? {
         let length = name.utf8.count
-        return (start..<fields.count).first {
-            fields[$0].name.count == length && hasName(name, at: fields[$0].name.lowerBound)
+        for index in start..<fields.count {
+            let range = fields[index].name
+            if range.upperBound &- range.lowerBound == length, hasName(name, at: range.lowerBound) { return index }
         }
+        return nil
     }
 
     private func hasName(_ name: String, at start: Int) -> Bool {

@@ -163,6 +163,18 @@ struct ClientMultiplexerTests {
         #expect(scene.closeCount == 0)
     }
 
+    @Test(arguments: [Refusal.Scope.node, .request])
+    func requestsOfAnIdentityCannotEndTheSharedConnection(scope: Refusal.Scope) throws {
+        var scene = try Scene(identities: 1)
+        for _ in 0..<3 { try scene.answer() }
+        let header = ResponseHeader(correlation: CorrelationID(0), logTime: .zero, kind: .refused)
+        for _ in 0..<2 {
+            scene.send(on: scene.channels[1]) { Refusal(.notReady, scope: scope).encodeFrame(header, into: &$0) }
+            scene.now = scene.now + .seconds(2)
+        }
+        #expect(scene.clients.effects.contains(.close(scene.connection)) == (scope == .node))
+    }
+
     @Test func leaderNoticeEndsThePeriodWithoutALeader() throws {
         var scene = try Scene(identities: 1)
         let elected = exchange(&scene.leader, with: .none)

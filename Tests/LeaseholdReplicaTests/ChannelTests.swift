@@ -314,6 +314,13 @@ struct ChannelTests {
         #expect(scene.node.replica.effects.count { if case .logRefusal(carrier, _) = $0 { true } else { false } } == 1)
     }
 
+    @Test func futureIndexDoesNotMakeANodeLookUnhealthy() throws {
+        let node = try Scene().node
+        let applied = node.replica.appliedIndex
+        #expect(node.replica.refusal(ofLocalReadAt: applied, now: node.now) == nil)
+        #expect(node.replica.refusal(ofLocalReadAt: applied.next, now: node.now)?.scope == .request)
+    }
+
     @Test func pausedReadsResumeOnlyWithWhatTheyWaitFor() throws {
         var scene = try Scene()
         scene.fillPage()

@@ -129,6 +129,15 @@ struct ForwardingTests {
         #expect(try scene.take().responses.isEmpty)
     }
 
+    @Test func followerWithoutRoomSaysThatItHasRefused() throws {
+        var scene = try Scene()
+        for _ in 0..<ReplicaLimits.forwardedBytes / 4_096 { scene.ask(.members, [UInt8](repeating: 0, count: 4_096)) }
+        let body = try #require(scene.sent.last { $0.kind == .response }).body
+        let response = try ClientResponseView(decoding: body.span.bytes)
+        let refusal = try Refusal(decoding: response.body)
+        #expect(refusal.code == .overloaded && refusal.scope == .forwarder)
+    }
+
     @Test func requestWithoutForwardingNamesTheLeader() throws {
         var scene = try Scene()
         scene.ask(isForwardable: false)

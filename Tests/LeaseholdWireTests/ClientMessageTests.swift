@@ -75,9 +75,9 @@ struct ClientMessageTests {
         #expect(header == Self.header && received == outcome)
     }
 
-    @Test func refusalsRoundTrip() throws {
+    @Test(arguments: Refusal.Scope.allCases) func refusalsRoundTrip(scope: Refusal.Scope) throws {
         for code in RefusalCode.allCases {
-            let refusal = Refusal(code, retryAfter: .milliseconds(250), message: "busy")
+            let refusal = Refusal(code, scope: scope, retryAfter: .milliseconds(250), message: "busy")
             var frame: [UInt8] = []
             refusal.encodeFrame(Self.header, into: &frame)
             let body = try body(of: frame, .response)

@@ -184,6 +184,11 @@ def test_port_names_the_ca_whose_certificates_it_accepts(address):
     assert "Acceptable client certificate CA names" in output, "the port does not name its CA"
 
 
+def test_port_does_not_send_the_root_certificate(address):
+    _, output, _ = processes.run(["openssl", "s_client", "-connect", address, "-showcerts"], 20)
+    assert output.count("BEGIN CERTIFICATE") == 1
+
+
 @pytest.mark.alone
 def test_flood_of_wrong_tokens_affects_neither_other_clients_nor_the_leader(stage):
     cluster = start_with_rules(stage, nodes=3)

@@ -315,10 +315,12 @@ struct ChannelTests {
     }
 
     @Test func futureIndexDoesNotMakeANodeLookUnhealthy() throws {
-        let node = try Scene().node
+        var node = try Scene().node
         let applied = node.replica.appliedIndex
         #expect(node.replica.refusal(ofLocalReadAt: applied, now: node.now) == nil)
         #expect(node.replica.refusal(ofLocalReadAt: applied.next, now: node.now)?.scope == .request)
+        node.replica.stop(now: node.now)
+        #expect(node.replica.refusal(ofLocalReadAt: applied.next, now: node.now)?.scope == .node)
     }
 
     @Test func pausedReadsResumeOnlyWithWhatTheyWaitFor() throws {

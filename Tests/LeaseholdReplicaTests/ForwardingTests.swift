@@ -171,6 +171,15 @@ struct ForwardingTests {
         }
     }
 
+    @Test func stoppingNodeAnswersAllLostRequestsAtOnce() throws {
+        var scene = try Scene()
+        for number: UInt64 in 1...150 { scene.ask(.command, correlation: number) }
+        scene.follower.node.replica.closed(scene.link, now: scene.follower.node.now)
+        scene.follower.node.replica.stop(now: scene.follower.node.now)
+        scene.turn()
+        #expect(try scene.take().responses.count == 150)
+    }
+
     @Test func leaderChangeMakesTheAttemptUnknown() throws {
         var scene = try Scene()
         scene.ask()

@@ -28,6 +28,12 @@ struct ConnectionPoolTests {
         LeaderHint(node: node.map { NodeID($0) }, clientAddress: node.map { "n\($0):\($0)" } ?? "", term: Term(term))
     }
 
+    @Test mutating func discoveredAddressIsNoAlternativeToALoadBalancer() {
+        var (balanced, listed) = (pool(["balancer:1"]), pool())
+        _ = balanced.endpoint(at: "n2:2") { _ in false }
+        #expect(balanced.endpoints.count == 2 && !balanced.canHedge && listed.canHedge)
+    }
+
     @Test mutating func reportWithTheHigherTermWins() {
         var pool = pool()
         for index in 0..<3 { connect(index, in: &pool) }

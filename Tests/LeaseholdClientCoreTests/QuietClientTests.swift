@@ -209,7 +209,19 @@ struct QuietClientTests {
 
     @Test func dialTimeoutWithSeveralEndpointsGrowsUpToAQuarterOfTheTTL() {
         var timing = DialTiming(ClientConfiguration(endpoints: ["n1:7401", "n2:7401"]))
-        for _ in 0..<8 { timing.recordTimeout(shortestTTL: .seconds(6), canHedge: true) }
+        for _ in 0..<8 { timing.recordTimeout(shortestTTL: .seconds(6), canHedge: true, endpointCount: 2) }
         #expect(timing.timeout == .milliseconds(1_500) && timing.hedgeDelay == .milliseconds(600))
+    }
+
+    /// Any of the nodes may be the first to return after an outage.
+    @Test(arguments: [3, 5]) func silentNodesDoNotDelayTheDialsOfOthers(count: Int) {
+        var harness = ClientHarness(endpoints: (1...count).map { "n\($0):7401" }) { $0.connectsEagerly = true }
+        harness.turn()
+        harness.run(.seconds(30))
+        for _ in 0..<10 {
+            let earlier = harness.dials.count
+            harness.run(.seconds(7))
+            #expect(Set(harness.dials[earlier...].map(\.address)).count == count)
+        }
     }
 }

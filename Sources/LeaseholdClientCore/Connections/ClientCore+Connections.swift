@@ -119,7 +119,7 @@ extension ClientCore {
             if endpoint.ping == nil {
                 connections.dialTiming.recordTimeout(
                     shortestTTL: leases.shortestTTL ?? configuration.callerTTL,
-                    canHedge: connections.canHedge)
+                    canHedge: connections.canHedge, endpointCount: connections.endpoints.count)
             }
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout)

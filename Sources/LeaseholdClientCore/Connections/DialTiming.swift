@@ -29,14 +29,18 @@ struct DialTiming: Sendable {
     /// - Parameters:
     ///   - shortestTTL: The next dial begins within a tenth of it, and a dial takes a quarter at most.
     ///   - canHedge: Whether another endpoint can be dialed meanwhile. Otherwise the next dial waits for the timeout.
-    mutating func recordTimeout(shortestTTL: Nanoseconds?, canHedge: Bool) {
+    ///   - endpointCount: The known endpoints, also the discovered ones.
+    mutating func recordTimeout(shortestTTL: Nanoseconds?, canHedge: Bool, endpointCount: Int) {
         #if PLANTED_BUGS
         if planted(.dialTimeoutFixed) { return }
         #endif
         let ttl = shortestTTL ?? .max
         let longest = Swift.min(longestTimeout, ttl / (canHedge ? 4 : 10))
         timeout = Swift.max(initial.timeout, Swift.min(timeout * 2, longest))
-        hedgeDelay = Swift.max(initial.hedgeDelay, Swift.min(hedgeDelay * 2, longest, ttl / 10))
+        // The last endpoint is dialed before the first dial times out. Otherwise silent nodes would take turns, and
+        // keep the client from a healthy one.
+        let share = (longest - initial.hedgeDelay) / Int64(Swift.max(endpointCount - 1, 1))
+        hedgeDelay = Swift.max(initial.hedgeDelay, Swift.min(hedgeDelay * 2, share, ttl / 10))
     }
 
     /// Records that a connection was opened.

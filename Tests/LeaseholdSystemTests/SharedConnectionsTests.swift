@@ -47,6 +47,24 @@ struct SharedConnectionsTests {
         for pair in greedy { #expect(try loopback.receive(8 << 10, at: pair.far).count == 8 << 10) }
     }
 
+    @Test func readyClientsDelayNeitherDialedConnectionsNorWakeUps() throws {
+        _ = CurrentProcess.raiseDescriptorLimit()
+        let loopback = try LoopbackConnections(maxConnections: 1_024)
+        let wakeUp = try WakeUp()
+        try loopback.loop.watch(wakeUp, tag: 7)
+        let peer = try loopback.open()
+        // More than one wait reports.
+        let clients = try (0..<300).map { _ in try loopback.open() }
+        for pair in clients { _ = loopback.send([1], to: pair.near) }
+        _ = loopback.send([2], to: peer.far)
+        loopback.loop.flush()
+        wakeUp.signal()
+        try loopback.turn()
+        #expect(loopback.input(of: peer.near) == [2])
+        #expect(loopback.events.contains { if case .ready(tag: 7) = $0 { true } else { false } })
+        for pair in clients { #expect(try loopback.receive(1, at: pair.far) == [1]) }
+    }
+
     @Test func principalWithMostMemoryLosesConnections() throws {
         let loopback = try LoopbackConnections(bufferBudget: 4 << 20)
         // Its one connection is larger than each of the others.

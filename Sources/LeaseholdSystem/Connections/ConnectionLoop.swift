@@ -77,6 +77,9 @@ package struct ConnectionLoop: ~Copyable {
         var security: ListenerSecurity?
         var connections = 0
         var handshakes = PendingHandshakes()
+
+        /// A heartbeat or a completed sync that waits behind thousands of clients causes an election.
+        var priority: Poller.Priority { isShared ? .low : .normal }
     }
 
     /// Poller data of events that do not belong to a connection.
@@ -111,6 +114,7 @@ package struct ConnectionLoop: ~Copyable {
     /// - Parameters:
     ///   - security: How the connections are protected. Nil: they do not use TLS.
     ///   - isShared: Whether the principals of the connections share the budget for buffers and the reads of a turn.
+    ///     However many of them are ready, each turn also serves the other connections and the wake-ups.
     package mutating func listen(
         _ listener: consuming Listener, tag: Int, limits: ConnectionLimits = ConnectionLimits(),
         maxConnections: Int = .max, security: ListenerSecurity? = nil, isShared: Bool = false
@@ -120,7 +124,8 @@ package struct ConnectionLoop: ~Copyable {
             ListeningSocket(
                 descriptor: number, tag: tag, limits: limits, maxConnections: maxConnections, isShared: isShared,
                 security: security))
-        try poller.add(number, .readable, data: UInt64(listeners.count - 1))
+        let index = listeners.count - 1
+        try poller.add(number, .readable, data: UInt64(index), priority: listeners[index].priority)
         guard let thread = security?.thread, handshakes == nil else { return }
         let inbox = try HandshakeThread.Inbox()
         try thread.start()
@@ -132,7 +137,7 @@ package struct ConnectionLoop: ~Copyable {
     package mutating func stopListening() {
         // Connections refer to their listener by index, so the entries must stay.
         for index in listeners.indices where listeners[index].descriptor >= 0 {
-            poller.remove(listeners[index].descriptor)
+            poller.remove(listeners[index].descriptor, priority: listeners[index].priority)
             _ = leasehold_close(listeners[index].descriptor)
             listeners[index].descriptor = -1
         }
@@ -315,10 +320,15 @@ package struct ConnectionLoop: ~Copyable {
 
     // MARK: Registration and release
 
+    private func priority(of slot: Int) -> Poller.Priority {
+        table[slot].listener < 0 ? .normal : listeners[table[slot].listener].priority
+    }
+
     mutating func registerInterest(_ slot: Int) -> SystemError? {
         let interest = table[slot].desiredInterest
         do throws(SystemError) {
-            try poller.add(table[slot].descriptor, interest, data: table.id(at: slot).rawValue)
+            try poller.add(
+                table[slot].descriptor, interest, data: table.id(at: slot).rawValue, priority: priority(of: slot))
             table[slot].interest = interest
             return nil
         } catch { return error }
@@ -333,7 +343,8 @@ package struct ConnectionLoop: ~Copyable {
 
     private mutating func changeInterest(_ slot: Int, _ interest: Readiness) {
         do throws(SystemError) {
-            try poller.change(table[slot].descriptor, interest, data: table.id(at: slot).rawValue)
+            try poller.change(
+                table[slot].descriptor, interest, data: table.id(at: slot).rawValue, priority: priority(of: slot))
             table[slot].interest = interest
         } catch { deferClosed(slot, .failed(error)) }
     }

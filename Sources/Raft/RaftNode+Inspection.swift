@@ -19,7 +19,7 @@ extension RaftNode {
     package var persistRequestsInFlight: Int { persistQueue.inFlightCount }
 
     /// The size of a leader's uncommitted entries of its own term, in bytes. Zero for a single entry, which is accepted
-    /// whatever its size, and on any other node. Does not count space that the log's ring buffer skips.
+    /// whatever its size, and on any other node.
     /// - Complexity: O(uncommitted entries).
     package var uncommittedBytes: Int {
         guard let leader = role.leaderState else { return 0 }

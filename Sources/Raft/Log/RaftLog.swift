@@ -1,6 +1,6 @@
 public import LeaseholdBase
 
-/// A node's copy of the replicated log: entry headers in a queue, payloads in a ring buffer, and the terms of all
+/// A node's copy of the replicated log: entry headers in a queue, payloads in pages, and the terms of all
 /// indices as runs.
 ///
 /// Memory is bounded. When the log exceeds its limit, applied and durable entries at the front are *released*: their
@@ -12,15 +12,21 @@ public import LeaseholdBase
 ///
 /// A cluster's first entry may have any index. The indices before it have term zero, and count as released.
 ///
-/// Appending allocates nothing once the queue and the ring buffer have grown to their working size.
+/// The log grows by pages. All nodes reach each size with the same entry, so doubling a buffer would pause them together,
+/// and slow ones for an election timeout. At its working size, the log allocates only for payloads above 64 KiB.
 public struct RaftLog: Sendable {
     struct Record: Sendable, BitwiseCopyable {
         var header: EntryHeader
-        var offset: UInt64
+        var location: PayloadPages.Location
+        /// The sum of the sizes of earlier payloads. Only differences have a meaning.
+        var offset: Int
     }
 
-    private var records = Deque<Record>()
-    private var ring = PayloadRing()
+    private var records = PagedDeque<Record>()
+    private var payloads = PayloadPages()
+    /// The offsets of the first payload in memory, and of the next one to be appended.
+    private var startOffset = 0
+    private var endOffset = 0
     private var terms = TermRuns()
     private var releasedLogTime = LogTime.zero
     /// The last compacted entry. Zero if none is compacted.
@@ -31,8 +37,8 @@ public struct RaftLog: Sendable {
     public private(set) var releasedIndex = LogIndex.zero
     /// The size in bytes above which entries are released.
     public let memoryLimit: Int
-    /// What an entry counts for besides its payload, in bytes: its record, and a share of the memory that the queue
-    /// keeps in reserve. This is a constant, so that limits do not depend on the memory layout of a type.
+    /// What an entry counts for besides its payload, in bytes: its record. This is a constant, so that limits do not
+    /// depend on the memory layout of a type.
     static let entryOverheadBytes = 56
     /// How often entries were removed from the end of the log.
     package private(set) var truncationCount: UInt64 = 0
@@ -51,7 +57,10 @@ public struct RaftLog: Sendable {
     /// The log time of the last entry. Zero if the log is empty.
     public var lastLogTime: LogTime { records.last?.header.logTime ?? releasedLogTime }
     /// The size of the entries in memory, in bytes.
-    public var memoryBytes: Int { ring.usedBytes + records.count * Self.entryOverheadBytes }
+    public var memoryBytes: Int { endOffset - startOffset + records.count * Self.entryOverheadBytes }
+    /// The memory for entries, used or not, in bytes.
+    /// - Complexity: O(pages).
+    var allocatedBytes: Int { payloads.allocatedBytes + records.capacity * MemoryLayout<Record>.stride }
 
     /// The term of an entry, in memory or released, or of the last compacted entry. Zero at index zero of a log without
     /// compacted entries. Nil for any other index.
@@ -82,8 +91,8 @@ public struct RaftLog: Sendable {
     /// The payload of an entry in memory. Empty for any other index.
     @_lifetime(borrow self)
     public func payload(at index: LogIndex) -> RawSpan {
-        guard let record = recordIndex(of: index).map({ records[$0] }) else { return ring.payload(at: 0, count: 0) }
-        return ring.payload(at: record.offset, count: record.header.payloadCount)
+        guard let record = recordIndex(of: index).map({ records[$0] }) else { return RawSpan() }
+        return payloads.payload(at: record.location, count: record.header.payloadCount)
     }
 
     /// Appends entries in memory to a buffer, in their encoded form.
@@ -93,16 +102,17 @@ public struct RaftLog: Sendable {
             indices.lowerBound > releasedIndex && indices.upperBound <= lastIndex.next,
             "only entries in memory can be copied")
         let first = Int(indices.lowerBound - releasedIndex) - 1
-        for record in first..<first + Int(indices.upperBound - indices.lowerBound) {
-            let (header, offset) = (records[record].header, records[record].offset)
-            EntryCodec.encode(header, payload: ring.payload(at: offset, count: header.payloadCount), into: &bytes)
+        for position in first..<first + Int(indices.upperBound - indices.lowerBound) {
+            let record = records[position]
+            let payload = payloads.payload(at: record.location, count: record.header.payloadCount)
+            EntryCodec.encode(record.header, payload: payload, into: &bytes)
         }
     }
 
     /// The size of the entries after an index, in bytes. The index must not be before the released ones.
     package func bytes(after index: LogIndex) -> Int {
         guard let first = recordIndex(of: self.index(after: index)) else { return 0 }
-        return Int(ring.end - records[first].offset) + (records.count - first) * Self.entryOverheadBytes
+        return endOffset - records[first].offset + (records.count - first) * Self.entryOverheadBytes
     }
 
     /// The last entry that fits into a message that starts at the given one, and the size of those entries. The message
@@ -124,12 +134,8 @@ public struct RaftLog: Sendable {
         precondition(isNext(header) && header.term >= lastTerm, "an entry must follow the last one")
         precondition(header.payloadCount == payload.byteCount, "a header must state the size of its payload")
         if lastIndex == .zero { (baseIndex, releasedIndex) = (header.index.previous, header.index.previous) }
-        var offset = ring.append(payload)
-        while offset == nil {
-            growRing(for: payload.byteCount)
-            offset = ring.append(payload)
-        }
-        records.append(Record(header: header, offset: offset ?? 0))
+        records.append(Record(header: header, location: payloads.append(payload), offset: endOffset))
+        endOffset += payload.byteCount
         terms.append(header.index, header.term)
     }
 
@@ -137,7 +143,8 @@ public struct RaftLog: Sendable {
     mutating func truncate(after index: LogIndex) {
         precondition(index >= releasedIndex, "released entries are never truncated")
         guard let first = recordIndex(of: index.next) else { return }
-        ring.truncate(to: records[first].offset)
+        payloads.truncate(to: records[first].location)
+        endOffset = records[first].offset
         records.removeLast(records.count - first)
         truncationCount &+= 1
         lastTruncationIndex = index
@@ -148,23 +155,22 @@ public struct RaftLog: Sendable {
     /// - Complexity: O(entries released).
     mutating func release(through index: LogIndex) {
         guard memoryBytes > memoryLimit else { return }
-        while memoryBytes > memoryLimit, releasedIndex < index, !records.isEmpty { releaseFirst() }
+        while memoryBytes > memoryLimit, releasedIndex < index, !records.isEmpty { releaseFirst(1) }
     }
 
     /// Removes the entries up to an index, and keeps the term of that index. The index must be in the log.
-    /// - Complexity: O(entries removed from memory).
+    /// - Complexity: O(pages freed).
     mutating func compact(through index: LogIndex) {
         precondition(index >= compactedPosition.index && index <= lastIndex, "only entries in the log can be compacted")
         compactedPosition = LogPosition(index: index, term: terms.term(at: index))
         baseIndex = .zero
-        while releasedIndex < index { releaseFirst() }
+        if releasedIndex < index { releaseFirst(Int(index - releasedIndex)) }
         terms.compact(through: index)
     }
 
     /// Removes all entries and continues after the last entry of a snapshot.
     mutating func reset(to position: LogPosition, logTime: LogTime) {
-        records.removeAll()
-        ring.release(before: ring.end)
+        releaseFirst(records.count)
         terms.reset(to: position)
         baseIndex = .zero
         (compactedPosition, releasedIndex, releasedLogTime) = (position, position.index, logTime)
@@ -172,28 +178,19 @@ public struct RaftLog: Sendable {
         lastTruncationIndex = position.index
     }
 
-    private mutating func releaseFirst() {
-        guard let first = records.popFirst() else { return }
-        releasedIndex = first.header.index
-        releasedLogTime = first.header.logTime
-        ring.release(before: records.first?.offset ?? ring.end)
+    private mutating func releaseFirst(_ count: Int) {
+        guard count > 0 else { return }
+        let last = records[count - 1].header
+        (releasedIndex, releasedLogTime) = (last.index, last.logTime)
+        records.removeFirst(count)
+        let next = records.first
+        startOffset = next?.offset ?? endOffset
+        payloads.release(before: next?.location)
     }
 
     private func recordIndex(of index: LogIndex) -> Int? {
         guard index > releasedIndex, index <= lastIndex else { return nil }
         return Int(index.rawValue - releasedIndex.rawValue - 1)
-    }
-
-    /// Moves the payloads to a ring buffer with room for twice the bytes needed now.
-    private mutating func growRing(for size: Int) {
-        var larger = PayloadRing(capacity: max(ring.capacity * 2, (ring.usedBytes + size) * 2))
-        for index in 0..<records.count {
-            let record = records[index]
-            let offset = larger.append(ring.payload(at: record.offset, count: record.header.payloadCount))
-            precondition(offset != nil, "a larger ring buffer holds all payloads")
-            records[index].offset = offset ?? 0
-        }
-        ring = larger
     }
 }
 

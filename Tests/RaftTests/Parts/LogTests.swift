@@ -8,7 +8,7 @@ struct LogTests {
         EntryHeader(log.lastIndex.rawValue + 1, term: term, count: count)
     }
 
-    /// Appends, truncates and releases entries, and grows and wraps the ring buffer.
+    /// Appends, truncates and releases entries, with payloads up to more than a page.
     @Test func logMatchesAnArrayThroughGrowthTruncationAndRelease() {
         var released: UInt64 = 0
         for seed in 1...30 as ClosedRange<UInt64> {
@@ -23,7 +23,7 @@ struct LogTests {
                     model.removeLast(model.count - Int(kept))
                     term += 1
                 } else {
-                    let size = Int(random.below(random.chance(1, in: 50) ? 9_000 : 120))
+                    let size = Int(random.below(random.chance(1, in: 20) ? 90_000 : 120))
                     let payload = [UInt8](repeating: UInt8(step & 255), count: size)
                     log.append(header(log, term: term, count: size), payload: payload.span.bytes)
                     model.append((term, payload))
@@ -42,9 +42,43 @@ struct LogTests {
                     #expect(log.header(at: index) == nil)
                 }
             }
+            let inMemory = model.dropFirst(Int(log.releasedIndex.rawValue))
+            #expect(log.memoryBytes == inMemory.reduce(0) { $0 + $1.payload.count + RaftLog.entryOverheadBytes })
+            #expect(log.bytes(after: log.releasedIndex) == log.memoryBytes)
             released += log.releasedIndex.rawValue
         }
         #expect(released > 100)
+    }
+
+    /// A buffer that doubled at 16 MiB paused all nodes with the same entry, and slow ones held an election.
+    @Test(arguments: [0, 100, 40_000, 70_000]) func logGrowsByPagesAndReusesThem(size: Int) {
+        let limit = 1 << 20
+        var log = RaftLog(memoryLimit: limit)
+        let payload = [UInt8](repeating: 1, count: size)
+        var largestStep = 0
+        for _ in 0..<3 * limit / (size + RaftLog.entryOverheadBytes) {
+            let before = log.allocatedBytes
+            log.append(header(log, term: 1, count: size), payload: payload.span.bytes)
+            largestStep = max(largestStep, log.allocatedBytes - before)
+            log.release(through: log.lastIndex)
+        }
+        #expect(largestStep < 2 * PayloadPages.pageBytes)
+        #expect(log.allocatedBytes < 2 * limit)
+    }
+
+    @Test func copyOfALogKeepsItsEntriesWhenPagesAreReused() {
+        var log = RaftLog(memoryLimit: 0)
+        var copies: [RaftLog] = []
+        for round in 0..<3 as Range<UInt8> {
+            log.compact(through: log.lastIndex)
+            let payload = [UInt8](repeating: round, count: 1_000)
+            for _ in 0..<300 { log.append(header(log, term: 1, count: payload.count), payload: payload.span.bytes) }
+            copies.append(log)
+        }
+        for (round, copy) in copies.enumerated() {
+            #expect(copy.violations() == [])
+            #expect(copy.bytes(at: copy.firstIndexInMemory) == [UInt8](repeating: UInt8(round), count: 1_000))
+        }
     }
 
     /// Appends, truncates, compacts and releases entries, and resets the log.

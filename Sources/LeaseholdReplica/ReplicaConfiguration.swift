@@ -52,7 +52,7 @@ package struct ReplicaConfiguration: Sendable {
     /// Client connections of one principal that is no administrator. Nil: three quarters of all.
     package var maxConnectionsPerPrincipal: Int?
     /// The connections that a turn tells about a new leader, and the interrupted requests that it answers.
-    package var leaderNoticesPerTurn = 64
+    package var failoverMessagesPerTurn = 64
     /// How often a leader sends heartbeats.
     package var heartbeat: Nanoseconds = .milliseconds(50)
     /// The shortest election timeout. The longest is twice as long.

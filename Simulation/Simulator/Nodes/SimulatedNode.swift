@@ -126,7 +126,7 @@ package final class SimulatedNode: SimulatedProcess {
             world.plan.flood?.reduce(&configuration.admissionLimits)
         }
         if let processor = world.plan.processor {
-            configuration.leaderNoticesPerTurn = processor.scaled(configuration.leaderNoticesPerTurn)
+            configuration.failoverMessagesPerTurn = processor.scaled(configuration.failoverMessagesPerTurn)
         }
         configuration.electionTimeout = .milliseconds(Int64(world.plan.process.electionTimeout(of: processIndex)))
         configuration.heartbeat = .milliseconds(Int64(world.plan.process.heartbeat))

@@ -31,7 +31,7 @@ extension Replica {
     /// Answers the next slice of interrupted requests. A node that stops answers all of them.
     mutating func respondToInterruptedRequests() {
         let deferrable = stopState == .running ? InterruptedRequests.maxCount : 0
-        for _ in 0..<max(configuration.leaderNoticesPerTurn, interrupted.count - deferrable) {
+        for _ in 0..<max(configuration.failoverMessagesPerTurn, interrupted.count - deferrable) {
             guard let request = interrupted.popFirst() else { return }
             guard sessions[request.requester.connection] != nil else { continue }
             switch request.kind {

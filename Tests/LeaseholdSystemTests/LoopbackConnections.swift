@@ -90,8 +90,8 @@ final class LoopbackConnections {
     }
 
     /// Opens a connection and returns the IDs of both ends.
-    func open() throws -> (near: ConnectionID, far: ConnectionID) {
-        let near = try #require(dial(endpoint))
+    func open(to other: Endpoint? = nil) throws -> (near: ConnectionID, far: ConnectionID) {
+        let near = try #require(dial(other ?? endpoint))
         var connected = false
         var far: ConnectionID?
         _ = try next { event -> Bool? in

@@ -47,21 +47,28 @@ struct SharedConnectionsTests {
         for pair in greedy { #expect(try loopback.receive(8 << 10, at: pair.far).count == 8 << 10) }
     }
 
-    @Test func readyClientsDelayNeitherDialedConnectionsNorWakeUps() throws {
+    @Test func readyClientsDelayNeitherPeersNorWakeUps() throws {
         _ = CurrentProcess.raiseDescriptorLimit()
-        let loopback = try LoopbackConnections(maxConnections: 1_024)
+        // Unix sockets deliver data before the write returns.
+        let directory = try TemporaryDirectory()
+        defer { withExtendedLifetime(directory) {} }
+        let loopback = try LoopbackConnections(
+            at: .unixSocket(path: "\(directory.path)/clients"), maxConnections: 1_024)
+        let peerEndpoint = Endpoint.unixSocket(path: "\(directory.path)/peers")
+        try loopback.loop.listen(Listener(at: peerEndpoint), tag: 5)
         let wakeUp = try WakeUp()
         try loopback.loop.watch(wakeUp, tag: 7)
-        let peer = try loopback.open()
+        let peer = try loopback.open(to: peerEndpoint)
         // More than one wait reports.
         let clients = try (0..<300).map { _ in try loopback.open() }
         for pair in clients { _ = loopback.send([1], to: pair.near) }
-        _ = loopback.send([2], to: peer.far)
+        for end in [peer.near, peer.far] { _ = loopback.send([2], to: end) }
         loopback.loop.flush()
         wakeUp.signal()
         try loopback.turn()
-        #expect(loopback.input(of: peer.near) == [2])
+        for end in [peer.near, peer.far] { #expect(loopback.input(of: end) == [2]) }
         #expect(loopback.events.contains { if case .ready(tag: 7) = $0 { true } else { false } })
+        wakeUp.clear()
         for pair in clients { #expect(try loopback.receive(1, at: pair.far) == [1]) }
     }
 

@@ -88,6 +88,17 @@ struct SharedConnectionsTests {
         #expect(loopback.loop.shared.buffers.used == 0)
     }
 
+    @Test func evictionsFollowTheRemainingMemoryOfOwners() throws {
+        let loopback = try LoopbackConnections()
+        let slots = try [("a", 30), ("a", 50), ("a", 40), ("b", 100), ("c", 0), ("d", 35)].map { name, bytes in
+            let slot = try open(loopback, as: "client/\(name)").far.slot
+            loopback.loop.setCharge(slot, bytes)
+            return slot
+        }
+        let order = loopback.loop.evictionOrder()
+        #expect(order == [1, 3, 2, 5, 0].map { slots[$0] })
+    }
+
     @Test(arguments: Transport.allCases) func outputThatIsReadCostsNoConnection(transport: Transport) throws {
         let loopback = try LoopbackConnections(over: transport, bufferBudget: 64 << 10)
         let pairs = try (0..<20).map { _ in try loopback.open() }

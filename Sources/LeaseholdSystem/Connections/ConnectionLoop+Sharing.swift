@@ -23,6 +23,8 @@ extension ConnectionLoop {
     private static var minReadShare: Int { 16 << 10 }
     /// A short read counts as this many bytes, because of its system call.
     private static var minReadCost: Int { 1 << 10 }
+    /// After this many evictions at once, connections are closed only while the budget is still exceeded.
+    private static var maxEarlyEvictions: Int { 256 }
     static var noticeInterval: Nanoseconds { .seconds(10) }
 
     // MARK: Owners
@@ -121,19 +123,31 @@ extension ConnectionLoop {
     ///
     /// Output that the kernel accepts and empty buffers go first. Then the owner with the most memory loses its largest
     /// connection. So an owner may use all memory that no other needs, and never loses a connection for another's.
-    /// - Complexity: O(connections) for each connection that ends.
+    /// - Complexity: O(n log n) for n connections.
     mutating func enforceBufferBudget() {
         flush()
         for slot in 0..<table.initializedCount where table[slot].chargedBytes > 0 { freeEmptyBuffers(slot) }
-        while shared.buffers.used > shared.buffers.capacity / 8 * 7, let owner = shared.buffers.largestUser {
-            var (victim, most) = (0, 0)
-            for slot in 0..<table.initializedCount where table[slot].chargedBytes > most && table[slot].owner == owner {
-                (victim, most) = (slot, table[slot].chargedBytes)
-            }
+        let target = shared.buffers.capacity / 8 * 7
+        guard shared.buffers.used > target else { return }
+        for (count, victim) in evictionOrder().enumerated() {
+            guard shared.buffers.used > target, shared.isOverBudget || count < Self.maxEarlyEvictions else { return }
             shared.evictionCount += 1
             shared.evictedOwner = table[victim].principal.map { "\($0)" } ?? "\(table[victim].source.address)"
             deferClosed(victim, .bufferBudgetExceeded)
         }
+    }
+
+    /// The slots that use the budget. Each is the largest of the owner that has the most once the earlier ones are gone.
+    func evictionOrder() -> [Int] {
+        let charged = (0..<table.initializedCount).filter { table[$0].chargedBytes > 0 }
+        var remaining = shared.buffers
+        var ranked: [(slot: Int, ownerBytes: Int)] = []
+        for slot in charged.sorted(by: { table[$0].chargedBytes > table[$1].chargedBytes }) {
+            guard let owner = table[slot].owner else { continue }
+            ranked.append((slot, remaining.usage(of: owner)))
+            remaining.release(table[slot].chargedBytes, of: owner)
+        }
+        return ranked.sorted { $0.ownerBytes > $1.ownerBytes }.map(\.slot)
     }
 
     /// Frees the empty buffers of idle connections, and ends connections whose output is not read.

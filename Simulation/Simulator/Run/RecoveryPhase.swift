@@ -93,11 +93,12 @@ struct RecoveryPhase {
         let core = core
         // A probe that ended early for lack of space leaves a lease of one minute.
         let isCutShort = world.clients.contains { $0.probe?.failure(isDiskLow: false) != nil }
-        // A new leader may have entries that no node has applied yet.
         // So may a session of Consul with its lock-delay.
-        expect(
-            "a claim outlived its TTL", within: isCutShort || world.plan.http != nil ? stepTimeout + .seconds(60) : nil
-        ) {
+        let leaseTime: Nanoseconds = isCutShort || world.plan.http != nil ? .seconds(60) : .zero
+        // This is the first step that waits for nodes which need a snapshot.
+        let transferTime = world.plan.transferTime(snapshotBytes: world.checks.snapshots.largestByteCount)
+        // A new leader may have entries that no node has applied yet.
+        expect("a claim outlived its TTL", within: stepTimeout + leaseTime + transferTime) {
             core.allSatisfy {
                 // This includes slots blocked by a lock-delay, because their capacity may conflict with later requests.
                 ($0.running?.replica.machine.leaseCount ?? 1) == 0

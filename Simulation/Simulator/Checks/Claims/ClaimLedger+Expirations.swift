@@ -109,16 +109,9 @@ extension ClaimLedger {
         var commitAllowance: UInt64 = 1_000_000_000
 
         /// Nodes in distant regions need some election timeouts and round trips more. A member of the majority may
-        /// first need a snapshot, which the leader sends at a limited rate that all followers share. Each piece also
-        /// takes a round trip and a write.
+        /// first need a snapshot.
         init(_ plan: Plan? = nil, snapshotBytes: Int = 0) {
-            if let plan, let snapshots = plan.snapshots {
-                let oneWay = plan.network.latencyAtMost + (plan.network.distance ?? 0) + plan.process.turnDelayAtMost
-                let microseconds = snapshotBytes / snapshots.pieceBytes * (2 * oneWay + plan.disk.timeAtMost)
-                // Whole seconds, so that the bounds rarely change.
-                let seconds = snapshotBytes * (plan.nodes - 1) / snapshots.bytesPerSecond + microseconds / 1_000_000
-                electionAllowance += UInt64(max(0, seconds)) * 1_000_000_000
-            }
+            if let plan { electionAllowance += UInt64(plan.transferTime(snapshotBytes: snapshotBytes).rawValue) }
             guard let plan, let distance = plan.network.distance else { return }
             let (timeout, roundTrip) = (
                 UInt64(plan.process.longestElectionTimeout) * 1_000_000, UInt64(max(0, distance)) * 2_000

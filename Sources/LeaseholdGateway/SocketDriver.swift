@@ -79,7 +79,9 @@ final class SocketDriver: GatewayDriver {
         switch loop.identity(of: id) {
         case .verified(let principal): return principal
         case .unproved(let reason):
-            throw .unauthenticated("\(reason); send 'Authorization: Bearer SECRET' or a valid certificate")
+            // A separate gateway cannot act for a certificate.
+            let alternative = configuration.node == nil ? "" : " or a valid certificate"
+            throw .unauthenticated("\(reason); send 'Authorization: Bearer SECRET'\(alternative)")
         case .unencrypted: throw .unauthenticated("the connection has no identity")
         }
     }

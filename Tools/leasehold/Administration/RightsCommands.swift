@@ -137,7 +137,7 @@ extension Subcommand {
             ]
             if !nodes.missing.isEmpty {
                 let missing = nodes.missing.map(\.description).joined(separator: ", ")
-                fields.append(("not reached", "node \(missing), which follows when it is connected to the leader"))
+                fields.append(("not confirmed", "by node \(missing); run this command again to check"))
             }
             if !tokens.isEmpty {
                 fields.append(("tokens created", "\(tokens.joined(separator: ", ")); see leasehold token list"))

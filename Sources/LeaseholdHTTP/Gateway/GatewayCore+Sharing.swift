@@ -139,16 +139,19 @@ extension GatewayCore {
     }
 
     /// Above the limit of unread output, closes connections of the owners that have the most, until an eighth is free.
-    /// - Complexity: O(connections) for each such owner.
+    /// - Complexity: O(n log n) for n connections.
     mutating func reclaimOutput(_ now: MonotonicTime) {
         guard shares[.output].used > HTTPLimits.unreadBytes else { return }
         measureOutput()
         let target = HTTPLimits.unreadBytes - HTTPLimits.unreadBytes / 8
-        while shares[.output].used > target, let largest = shares[.output].largestUser {
-            for slot in connections.indices where shares[.output].used > target {
-                let (owner, units) = connections[slot].holdings[.output]
-                if units > 0, owner == largest, let id = connections[slot].id { abort(id, now) }
-            }
+        var candidates: [(slot: Int, ownerBytes: Int)] = []
+        for slot in connections.indices {
+            let (owner, units) = connections[slot].holdings[.output]
+            if units > 0 { candidates.append((slot, shares[.output].usage(of: owner))) }
+        }
+        candidates.sort { $0.ownerBytes > $1.ownerBytes }
+        for (slot, _) in candidates where shares[.output].used > target {
+            if let id = connections[slot].id { abort(id, now) }
         }
     }
 }

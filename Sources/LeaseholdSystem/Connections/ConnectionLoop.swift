@@ -78,7 +78,7 @@ package struct ConnectionLoop: ~Copyable {
         var connections = 0
         var handshakes = PendingHandshakes()
 
-        /// A heartbeat or a completed sync that waits behind thousands of clients causes an election.
+        /// A heartbeat or a completed sync that waits behind thousands of clients can cause an election.
         var priority: Poller.Priority { isShared ? .low : .normal }
     }
 

@@ -26,7 +26,7 @@ struct Readiness: OptionSet, Hashable, Sendable {
     private var lowPriority: FileDescriptor?
     private let events: UnsafeMutablePointer<leasehold_event>
     private static var maxEvents: Int { 256 }
-    /// The number of the second instance. No other descriptor may have it.
+    /// The event data of the second instance. No other descriptor may be added with it.
     private static var lowPriorityData: UInt64 { .max }
 
     init() throws(SystemError) {

@@ -88,6 +88,29 @@ struct RightsTests {
         #expect(try denial(node.request(.snapshot, [])) == .denied(principal: "client/worker", .administer, name: ""))
     }
 
+    /// A worker would otherwise ask an isolated node for ever, although the cluster has restored its right.
+    @Test func onlyACurrentNodeDeniesAnAssignment() throws {
+        var follower = try ScriptedFollower()
+        commit(readRule("jobs/"), at: &follower, sequence: 1)
+        follower.node.client = connections.worker
+        follower.node.connectClient(as: try #require(Principal("client/worker")))
+        func read(from index: LogIndex) throws -> SingleNode.Response {
+            var body: [UInt8] = []
+            AssignmentRequest(group: "orders", minIndex: index).encode(into: &body)
+            return try #require(try follower.node.request(.assignment, body))
+        }
+        func expectNotReady(_ response: SingleNode.Response) throws {
+            try #require(response.header.kind == .refused)
+            let refusal = try Refusal(decoding: response.body.span.bytes)
+            #expect(refusal.code == .notReady)
+        }
+        let applied = follower.node.replica.appliedIndex
+        #expect(try denial(read(from: applied)).code == "denied")
+        try expectNotReady(read(from: applied.next))
+        follower.node.time += 2_000_000_000
+        try expectNotReady(read(from: applied))
+    }
+
     @Test func readsNeedARightToAllNamesTheyCover() throws {
         var node = try node()
         #expect(try node.request(.list, list(""))?.header.kind == .page)

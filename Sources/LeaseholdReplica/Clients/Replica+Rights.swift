@@ -66,7 +66,7 @@ extension Replica {
     /// Denies a request, if this node may decide that. A client does not repeat a denied request, so outdated rules
     /// must not deny it: the leader decides, once a quorum has confirmed that no other node has changed the rights
     /// since. Only requests that every node serves from its own state are denied at once. A watch is denied once this
-    /// node has caught up.
+    /// node has caught up, and an assignment only by a node that is current enough to serve it.
     mutating func denyRequest(
         _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan,
         with error: LeaseError, now: TimeReading
@@ -82,6 +82,11 @@ extension Replica {
             return deferRefusal(
                 of: requester.connection,
                 for: .deniedWatch(requester.correlation, name: request.text.copiedBytes, ticket))
+        }
+        if operation == .assignment, let request = try? AssignmentRequest(decoding: body),
+            let refusal = refusal(ofLocalReadAt: request.minIndex, now: now)
+        {
+            return refuseRequest(requester, with: refusal)
         }
         guard isServedByEveryNode(operation, body) else {
             return addRead(.denial(error, isOfRead: operation != .command), from: requester, as: principal, now: now)

@@ -259,10 +259,10 @@ extension MessageKind {
         } decode: {
             try JobsResponse(decoding: $0.span.bytes).page
         },
-        MessageKind([CallerIdentity.certificate(.anonymous)]) { caller in
-            bytes { caller.encode(into: &$0) }
+        MessageKind([CallerCheckRequest(.certificate(.anonymous), needsRights: true)]) { request in
+            bytes { request.encode(into: &$0) }
         } decode: {
-            try CallerIdentity(decoding: $0.span.bytes)
+            try CallerCheckRequest(decoding: $0.span.bytes)
         },
         MessageKind([bytes { metadata.encode(into: &$0) } + tenure]) {
             _ = try? BearerTokensResponse(decoding: $0.span.bytes)

@@ -111,6 +111,21 @@ struct RightsTests {
         try expectNotReady(read(from: applied))
     }
 
+    /// A follower may lack the first rule for a caller. Status and metrics need no rule, and must work without a leader.
+    @Test(arguments: [
+        ("client/worker", true, ResponseKind.callerStatus), ("client/new", false, .callerStatus),
+        ("client/new", true, .notLeader),
+    ])
+    func followerLeavesTheDenialOfACallerToTheLeader(name: String, needsRights: Bool, expected: ResponseKind) throws {
+        var follower = try ScriptedFollower()
+        commit(RightsRule(principal: "client/worker", right: .read, prefix: "jobs/"), at: &follower, sequence: 1)
+        follower.node.client = connections.admin
+        follower.node.connectClient(as: try #require(Principal("admin/ana")))
+        var body: [UInt8] = []
+        CallerCheckRequest(.certificate(try #require(Principal(name))), needsRights: needsRights).encode(into: &body)
+        #expect(try follower.node.request(.checkCaller, body)?.header.kind == expected)
+    }
+
     @Test func readsNeedARightToAllNamesTheyCover() throws {
         var node = try node()
         #expect(try node.request(.list, list(""))?.header.kind == .page)

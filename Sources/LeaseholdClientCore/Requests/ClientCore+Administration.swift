@@ -22,11 +22,11 @@ extension ClientCore {
 
     /// Asks whether the caller of a gateway may use the cluster. Only a refusal needs a leader.
     package mutating func checkCaller(
-        _ caller: CallerIdentity, timeout: Nanoseconds? = nil, now: MonotonicTime
+        _ request: CallerCheckRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.checkCaller, .checkCaller, timeout: timeout, now: now)
         requests[index].allowsStale = true
-        caller.encode(into: &requests[index].body)
+        request.encode(into: &requests[index].body)
         return requests.handle(index)
     }
 

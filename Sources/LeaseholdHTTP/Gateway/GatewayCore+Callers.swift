@@ -60,8 +60,8 @@ extension GatewayCore {
             return connections[id.slot].deferred = request
         }
         let own = Self.ownClient
-        guard let handle = try? driver[own].checkCaller(caller.identity, timeout: Self.callerCheckTimeout, now: now)
-        else {
+        let check = CallerCheckRequest(caller.identity, needsRights: access == .withRights)
+        guard let handle = try? driver[own].checkCaller(check, timeout: Self.callerCheckTimeout, now: now) else {
             throw HTTPError(
                 .tooManyRequests, "overloaded", "nothing was done: this server is checking too many callers")
         }

@@ -118,15 +118,17 @@ extension Replica {
     // MARK: Callers of gateways
 
     /// Tells a gateway whether its caller may use the cluster. Only a confirmed leader refuses a caller, because the
-    /// token may be new. Any node accepts a known caller, so that it can read status and metrics during an outage.
+    /// token or a rule may be new. Any node accepts a known caller, so that it can read status and metrics during an
+    /// outage.
     mutating func handleCallerCheck(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
-        guard let caller = try? CallerIdentity(decoding: body) else {
+        guard let request = try? CallerCheckRequest(decoding: body) else {
             return refuseRequest(requester, with: .unreadable)
         }
-        guard status(of: caller) != .refused else {
-            return addRead(.caller(caller), from: requester, as: principal, now: now)
+        let status = status(of: request.caller)
+        if status == .refused || status == .withoutRights && request.needsRights {
+            return addRead(.caller(request.caller), from: requester, as: principal, now: now)
         }
-        respondToRead(.caller(caller), from: requester, staleness: .zero)
+        respondToRead(.caller(request.caller), from: requester, staleness: .zero)
     }
 
     /// Whether a caller may use the cluster, by the entries that this node has applied.

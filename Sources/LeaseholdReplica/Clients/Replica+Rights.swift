@@ -16,7 +16,7 @@ extension Replica {
         case .command, .status, .members, .settings, .cancelWatch, .readIndex, .followClaims: return nil
         case .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
         case .checkCaller:
-            guard case .certificate? = try? CallerIdentity(decoding: body) else { return nil }
+            guard case .certificate? = try? CallerCheckRequest(decoding: body).caller else { return nil }
             if Principal.Kind(of: principal)?.isNode == true { return nil }
             return administrationError(for: principal)
         case .changeMembers:

@@ -1,19 +1,31 @@
 package import LeaseholdBase
 
-/// What an HTTP caller has shown to a gateway. The body of ``RequestOperation/checkCaller``.
-///
-///     | authentication method u8 | hash 32, or principal …
-///
-/// The gateway asks over its own connection. So a wrong token costs the nodes no TLS handshake.
+/// What an HTTP caller has shown to a gateway.
 package enum CallerIdentity: Hashable, Sendable {
     /// A bearer token with this hash.
     case bearerToken(BearerTokenHash)
     /// A certificate of this principal. Only nodes and administrators may ask about a principal.
     case certificate(Principal)
+}
+
+/// Asks whether the caller of a gateway may use the cluster. The body of ``RequestOperation/checkCaller``.
+///
+///     | needs rights u8 | authentication method u8 | hash 32, or principal …
+///
+/// The gateway asks over its own connection. So a wrong token costs the nodes no TLS handshake.
+package struct CallerCheckRequest: Hashable, Sendable {
+    package var caller: CallerIdentity
+    /// Whether the gateway denies the caller's request if the answer is ``CallerStatus/withoutRights``.
+    package var needsRights: Bool
+
+    package init(_ caller: CallerIdentity, needsRights: Bool) {
+        (self.caller, self.needsRights) = (caller, needsRights)
+    }
 
     /// Appends the body of the request.
     package func encode(into bytes: inout [UInt8]) {
-        switch self {
+        bytes.append(needsRights ? 1 : 0)
+        switch caller {
         case .bearerToken(let hash):
             bytes.append(AuthenticationMethod.bearerToken.rawValue)
             hash.encode(into: &bytes)
@@ -25,12 +37,13 @@ package enum CallerIdentity: Hashable, Sendable {
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
+        needsRights = try reader.flag()
         let method = AuthenticationMethod(rawValue: try reader.byte())
         let rest = try reader.slice(reader.remaining)
         if method == .bearerToken, let hash = BearerTokenHash(rest) {
-            self = .bearerToken(hash)
+            caller = .bearerToken(hash)
         } else if method == .member, let principal = Principal(rest) {
-            self = .certificate(principal)
+            caller = .certificate(principal)
         } else {
             throw .invalid
         }

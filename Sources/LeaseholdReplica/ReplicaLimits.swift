@@ -14,8 +14,8 @@ package enum ReplicaLimits {
     package static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
     package static let peerConnections = 128
-    /// Unknown bearer tokens that are being checked, and as many denied watches. Further ones are refused with
-    /// `not_ready`.
+    /// Handshakes with an unknown bearer token or a blocked principal that are being checked, and as many denied
+    /// watches. Further ones are refused with `not_ready`.
     package static let pendingRefusals = 1_024
     /// Connections beyond the limit on clients that are accepted, so that the node can tell them why it refuses them.
     package static let refusedConnections = 128

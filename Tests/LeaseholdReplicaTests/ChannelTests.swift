@@ -200,6 +200,22 @@ struct ChannelTests {
         try scene.expectOnlyFirstEnded(with: [.refused(.authentication)])
     }
 
+    /// A node without a leader may have missed the unblock.
+    @Test(arguments: [true, false]) func blockIsFinalOnlyAtACurrentNode(hasLeader: Bool) throws {
+        var scene = try Scene()
+        scene.administer(.changeRights(.block("client/1")))
+        if !hasLeader {
+            // The next entry records on disk that the block is committed.
+            scene.administer(.changeRights(.block("client/other")))
+            let (configuration, now) = (scene.node.replica.configuration, scene.node.now)
+            scene.node.replica = try Replica.open(configuration, disk: &scene.node.disk, seed: 8, now: now)
+            try scene.connect(4, as: "admin/gateway")
+            #expect(Principal("client/1").map(scene.node.replica.isBlocked) == true)
+        }
+        scene.open(1, .bearerToken([1]))
+        #expect(try scene.turn()[1] == [.refused(hasLeader ? .authentication : .notReady), .closed])
+    }
+
     @Test func revocationEndsOnlyItsChannel() throws {
         var scene = try Scene()
         try scene.openBoth()

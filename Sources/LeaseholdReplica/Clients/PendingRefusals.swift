@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 internal import Raft
 
-/// Refusals that are deferred, because this node may lag behind and lack a new bearer token or rule.
+/// Refusals that are deferred, because this node may lag behind and lack a new bearer token, rule or unblock.
 ///
 /// A client does not retry after such a refusal. So the node first applies everything that was committed when the
 /// client asked. One read at a time serves all clients that asked before it, so that refusals cause little work. A
@@ -11,6 +11,8 @@ struct PendingRefusals: Sendable {
     enum Cause: Sendable {
         /// The handshake has a bearer token with this hash.
         case unknownBearerToken(BearerTokenHash)
+        /// The handshake identifies a principal that is blocked.
+        case blocked(Principal)
         /// The rules do not allow this request to watch a name or prefix.
         case deniedWatch(CorrelationID, name: [UInt8], Admission.Ticket)
     }
@@ -47,8 +49,8 @@ struct PendingRefusals: Sendable {
     private var askedCount: UInt64 = 0
 
     var isEmpty: Bool { waiting.isEmpty && covered.isEmpty }
-    /// The number of bearer tokens that wait.
-    var tokenCount: Int { waiting.count + covered.count - watchCount }
+    /// The number of handshakes that wait.
+    var handshakeCount: Int { waiting.count + covered.count - watchCount }
     /// Whether the next read can begin.
     var needsCheck: Bool { check == nil && !waiting.isEmpty }
 
@@ -57,8 +59,8 @@ struct PendingRefusals: Sendable {
         if client.isWatch { watchCount += 1 }
     }
 
-    /// Forgets the bearer tokens of connections that have ended.
-    mutating func removeTokens(where hasEnded: (ConnectionID) -> Bool) {
+    /// Forgets the handshakes of connections that have ended.
+    mutating func removeHandshakes(where hasEnded: (ConnectionID) -> Bool) {
         waiting.removeAll { !$0.isWatch && hasEnded($0.connection) }
         covered.removeAll { !$0.isWatch && hasEnded($0.connection) }
     }

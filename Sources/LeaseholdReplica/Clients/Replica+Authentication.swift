@@ -66,7 +66,8 @@ extension Replica {
     private mutating func identify(
         _ connection: ConnectionID, as principal: Principal, by credential: Session.Credential
     ) {
-        if isBlocked(principal) { return refuseBlocked(connection, principal) }
+        // A gateway ends all calls of a caller when one node refuses it.
+        if isBlocked(principal) { return deferRefusal(of: connection, for: .blocked(principal)) }
         if case .bearerToken(let token) = credential, !output.channels.admitBearerToken(token, on: connection) {
             return refuseIdentity(connection, .tooManyConnections, "the bearer token has too many channels")
         }

@@ -9,12 +9,12 @@ extension Replica {
     /// Refuses a client once this node has applied what is committed now, unless that allows the client.
     mutating func deferRefusal(of connection: ConnectionID, for cause: PendingRefusals.Cause) {
         let client = PendingRefusals.Client(connection: connection, cause: cause)
-        if !client.isWatch, pendingRefusals.tokenCount >= ReplicaLimits.pendingRefusals {
+        if !client.isWatch, pendingRefusals.handshakeCount >= ReplicaLimits.pendingRefusals {
             let sessions = sessions
-            pendingRefusals.removeTokens { sessions[$0] == nil }
+            pendingRefusals.removeHandshakes { sessions[$0] == nil }
         }
-        // A watch has a ticket. A client with an unknown token has no principal, and needs a connection for each try.
-        guard client.isWatch || pendingRefusals.tokenCount < ReplicaLimits.pendingRefusals else {
+        // A watch has a ticket. A client in its handshake has no principal, and needs a connection for each try.
+        guard client.isWatch || pendingRefusals.handshakeCount < ReplicaLimits.pendingRefusals else {
             return refuseAsNotReady(client, because: "too many clients wait for that check")
         }
         pendingRefusals.add(client)
@@ -89,6 +89,11 @@ extension Replica {
             guard sessions[client.connection]?.pendingHandshake != nil, !acceptBearerToken(hash, of: client.connection)
             else { return }
             refuseIdentity(client.connection, .authentication, "the bearer token is wrong, or was revoked")
+        case .blocked(let principal):
+            guard sessions[client.connection]?.pendingHandshake != nil else { return }
+            if isBlocked(principal) { return refuseBlocked(client.connection, principal) }
+            // The credential may have been revoked during the wait, so the client presents it again.
+            refuseIdentity(client.connection, .notReady, "\(principal) was unblocked during the handshake")
         case .deniedWatch(let correlation, let name, _):
             let requester = Requester(connection: client.connection, correlation: correlation)
             let principal = sessions[client.connection]?.principal.bytes ?? []
@@ -112,6 +117,10 @@ extension Replica {
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             refuseIdentity(
                 client.connection, .notReady, "this node cannot check whether the bearer token is new: \(reason)")
+        case .blocked(let principal):
+            guard sessions[client.connection]?.pendingHandshake != nil else { return }
+            refuseIdentity(
+                client.connection, .notReady, "this node cannot check whether \(principal) is still blocked: \(reason)")
         case .deniedWatch(let correlation, _, _):
             let message = "this node cannot check whether a new rule allows the watch: \(reason)"
             refuseRequest(

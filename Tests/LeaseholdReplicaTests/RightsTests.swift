@@ -88,7 +88,7 @@ struct RightsTests {
         #expect(try denial(node.request(.snapshot, [])) == .denied(principal: "client/worker", .administer, name: ""))
     }
 
-    /// A worker would otherwise ask an isolated node for ever, although the cluster has restored its right.
+    /// A worker would otherwise keep asking an isolated node, although the cluster has restored its right.
     @Test func onlyACurrentNodeDeniesAnAssignment() throws {
         var follower = try ScriptedFollower()
         commit(readRule("jobs/"), at: &follower, sequence: 1)

@@ -6,7 +6,7 @@ package import Raft
 extension Replica {
     /// The number of commands that wait for their entry to be applied.
     package var pendingProposalCount: Int { proposals.pendingCount }
-    /// The bytes of the renewals that are collected in this turn.
+    /// The bytes of the renewals that are not proposed yet.
     package var renewalBatchByteCount: Int { proposals.renewals.byteCount }
     /// The number of reads that wait for a quorum or for their turn.
     package var pendingReadCount: Int { reads.count }

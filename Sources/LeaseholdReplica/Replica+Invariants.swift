@@ -20,6 +20,7 @@ extension Replica {
         }
         let isLeader = raft.currentRole == .leader
         found.appendViolations(proposals.violations(isLeader: isLeader))
+        if proposals.renewals.deadline <= turn.endedAt { found.append("renewals outlive their deadline") }
         found.appendViolations(reads.violations(isLeader: isLeader))
         found.appendViolations(forwarded.violations())
         found.appendViolations(admissionViolations)

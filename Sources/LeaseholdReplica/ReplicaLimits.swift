@@ -96,6 +96,10 @@ package enum ReplicaLimits {
     /// message to a peer, behind other entries. A command that did not fit would never be committed, nor would anything
     /// after it.
     package static let commandBytes = 64 + Limits.claimsPerRenewal * (12 + Limits.nameBytes + Limits.principalBytes)
+    /// Routine renewals wait for others until the last entry with renewals is this old.
+    package static let renewalInterval: Nanoseconds = .milliseconds(10)
+    /// They stop waiting if no other arrives for this long. Their clients may send the next only after the answer.
+    package static let renewalGap: Nanoseconds = .milliseconds(2)
     /// The size of an entry that combines several renewals, in bytes.
     package static let renewalEntryBytes = 256 << 10
     /// How often the log time is recorded while only completions of periodic work can expire.

@@ -22,6 +22,21 @@ extension StateMachine {
         return claimStore.claims[slot].ttl
     }
 
+    /// Whether a few milliseconds do not matter to a renewal: each claim holds its lease, was last renewed at least a
+    /// second ago, and has at least half of its TTL left.
+    /// - Complexity: O(claims of the renewal).
+    package func isRoutine(_ renewals: borrowing RenewalsView, at time: LogTime) -> Bool {
+        var reader = ByteReader(renewals.items)
+        while reader.remaining > 0, let item = try? RenewalView(&reader) {
+            guard let slot = claimStore.claim(item.claimID) else { return false }
+            let claim = claimStore.claims[slot]
+            guard claim.phase == .holding, claim.deadline >= time + claim.ttl / 2,
+                claim.deadline <= time + (claim.ttl - .seconds(1))
+            else { return false }
+        }
+        return true
+    }
+
     /// Appends the encoded ``LeaseView`` of a lease. To read further holders, pass the last claim of the previous view.
     /// - Complexity: O(holders shown), or O(claims of the lease) if an expiration is due.
     package func encodeLease(named name: RawSpan, after claim: ClaimID = ClaimID(0), into bytes: inout [UInt8]) {

@@ -28,7 +28,7 @@ extension Replica {
         operations.beginTransfer(requester, expiresAt: now.monotonic + configuration.electionTimeout * 2)
     }
 
-    /// Starts to transfer leadership. The renewals of this turn are proposed first, because a leader that transfers its
+    /// Starts to transfer leadership. The collected renewals are proposed first, because a leader that transfers its
     /// leadership accepts no proposals.
     mutating func startTransfer(to target: NodeID?, now: TimeReading) {
         proposeRenewalBatch(now: now)

@@ -46,7 +46,7 @@ struct Proposals: Sendable {
     /// A cache, in which each client replaces another one.
     private var recentClients = [(client: ClientInstance, owner: FairShare.Owner, lowestUnanswered: RequestSequence)?](
         repeating: nil, count: 4_096)
-    /// The renewals of this turn.
+    /// The renewals that are not proposed yet.
     private(set) var renewals = RenewalBatch()
     /// The requests that the last applied entry has completed, and whether it is their own entry.
     private(set) var completed: [(request: PendingProposals.Request, isApplied: Bool)] = []
@@ -81,12 +81,14 @@ struct Proposals: Sendable {
 
     // MARK: Renewals
 
-    /// Adds a renewal to the batch of this turn. The batch must have room for it.
-    mutating func addRenewal(_ claims: RawSpan, of request: PendingProposals.Request) {
-        renewals.add(claims, of: request)
+    /// Adds a renewal to the batch, which must have room for it.
+    mutating func addRenewal(
+        _ claims: RawSpan, of request: PendingProposals.Request, isRoutine: Bool, now: MonotonicTime
+    ) {
+        renewals.add(claims, of: request, isRoutine: isRoutine, now: now)
     }
 
-    /// Proposes the renewals of this turn as one entry. Unless they were appended, they stay in ``renewals`` until
+    /// Proposes the collected renewals as one entry. Unless they were appended, they stay in ``renewals`` until
     /// ``removeRenewals()``, so that their requests can be answered.
     mutating func proposeRenewals(to raft: inout RaftNode, now: TimeReading) -> ProposalResult {
         let result = renewals.propose(to: &raft, now: now)
@@ -129,7 +131,6 @@ struct Proposals: Sendable {
         var found = pending.violations()
         if !isLeader, !pending.isEmpty { found.append("commands are pending at a node that does not lead") }
         if pending.count > ReplicaLimits.pendingCommands { found.append("\(pending.count) commands are pending") }
-        if !renewals.isEmpty { found.append("renewals outlive their turn") }
         return found
     }
 }

@@ -2,15 +2,22 @@ internal import LeaseModel
 internal import LeaseholdBase
 internal import Raft
 
-/// The renewals of one turn, which are proposed as one entry.
+/// Renewals that are proposed as one entry.
 ///
 /// Renewals may share an entry because they create no tokens. Every other command needs an index of its own.
+///
+/// The renewals of a fleet arrive one by one. An entry for each would keep all nodes busy with messages and syncs, and
+/// leave little time for TLS handshakes after a failover. So routine renewals wait for others, while these keep
+/// arriving. Any other renewal is proposed in its own turn, and so is the first one after a pause.
 struct RenewalBatch: Sendable {
     /// The payload of the entry: the header of the renew command, then the claims.
     private var payload: [UInt8] = []
     /// The requests, in the order of their claims.
     private(set) var requests: [PendingProposals.Request] = []
     private var claimCount = 0
+    private var lastProposedAt = MonotonicTime.zero
+    /// When the batch has to be proposed.
+    private(set) var deadline = MonotonicTime.never
 
     var isEmpty: Bool { requests.isEmpty }
     var byteCount: Int { payload.count }
@@ -22,7 +29,12 @@ struct RenewalBatch: Sendable {
     }
 
     /// Adds the claims of a renew command.
-    mutating func add(_ claims: RawSpan, of request: PendingProposals.Request) {
+    /// - Parameter isRoutine: Whether all claims can wait.
+    mutating func add(
+        _ claims: RawSpan, of request: PendingProposals.Request, isRoutine: Bool, now: MonotonicTime
+    ) {
+        let latest = min(now + ReplicaLimits.renewalGap, lastProposedAt + ReplicaLimits.renewalInterval)
+        deadline = isRoutine && now < deadline ? latest : now
         if isEmpty { RenewalEntry.begin(in: &payload) }
         payload.append(bytes: claims)
         claimCount += request.claimCount
@@ -31,6 +43,7 @@ struct RenewalBatch: Sendable {
 
     /// Proposes the renewals as one entry.
     mutating func propose(to raft: inout RaftNode, now: TimeReading) -> ProposalResult {
+        lastProposedAt = now.monotonic
         RenewalEntry.finish(claims: claimCount, in: &payload)
         return unsafe raft.propose(.command, payload: payload.span.bytes, now: now)
     }
@@ -39,6 +52,6 @@ struct RenewalBatch: Sendable {
     mutating func removeAll() {
         payload.removeAll(keepingCapacity: true)
         requests.removeAll(keepingCapacity: true)
-        claimCount = 0
+        (claimCount, deadline) = (0, .never)
     }
 }

@@ -186,7 +186,7 @@ extension Replica {
 
     // MARK: Renewals
 
-    /// Adds a renewal to the batch of this turn.
+    /// Adds a renewal to the batch.
     private mutating func addRenewal(
         _ renewal: borrowing CommandView, _ claims: borrowing RenewalsView, _ requester: Requester,
         as principal: RawSpan, now: TimeReading
@@ -201,10 +201,14 @@ extension Replica {
         let request = PendingProposals.Request(
             requester: requester, ticket: ticket, claimCount: claims.count, wantedRecordCount: renewal.wantedRecordCount
         )
-        proposals.addRenewal(claims.items, of: request)
+        // A batch that is due needs no lookups.
+        let isRoutine =
+            now.monotonic < proposals.renewals.deadline
+            && machine.isRoutine(claims, at: raft.leaderLogTime ?? appliedLogTime)
+        proposals.addRenewal(claims.items, of: request, isRoutine: isRoutine, now: now.monotonic)
     }
 
-    /// Proposes the renewals of this turn as one entry.
+    /// Proposes the collected renewals as one entry.
     mutating func proposeRenewalBatch(now: TimeReading) {
         guard !proposals.renewals.isEmpty else { return }
         if proposals.renewals.requests.count > 1 { output.hit(.renewalsBatched) }

@@ -1,0 +1,65 @@
+import LeaseModel
+import LeaseholdBase
+import LeaseholdReplica
+import LeaseholdWire
+import Testing
+
+/// When renewals wait for others.
+struct RenewalBatchTests {
+    /// A leader with 20 leases of 10 s. It has just renewed the first one.
+    private struct Scene {
+        var node: SingleNode
+        private var claims: [ClaimID] = []
+
+        init(ageInMilliseconds age: Int = 3_000) throws {
+            node = try SingleNode()
+            for number in 1...20 as ClosedRange<UInt64> {
+                let outcome = try node.acquire("jobs/\(number)", sequence: number)?.outcome().0
+                if case .acquired(let claim, _)? = outcome { claims.append(claim) }
+            }
+            for _ in 0..<age / 100 {
+                node.time += 100_000_000
+                node.runTurn()
+            }
+            let answered = try step(renewing: 0)
+            #expect(answered == 1, "the first renewal after a pause does not wait")
+        }
+
+        /// Runs a turn a millisecond later, and returns the number of responses.
+        mutating func step(renewing position: Int? = nil) throws -> Int {
+            node.time += 1_000_000
+            if let position {
+                node.receiveFromClient(node.frame(.renew([Renewal(claimID: claims[position])]), correlation: 100))
+            }
+            node.runTurn()
+            return try node.takeResponses().count
+        }
+    }
+
+    @Test func routineRenewalsShareAnEntryForTenMilliseconds() throws {
+        var scene = try Scene()
+        let before = scene.node.replica.appliedIndex
+        let answered = try (1...10).map { try scene.step(renewing: $0) }
+        #expect(answered == [0, 0, 0, 0, 0, 0, 0, 0, 0, 10])
+        #expect(scene.node.replica.appliedIndex == before.next)
+    }
+
+    @Test func waitEndsWhenNoFurtherRenewalArrives() throws {
+        var scene = try Scene()
+        #expect(try scene.step(renewing: 1) == 0)
+        #expect(scene.node.replica.deadline == scene.node.now.monotonic + .milliseconds(2))
+        let answered = try [scene.step(), scene.step()]
+        #expect(answered == [0, 1])
+    }
+
+    @Test(arguments: [500, 6_000]) func frequentOrLateRenewalDoesNotWait(age: Int) throws {
+        var scene = try Scene(ageInMilliseconds: age)
+        #expect(try scene.step(renewing: 1) == 1)
+    }
+
+    @Test func renewalThatCannotWaitTakesTheOthersAlong() throws {
+        var scene = try Scene()
+        let answered = try [scene.step(renewing: 1), scene.step(renewing: 0)]
+        #expect(answered == [0, 2])
+    }
+}

@@ -164,10 +164,21 @@ struct QuietClientTests {
                 scene.run(.seconds(1))
                 waited += 1
             }
-            #expect(waited <= 30 && scene.harness.dials[1].address != scene.harness.dials[0].address)
+            #expect((5...30).contains(waited) && scene.harness.dials[1].address != scene.harness.dials[0].address)
             seconds.insert(waited)
         }
         #expect(seconds.count > 10)
+    }
+
+    @Test func failedSpareDialIsRetriedWithinAThirdOfTheTTL() throws {
+        for seed in 1...10 as ClosedRange<UInt64> {
+            var scene = try Scene(seed: seed, keepsSpare: true)
+            for _ in 0..<30 where scene.harness.dials.count == 1 { scene.run(.seconds(1)) }
+            scene.harness.core.dialFailed(scene.harness.dials[1].id, now: scene.harness.now)
+            scene.harness.turn()
+            scene.run(.milliseconds(5_100))
+            #expect(scene.harness.dials.count == 3)
+        }
     }
 
     @Test func secondDialWaitsWhileNoRequestDoes() throws {

@@ -22,9 +22,6 @@ struct ConnectionPool: Sendable {
     private static let maxReconnectDelayFactor = 15
     /// The shortest time between two dials of spare connections. Nobody waits for them.
     private static let spareDialInterval = Nanoseconds.seconds(2)
-    /// A spare connection is dialed at a random time within two TTLs, and within this time. When a node fails, its clients
-    /// all need one.
-    private static let maxSpareDialSpread = Nanoseconds.seconds(30)
     private static let maxRecordedChanges = 64
 
     let configuration: ClientConfiguration
@@ -55,6 +52,8 @@ struct ConnectionPool: Sendable {
     private var spareDialsPausedUntil = MonotonicTime.zero
     /// When the next spare connection is dialed. Nil while none is planned.
     private var spareDialAt: MonotonicTime?
+    /// The dials of spare connections since a connection last ended.
+    private var spareDialCount = 0
     var dialTiming: DialTiming
     var demand: LeaderDemand
 
@@ -173,6 +172,7 @@ struct ConnectionPool: Sendable {
         let backoffStart = canHedge ? time : endpoints[index].connectingSince ?? time
         recordChange(wasOpen ? .closed : .failed, of: index)
         spareDialAt = nil
+        if wasOpen { spareDialCount = 0 }
         endpoints[index].state = .idle
         (endpoints[index].knowsLeader, endpoints[index].reconnectAt) = (false, .never)
         if !wasOpen {
@@ -448,14 +448,16 @@ struct ConnectionPool: Sendable {
     mutating func dialSpare(shortestTTL: @autoclosure () -> Nanoseconds?, _ context: inout ClientContext) {
         guard let next = nextSpareDial else { return spareDialAt = nil }
         guard spareDialAt != nil else {
-            let spread = Swift.min(shortestTTL() ?? .max, Self.maxSpareDialSpread / 2) * 2
-            spareDialAt = Swift.max(context.now + context.random.duration(in: .zero...spread), spareDialsPausedUntil)
+            let delays = DialTiming.spareDelays(afterFailures: spareDialCount, shortestTTL: shortestTTL())
+            let delay = context.random.duration(in: delays)
+            spareDialAt = Swift.max(context.now + delay, spareDialsPausedUntil)
             // This spreads the clients over the nodes.
             searchCursor = context.random.integer(in: 0...endpoints.count - 1)
             return
         }
         guard context.now >= next.at else { return }
         context.marks.hit(.spareDialed)
+        spareDialCount += 1
         (spareDialAt, spareDialsPausedUntil) = (nil, context.now + Self.spareDialInterval)
         dial(next.endpoint, &context)
         endpoints[next.endpoint].dialTimeout = dialTiming.longestTimeout

@@ -6,6 +6,8 @@ import LeaseholdBase
 struct DialTiming: Sendable {
     /// The timeout grows up to this factor. Nodes end a handshake after 5 s.
     private static let maxTimeoutFactor: Int64 = 4
+    /// The longest wait for the dial of a spare connection.
+    private static let maxSpareDelay = Nanoseconds.seconds(30)
 
     private let initial: (timeout: Nanoseconds, hedgeDelay: Nanoseconds)
     /// How long the next dial may take.
@@ -48,4 +50,14 @@ struct DialTiming: Sendable {
 
     /// Records that a connection works. Dials of a leader behind a firewall must not delay the search when it ends.
     mutating func recordAnswer() { hedgeDelay = initial.hedgeDelay }
+
+    /// How long the dial of a spare connection waits: a random time, up to two TTLs.
+    ///
+    /// When a node fails, all its clients need one. They leave the first sixth of that time to the clients that have no
+    /// connection at all. The first retries come sooner, or the nodes would be idle while clients are still at risk.
+    static func spareDelays(afterFailures failures: Int, shortestTTL: Nanoseconds?) -> ClosedRange<Nanoseconds> {
+        let longest = Swift.min(shortestTTL ?? .max, maxSpareDelay / 2) * 2
+        guard failures > 0 else { return (longest / 6)...longest }
+        return .zero...(longest / 6 * Int64(Swift.min(failures, 6)))
+    }
 }

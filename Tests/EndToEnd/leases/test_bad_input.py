@@ -235,7 +235,8 @@ def test_unknown_peer_completes_the_handshake_but_random_messages_close_it(clust
             connection.send(wire.peer_hello(99, node.id, own))
             greeting, _ = connection.receive(3)
             assert greeting == wire.PEER_HELLO_ANSWER, "answer to a node that is not a member"
-            connection.send(wire.frame(kind, random.randbytes(random.randrange(0, 39))))
+            # The shortest valid message has 33 bytes, and random bytes can be one.
+            connection.send(wire.frame(kind, random.randbytes(random.randrange(0, 33))))
             assert ended_with(connection) == "malformed", "error code for random bytes from a peer"
             connection.close()
 

@@ -170,7 +170,7 @@ struct QuietClientTests {
         #expect(seconds.count > 10)
     }
 
-    @Test func failedSpareDialIsRetriedWithinAThirdOfTheTTL() throws {
+    @Test func firstRetryOfASpareDialComesSooner() throws {
         for seed in 1...10 as ClosedRange<UInt64> {
             var scene = try Scene(seed: seed, keepsSpare: true)
             for _ in 0..<30 where scene.harness.dials.count == 1 { scene.run(.seconds(1)) }

@@ -9,7 +9,7 @@ struct RenewalBatchTests {
     /// A leader with 20 leases of 10 s. It has just renewed the first one.
     private struct Scene {
         var node: SingleNode
-        private var claims: [ClaimID] = []
+        private(set) var claims: [ClaimID] = []
 
         init(ageInMilliseconds age: Int = 3_000) throws {
             node = try SingleNode()
@@ -32,6 +32,7 @@ struct RenewalBatchTests {
                 node.receiveFromClient(node.frame(.renew([Renewal(claimID: claims[position])]), correlation: 100))
             }
             node.runTurn()
+            #expect(node.replica.violations() == [])
             return try node.takeResponses().count
         }
     }
@@ -61,5 +62,17 @@ struct RenewalBatchTests {
         var scene = try Scene()
         let answered = try [scene.step(renewing: 1), scene.step(renewing: 0)]
         #expect(answered == [0, 2])
+    }
+
+    @Test func releaseDoesNotOvertakeAWaitingRenewal() throws {
+        var scene = try Scene()
+        #expect(try scene.step(renewing: 1) == 0)
+        let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(21))
+        let header = RequestHeader(
+            request: request, lowestUnanswered: request.sequence, newestSeen: scene.node.replica.appliedLogTime)
+        let release = Command(header, .release(ClaimReference(id: scene.claims[1])))
+        scene.node.receiveFromClient(scene.node.frame(release, correlation: 101))
+        scene.node.runTurn()
+        #expect(try scene.node.takeResponses().map(\.header.correlation.rawValue) == [100, 101])
     }
 }

@@ -53,8 +53,8 @@ struct DialTiming: Sendable {
 
     /// How long the dial of a spare connection waits: a random time, up to two TTLs.
     ///
-    /// When a node fails, all its clients need one. They leave the first sixth of that time to the clients that have no
-    /// connection at all. The first retries come sooner, or the nodes would be idle while clients are still at risk.
+    /// When a node fails, all its clients need one. Their first dials leave a sixth of that time to the clients without
+    /// any connection. The first retries come sooner, or the nodes would be idle while clients are still at risk.
     static func spareDelays(afterFailures failures: Int, shortestTTL: Nanoseconds?) -> ClosedRange<Nanoseconds> {
         let longest = Swift.min(shortestTTL ?? .max, maxSpareDelay / 2) * 2
         guard failures > 0 else { return (longest / 6)...longest }

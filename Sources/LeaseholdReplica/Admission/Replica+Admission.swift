@@ -38,9 +38,8 @@ extension Replica {
     /// The invariants that do not hold. O(1).
     var admissionViolations: [String] {
         let queues: InlineArray<4, (Admission.Resource, Int)> = [
-            (.proposals, proposals.pendingCount + proposals.unwritten.count), (.reads, reads.count),
-            (.forwarding, forwarded.count),
-            (.deferredRefusals, pendingRefusals.watchCount),
+            (.proposals, proposals.pendingCount + proposals.unwritten.count + proposals.renewals.requests.count),
+            (.reads, reads.count), (.forwarding, forwarded.count), (.deferredRefusals, pendingRefusals.watchCount),
         ]
         for position in queues.indices where queues[position].1 == 0 && admission.used(queues[position].0) != 0 {
             return ["no \(queues[position].0.name) wait, and their tickets are not released"]

@@ -104,6 +104,8 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case pulseRefused
     /// Renewals of several clients became one entry.
     case renewalsBatched
+    /// Routine renewals were left to a later turn.
+    case renewalsDeferred
     /// A request was refused because its principal had used its share.
     case shareUsedUp
     /// Committed entries were left to the next turn.

@@ -88,6 +88,9 @@ struct Proposals: Sendable {
         renewals.add(claims, of: request, isRoutine: isRoutine, now: now)
     }
 
+    /// Leaves the collected renewals to a later turn.
+    mutating func deferRenewals() { renewals.isDeferred = true }
+
     /// Proposes the collected renewals as one entry. Unless they were appended, they stay in ``renewals`` until
     /// ``removeRenewals()``, so that their requests can be answered.
     mutating func proposeRenewals(to raft: inout RaftNode, now: TimeReading) -> ProposalResult {

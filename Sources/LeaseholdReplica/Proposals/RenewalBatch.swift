@@ -8,7 +8,7 @@ internal import Raft
 ///
 /// The renewals of a fleet arrive one by one. An entry for each would keep all nodes busy with messages and syncs, and
 /// leave little time for TLS handshakes after a failover. So routine renewals wait for others, while these keep
-/// arriving. Any other renewal is proposed in its own turn, and so is the first one after a pause.
+/// arriving. Any other renewal is proposed in the turn of its arrival, and so is the first one after a pause.
 struct RenewalBatch: Sendable {
     /// The payload of the entry: the header of the renew command, then the claims.
     private var payload: [UInt8] = []
@@ -18,6 +18,8 @@ struct RenewalBatch: Sendable {
     private var lastProposedAt = MonotonicTime.zero
     /// When the batch has to be proposed.
     private(set) var deadline = MonotonicTime.never
+    /// Whether the batch has renewals of an earlier turn.
+    var isDeferred = false
 
     var isEmpty: Bool { requests.isEmpty }
     var byteCount: Int { payload.count }
@@ -52,6 +54,6 @@ struct RenewalBatch: Sendable {
     mutating func removeAll() {
         payload.removeAll(keepingCapacity: true)
         requests.removeAll(keepingCapacity: true)
-        (claimCount, deadline) = (0, .never)
+        (claimCount, deadline, isDeferred) = (0, .never, false)
     }
 }

@@ -87,6 +87,8 @@ extension Replica {
         guard let ticket = admit(requester, as: principal, to: .proposals, units: work, isUrgent: isUrgent) else {
             return
         }
+        // A release or a block must not overtake the renewals of an earlier turn.
+        if proposals.renewals.isDeferred { proposeRenewalBatch(now: now) }
         switch raft.propose(.command, payload: bytes, now: now) {
         case .appended(let index, let term):
             #if PLANTED_BUGS
@@ -204,8 +206,18 @@ extension Replica {
         // A batch that is due needs no lookups.
         let isRoutine =
             now.monotonic < proposals.renewals.deadline
-            && machine.isRoutine(claims, at: raft.leaderLogTime ?? appliedLogTime)
+            && machine.isRoutine(claims, at: nextLogTime(now: now))
         proposals.addRenewal(claims.items, of: request, isRoutine: isRoutine, now: now.monotonic)
+    }
+
+    /// Ends a turn: proposes the collected renewals, unless they can wait for others.
+    mutating func proposeRenewalBatchIfDue(now: TimeReading) {
+        guard !proposals.renewals.isEmpty else { return }
+        guard now.monotonic < proposals.renewals.deadline, stopState == .running else {
+            return proposeRenewalBatch(now: now)
+        }
+        output.hit(.renewalsDeferred)
+        proposals.deferRenewals()
     }
 
     /// Proposes the collected renewals as one entry.

@@ -19,9 +19,7 @@ extension Replica {
     mutating func beginStop(now: TimeReading) {
         log(.info, "stopping", "transferring leadership and closing the journal")
         stopState = .transferringLeadership(until: now.monotonic + configuration.electionTimeout)
-        if isInitialized, raft.isLeader {
-            raft.step(.transferLeadership(to: nil), now: now, into: &turn.raftEffects)
-        }
+        if isInitialized, raft.isLeader { startTransfer(to: nil, now: now) }
     }
 
     /// Continues a graceful stop.

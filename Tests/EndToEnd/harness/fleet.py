@@ -1,4 +1,4 @@
-"""Fleets of clients, and nodes with a part of a processor."""
+"""Fleets of clients, nodes with a part of a processor, and a probe of their disk."""
 
 import contextlib
 import json
@@ -6,11 +6,16 @@ import os
 import pathlib
 import signal
 import subprocess
+import tempfile
+import threading
+import time
 
 from harness import processes
 
 #: One process needs three file descriptors for each of its clients.
 CLIENTS_PER_PROCESS = 5_000
+#: A leader hands over when its disk stalls for 250 ms. A probe can miss the beginning of the stall.
+STALL_SECONDS = 0.2
 
 
 class Fleet:
@@ -58,3 +63,26 @@ def processor_limit(name, cores):
         yield ["sh", "-c", f'echo 0 >{group}/cgroup.procs && exec "$@"', "sh"]
     finally:
         group.rmdir()
+
+
+@contextlib.contextmanager
+def disk_stalls(directory):
+    """Syncs a file every 25 ms, outside the limits of the nodes. Yields a list that gets the seconds of each stall."""
+    stalls, is_over = [], threading.Event()
+
+    def probe():
+        with tempfile.TemporaryFile(dir=directory) as file:
+            while not is_over.wait(0.025):
+                began = time.monotonic()
+                os.pwrite(file.fileno(), b"x", 0)
+                os.fdatasync(file.fileno())
+                if (seconds := time.monotonic() - began) >= STALL_SECONDS:
+                    stalls.append(round(seconds, 3))
+
+    thread = threading.Thread(target=probe)
+    thread.start()
+    try:
+        yield stalls
+    finally:
+        is_over.set()
+        thread.join()

@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import pathlib
 import time
 
 import pytest
@@ -16,8 +15,6 @@ from harness.timing import say, wait_for
 
 #: Within two TTLs each client has its second connection again. A node with little processor time needs a little longer.
 SECONDS_BETWEEN_KILLS = 45
-#: How many kills of a test may be repeated because the disk of the machine has stalled.
-MAX_REPEATED_KILLS = 2
 
 
 def worker(cluster):
@@ -31,40 +28,18 @@ def leader_changes(cluster):
     return {node.id: node.said().count(" leads in term ") for node in cluster.running}
 
 
-def disk_handovers(cluster):
-    """How often leaders have logged that they hand over because of their disk."""
-    return sum(pathlib.Path(node.log).read_bytes().count(b"disk_slow entries have waited") for node in cluster.nodes.values())
-
-
-def kill_leader(cluster, pause, before):
-    """Kills the leader and restarts it. Returns how many leaders were elected until the end of the pause."""
-    victim = cluster.leader(60)
-    earlier = {number: count for number, count in leader_changes(cluster).items() if number != victim.id}
-    victim.kill()
-    cluster.leader(60, other_than=victim.id)
-    victim.start(before=before(victim))
-    cluster.ready(60)
-    time.sleep(pause)
-    return max(leader_changes(cluster)[number] - count for number, count in earlier.items())
-
-
 def kill_leaders(cluster, kills, pause, before=lambda node: ()):
-    """Kills the leader several times. Returns for each kill how many leaders were elected.
-
-    A leader rightly hands over when its disk stalls, as virtual disks do. A kill is repeated if that explains all further
-    elections, and a probe has seen the stall too.
-    """
-    elections, repeated = [], 0
-    while len(elections) < kills:
-        earlier = disk_handovers(cluster)
-        with disk_stalls(cluster.directory) as stalls:
-            count = kill_leader(cluster, pause, before)
-        explained = min(disk_handovers(cluster) - earlier, len(stalls))
-        if 1 < count <= 1 + explained and repeated < MAX_REPEATED_KILLS:
-            repeated += 1
-            say(f"repeating a kill with {count} elections, because the disk stalled for {stalls} s")
-        else:
-            elections.append(count)
+    """Kills the leader and restarts it, several times. Returns for each kill how many leaders were elected."""
+    elections = []
+    for _ in range(kills):
+        victim = cluster.leader(60)
+        earlier = {number: count for number, count in leader_changes(cluster).items() if number != victim.id}
+        victim.kill()
+        cluster.leader(60, other_than=victim.id)
+        victim.start(before=before(victim))
+        cluster.ready(60)
+        time.sleep(pause)
+        elections.append(max(leader_changes(cluster)[number] - count for number, count in earlier.items()))
     return elections
 
 
@@ -135,9 +110,10 @@ def test_ten_thousand_tls_clients_lose_no_lease_on_slow_nodes(stage, cores, kill
         cluster.ready()
         fleet = Fleet(worker(cluster), 10_000, "15s")
         time.sleep(SECONDS_BETWEEN_KILLS / (2 * cores))
-        elections = kill_leaders(cluster, kills, SECONDS_BETWEEN_KILLS, lambda node: limits[node.id])
+        with disk_stalls(cluster.directory) as stalls:
+            elections = kill_leaders(cluster, kills, SECONDS_BETWEEN_KILLS, lambda node: limits[node.id])
         report = fleet.stop()
-    say(f"{cores} cores a node, {kills} kills: elections {elections}, {report}")
+    say(f"{cores} cores a node, {kills} kills: elections {elections}, {report}, seconds of disk stalls {stalls}")
     assert report["lost"] == 0 and elections == [1] * kills
 
 

@@ -9,7 +9,7 @@ extension Subcommand {
             .value(
                 "workload", "WORKLOAD", "acquire, renew, cycle, read, failover, watch or fleet",
                 choices: BenchOptions.Workload.allCases.map(\.rawValue)),
-            .value("connections", "N", "number of clients, each with one connection (default 64)"),
+            .value("connections", "N", "number of clients (default 64)"),
             .value("depth", "N", "requests in flight per connection (default 1)"),
             .value("seconds", "N", "duration (default 5, or until --count)"),
             .value("count", "N", "stop after this many operations"),

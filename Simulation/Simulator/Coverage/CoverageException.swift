@@ -28,11 +28,11 @@ package struct CoverageException: Hashable, Sendable {
         + unreachable(
             ["replica.readsDeferred", "replica.readPaused"],
             "no turn reads that much data")
-        + unreachable(["replica.watchRefused"], "there are never that many watches")
         + unreachable(
             ["raft.snapshotKeptLogSuffix", "raft.snapshotObsolete"], "a node first asks whether it needs the data"
         )
         + rare(5_000, ["replica.frameTimedOut"], "part of a packet must be delayed longer than most faults last")
+        + rare(50_000, ["replica.watchRefused"], "the plan must lower the limit on watches, and clients must reach it")
         + rare(5_000, ["machine.grantDeferred"], "an entry must free two slots while two clients wait for them")
         + rare(5_000, ["journal.readDamaged"], "a running node must read damaged data")
         + rare(5_000, ["journal.readFailed"], "the failing read must be that of a running node")

@@ -35,6 +35,28 @@ struct RecoveryProbeTests {
         #expect(client.probe?.failure?.contains("readFirst") == true)
     }
 
+    /// The client's retry succeeds, but the follower keeps the first attempt. Only a lost packet excuses that.
+    @Test(arguments: [true, false]) func lostForwardedRequestMayWaitForItsTimeout(isLossKnown: Bool) throws {
+        let (world, client) = working(4)
+        let leader = try #require(world.nodes.first { $0.running?.replica.isLeader == true })
+        let follower = try #require(world.nodes.first { $0.id != leader.id })
+        world.core = Array(world.nodes.indices)
+        world.cut([client.processIndex], world.nodes.indices.filter { $0 != follower.processIndex })
+        client.startProbe(RecoveryProbe(of: client.label, allowsGrants: false), world)
+        #expect(world.run(for: .seconds(10)) { client.probe?.isFinished == true })
+
+        let path = world.network.path(from: follower.processIndex, to: leader.processIndex)
+        world.network.paths[path].loss = 10_000
+        client.startProbe(RecoveryProbe(of: client.label, allowsGrants: false), world)
+        world.run(for: .milliseconds(50))
+        world.network.paths[path].loss = 0
+        #expect(follower.running?.replica.forwardedRequestCount == 1)
+
+        if !isLossKnown { world.statistics.lostPackets = 0 }
+        RecoveryPhase(world: world, stepTimeout: RecoveryProbe.requestTimeout / 2).checkNothingInFlight()
+        #expect(world.violations.map(\.property) == (isLossKnown ? [] : [24]))
+    }
+
     /// The cluster continues with an isolated node, and the node returns.
     @Test(arguments: NodeIsolation.allCases) func isolatedNodeReturns(way: NodeIsolation) throws {
         let (world, client) = working(3)

@@ -263,7 +263,7 @@ struct RecoveryPhase {
     }
 
     /// No request or connection is left (property 24).
-    private func checkNothingInFlight() {
+    func checkNothingInFlight() {
         guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
         // All healed nodes must also apply what is committed only now, such as a new leader's first entry.
         let core = core
@@ -272,6 +272,15 @@ struct RecoveryPhase {
                 && core.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
         }
         guard !world.run(for: stepTimeout, until: isQuiet), world.violations.isEmpty else { return }
+        // Unlike TCP, a simulated connection can lose a frame and stay open. If that was a forwarded request or its
+        // response, the follower waits for the timeout of the request.
+        let forwardingNodes = core.count { ($0.running?.replica.forwardedRequestCount ?? 0) > 0 }
+        let isOnlyForwarding = forwardingNodes > 0 && forwardingNodes == world.workInFlight.count
+        if isOnlyForwarding, world.statistics.lostPackets > 0 {
+            guard !world.run(for: ReplicaLimits.forwardingTimeout, until: isQuiet), world.violations.isEmpty else {
+                return
+            }
+        }
         let unfinishedWork =
             world.workInFlight.isEmpty ? "the nodes have different states" : world.workInFlight.joined(separator: ", ")
         world.violate(24, by: "the cluster", unfinishedWork, "there were no requests for \(stepTimeout)")

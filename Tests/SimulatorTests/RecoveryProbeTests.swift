@@ -35,8 +35,9 @@ struct RecoveryProbeTests {
         #expect(client.probe?.failure?.contains("readFirst") == true)
     }
 
-    /// The client's retry succeeds, but the follower keeps the first attempt. Only a lost packet excuses that.
-    @Test(arguments: [true, false]) func lostForwardedRequestMayWaitForItsTimeout(isLossKnown: Bool) throws {
+    /// The client's retry succeeds, but the follower keeps the first attempt. Other lost packets do not excuse that.
+    @Test(arguments: [true, false], [true, false])
+    func lostForwardedRequestMayWaitForItsTimeout(losesResponse: Bool, isLossKnown: Bool) throws {
         let (world, client) = working(4)
         let leader = try #require(world.nodes.first { $0.running?.replica.isLeader == true })
         let follower = try #require(world.nodes.first { $0.id != leader.id })
@@ -45,14 +46,15 @@ struct RecoveryProbeTests {
         client.startProbe(RecoveryProbe(of: client.label, allowsGrants: false), world)
         #expect(world.run(for: .seconds(10)) { client.probe?.isFinished == true })
 
-        let path = world.network.path(from: follower.processIndex, to: leader.processIndex)
+        let (sender, receiver) = losesResponse ? (leader, follower) : (follower, leader)
+        let path = world.network.path(from: sender.processIndex, to: receiver.processIndex)
         world.network.paths[path].loss = 10_000
         client.startProbe(RecoveryProbe(of: client.label, allowsGrants: false), world)
         world.run(for: .milliseconds(50))
         world.network.paths[path].loss = 0
         #expect(follower.running?.replica.forwardedRequestCount == 1)
 
-        if !isLossKnown { world.statistics.lostPackets = 0 }
+        if !isLossKnown { follower.lostRequestCount = 0 }
         RecoveryPhase(world: world, stepTimeout: RecoveryProbe.requestTimeout / 2).checkNothingInFlight()
         #expect(world.violations.map(\.property) == (isLossKnown ? [] : [24]))
     }

@@ -267,23 +267,32 @@ struct RecoveryPhase {
         guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
         // All healed nodes must also apply what is committed only now, such as a new leader's first entry.
         let core = core
-        let isQuiet = { [world] in
-            world.workInFlight.isEmpty
-                && core.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
+        let isApplied = { [world] in core.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
         }
+        let isQuiet = { [world] in world.workInFlight.isEmpty && isApplied() }
         guard !world.run(for: stepTimeout, until: isQuiet), world.violations.isEmpty else { return }
-        // Unlike TCP, a simulated connection can lose a frame and stay open. If that was a forwarded request or its
-        // response, the follower waits for the timeout of the request.
-        let forwardingNodes = core.count { ($0.running?.replica.forwardedRequestCount ?? 0) > 0 }
-        let isOnlyForwarding = forwardingNodes > 0 && forwardingNodes == world.workInFlight.count
-        if isOnlyForwarding, world.statistics.lostPackets > 0 {
-            guard !world.run(for: ReplicaLimits.forwardingTimeout, until: isQuiet), world.violations.isEmpty else {
-                return
+        var waited = stepTimeout
+        if areOnlyLostRequestsInFlight {
+            // A pulse may be on its way, but a node that lags behind gets no more time than that takes.
+            if world.run(for: .seconds(1), until: isApplied) {
+                waited = waited + ReplicaLimits.forwardingTimeout
+                if world.run(for: ReplicaLimits.forwardingTimeout, until: isQuiet) { return }
             }
+            guard world.violations.isEmpty else { return }
         }
         let unfinishedWork =
             world.workInFlight.isEmpty ? "the nodes have different states" : world.workInFlight.joined(separator: ", ")
-        world.violate(24, by: "the cluster", unfinishedWork, "there were no requests for \(stepTimeout)")
+        world.violate(24, by: "the cluster", unfinishedWork, "there were no requests for \(waited)")
+    }
+
+    /// Unlike TCP, a simulated connection can lose a frame and stay open. If that was a forwarded request or its
+    /// response, the follower waits for the timeout of the request.
+    private var areOnlyLostRequestsInFlight: Bool {
+        let waitingNodes = core.count {
+            let count = $0.running?.replica.forwardedRequestCount ?? 0
+            return count > 0 && count <= $0.lostRequestCount
+        }
+        return waitingNodes > 0 && waitingNodes == world.workInFlight.count
     }
 
     private mutating func expect(_ what: String, within time: Nanoseconds? = nil, _ condition: () -> Bool) {

@@ -51,6 +51,24 @@ struct StalledSnapshotTests {
         #expect(follower.node.replica.violations() == [])
     }
 
+    @Test func snapshotOvertakenDuringItsLastSyncIsDiscarded() throws {
+        var follower = try followerWithPartialSnapshot()
+        follower.node.delaysEffect = { if case .syncDirectory = $0 { true } else { false } }
+        follower.sendSnapshot(from: 500)
+        let renameSync = try #require(follower.node.delayedEffects.last)
+        follower.node.delaysEffect = { _ in false }
+        follower.sendHeartbeat(feeding: .max, endsTurn: false)
+        let (completion, _) = follower.node.disk.perform(renameSync, bytes: [])
+        follower.node.replica.diskCompleted(completion, now: follower.node.now)
+        follower.node.runTurn()
+        follower.runSeconds(1, leading: true)
+        #expect(follower.node.replica.marks.contains(.snapshotDiscarded))
+        #expect(!follower.node.replica.marks.contains(.snapshotInstalled))
+        #expect(follower.node.replica.machine.digest == follower.ahead.replica.machine.digest)
+        #expect(try follower.createsSnapshots())
+        #expect(follower.node.replica.violations() == [])
+    }
+
     @Test func newLeaderAbandonsItsIncomingSnapshot() throws {
         var follower = try followerWithPartialSnapshot()
         follower.runSeconds(10, leading: false)

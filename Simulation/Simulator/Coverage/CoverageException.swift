@@ -32,6 +32,7 @@ package struct CoverageException: Hashable, Sendable {
         + rare(5_000, ["replica.frameTimedOut"], "part of a packet must be delayed longer than most faults last")
         + rare(50_000, ["replica.watchRefused"], "the plan must lower the limit on watches, and clients must reach it")
         + rare(50_000, ["replica.readPaused"], "a read must be confirmed while its connection is under backpressure")
+        + rare(50_000, ["replica.snapshotDiscarded"], "a snapshot must become unnecessary while it is being synced")
         + rare(5_000, ["machine.grantDeferred"], "an entry must free two slots while two clients wait for them")
         + rare(5_000, ["journal.readDamaged"], "a running node must read damaged data")
         + rare(5_000, ["journal.readFailed"], "the failing read must be that of a running node")

@@ -83,6 +83,26 @@ struct QuietClientTests {
         #expect(scene.harness.losses(of: scene.lease).isEmpty)
     }
 
+    /// A follower with a stalled disk forwards renewals, so the client has no reason to leave it.
+    @Test func outdatedFollowerForwardsEachReadOfAnAssignment() throws {
+        var scene = try Scene()
+        let (leader, read) = (scene.others[0], AssignmentRequest(group: "orders", knownVersion: 7))
+        _ = try scene.harness.core.getAssignment(read, wait: .seconds(60), now: scene.harness.now)
+        scene.harness.turn()
+        var forwarded: [Bool] = []
+        scene.run(.seconds(19)) { harness, request in
+            guard request.operation == .assignment else { return Scene.extend(&harness, request) }
+            forwarded.append(request.isForwardable)
+            guard request.isForwardable else { return harness.notLeader(request, leader) }
+            var frame: [UInt8] = []
+            AssignmentResponse(metadata: ReadMetadata(index: LogIndex(20)), version: 7, content: .unchanged)
+                .encodeFrame(harness.makeHeader(request, .assignment), into: &frame)
+            harness.receive(request.connection, frame)
+        }
+        #expect(forwarded == (0..<10).flatMap { _ in [false, true] })
+        #expect(scene.harness.dials.count == 1)
+    }
+
     /// The node may know no leader, name one that it cannot reach, or say nothing.
     @Test(arguments: [1, 15] as [Int64], 0..<3) func uselessNodeIsLeftInTime(ttl: Int64, failure: Int) throws {
         var scene = try Scene(ttl: .seconds(ttl))

@@ -145,6 +145,25 @@ struct ForwardingTests {
         #expect(forwarded.isEmpty && responses.map(\.kind) == [.notLeader])
     }
 
+    @Test(arguments: [WorkerID(1), nil]) func assignmentsAreForwardedWithRoomForAllPartitions(worker: WorkerID?) throws
+    {
+        var scene = try Scene()
+        var body: [UInt8] = []
+        AssignmentRequest(group: "orders", worker: worker).encode(into: &body)
+        for number: UInt64 in 1...10 { scene.ask(.assignment, body, correlation: number) }
+        #expect(try scene.take().forwarded.count == 10)
+        #expect(scene.follower.node.replica.forwardedByteCount > 10 * 4_096 * (worker == nil ? 12 : 2))
+    }
+
+    @Test func outdatedFollowerRedirectsAnAssignment() throws {
+        var scene = try Scene()
+        var body: [UInt8] = []
+        AssignmentRequest(group: "orders").encode(into: &body)
+        scene.follower.node.time += 2_000_000_000
+        scene.ask(.assignment, body, isForwardable: false)
+        #expect(try scene.take().responses.map(\.kind) == [.notLeader])
+    }
+
     @Test func lostLeaderConnectionMakesTheAttemptUnknown() throws {
         var scene = try Scene()
         scene.ask()

@@ -114,6 +114,14 @@ struct ReadLimitTests {
         #expect(try node.takeResponses().count == 8 - first && node.replica.pendingReadCount == 0)
     }
 
+    @Test(arguments: [false, true]) func assignmentIsRefusedUnderBackpressure(hasBackpressure: Bool) throws {
+        var node = try nodeWithManyLeases()
+        var body: [UInt8] = []
+        AssignmentRequest(group: "orders").encode(into: &body)
+        node.replica.setBackpressure(on: node.client, hasBackpressure)
+        #expect(try node.request(.assignment, body)?.header.kind == (hasBackpressure ? .refused : .assignment))
+    }
+
     @Test func slowReaderIsDisconnected() throws {
         var node = try nodeWithManyLeases()
         node.replica.setBackpressure(on: node.client, true)

@@ -108,7 +108,7 @@ struct RightsTests {
         #expect(try denial(read(from: applied)).code == "denied")
         try expectNotReady(read(from: applied.next))
         follower.node.time += 2_000_000_000
-        try expectNotReady(read(from: applied))
+        #expect(try read(from: applied).header.kind == .notLeader)
     }
 
     /// A follower may lack the first rule for a caller. Status and metrics need no rule, and must work without a leader.

@@ -30,6 +30,8 @@ extension ClientCore {
             guard isNewest else { return }
             let askAgainAt = Swift.min(requests[index].waitEndsAt, nextFollowTime)
             (requests[index].deadline, requests[index].failures) = (askAgainAt + requests[index].responseTimeout, 0)
+            // A node that has redirected the read may have caught up by then, and a forwarded read gets no notice.
+            (requests[index].allowsStale, requests[index].redirects) = (true, 0)
             requests.awaitNotice(index, until: askAgainAt)
         case .unchanged, .worker, .group: complete(index, with: .done(.assignment(response)))
         }

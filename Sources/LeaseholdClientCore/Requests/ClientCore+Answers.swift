@@ -154,7 +154,9 @@ extension ClientCore {
             return handleFailedRenewal(index, isRisk: false, at: context.now)
         }
         // A forwarded request waits for a node that knows the leader. It is not sent again before.
-        if requests[index].redirects <= ClientLimits.freeRedirects, connections.leader != nil || wasForwarded {
+        if requests[index].redirects <= ClientLimits.freeRedirects,
+            connections.leader != nil || wasForwarded || connections.hasRoute(now: context.now)
+        {
             requests.makeReady(index)
         } else {
             retry(index, at: context.now)

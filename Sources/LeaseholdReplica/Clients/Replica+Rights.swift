@@ -84,9 +84,9 @@ extension Replica {
                 for: .deniedWatch(requester.correlation, name: request.text.copiedBytes, ticket))
         }
         if operation == .assignment, let request = try? AssignmentRequest(decoding: body),
-            let refusal = refusal(ofLocalReadAt: request.minIndex, now: now)
+            refuseIfBehind(request, requester, now: now)
         {
-            return refuseRequest(requester, with: refusal)
+            return
         }
         guard isServedByEveryNode(operation, body) else {
             return addRead(.denial(error, isOfRead: operation != .command), from: requester, as: principal, now: now)
@@ -118,6 +118,7 @@ extension Replica {
         case .get: if let request = try? GetRequest(decoding: body) { request.stale } else { true }
         case .list: if let request = try? ListRequest(decoding: body) { request.stale } else { true }
         case .records: (try? RecordsRequest(decoding: body))?.isStale ?? true
+        case .assignment: true
         default: !operation.isForwardable
         }
     }

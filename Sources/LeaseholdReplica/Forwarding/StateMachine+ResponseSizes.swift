@@ -10,6 +10,12 @@ extension StateMachine {
         -> Int
     {
         if operation == .list || operation == .jobs { return ReplicaLimits.forwardedPageBytes }
+        if operation == .assignment, let request = try? AssignmentRequest(decoding: body) {
+            // A node forwards this when its state and its rules are outdated. Only a group with hundreds of workers
+            // exceeds a page, at most eightfold. That makes 8 MiB in flight, a quarter of the limit for a peer.
+            if request.worker == nil { return ReplicaLimits.forwardedPageBytes }
+            return ReplicaLimits.forwardedResponseBytes + Limits.partitionsPerGroup * MemoryLayout<UInt16>.size
+        }
         // The estimate decides whether the request is refused. It must not reveal the size of a lease (or whether there
         // is one) to a client that may not read it.
         guard isAllowed else { return ReplicaLimits.forwardedResponseBytes }

@@ -289,7 +289,7 @@ extension Replica {
     }
 
     /// Whether the request was forwarded by a follower. Then the response shares its connection with consensus.
-    private func isForwarded(_ requester: Requester) -> Bool {
+    func isForwarded(_ requester: Requester) -> Bool {
         if case .peer = sessions[requester.connection]?.role { return true }
         return false
     }

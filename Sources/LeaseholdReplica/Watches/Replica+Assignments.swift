@@ -2,10 +2,13 @@ internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdWire
+internal import Raft
 
 /// Reads of partition groups that wait for a change.
 ///
-/// An assignment is only advice, so every node serves it from the entries that it has applied.
+/// An assignment is only advice, so every current node serves it from the entries that it has applied. A follower that
+/// is behind redirects to the leader, and forwards the next attempt. Its clients would not leave it on their own: even
+/// with a stalled disk, it forwards their renewals.
 extension Replica {
     /// Responds with an assignment, unless the client has it. Then it responds again when the group changes.
     /// - Complexity: O(partitions + members), which counts against the principal's share of local reads.
@@ -20,9 +23,8 @@ extension Replica {
             return refuseInvalidRequest(requester, with: .nameInvalid)
         }
         let metadata = ReadMetadata(index: appliedIndex, staleness: staleness(at: now))
-        if let refusal = refusal(ofLocalReadAt: request.minIndex, now: now) {
-            return refuseRequest(requester, with: refusal)
-        }
+        if refuseIfBehind(request, requester, now: now) { return }
+        if hasBackpressure(requester.connection) { return refuseSlowReader(requester) }
         guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else { return }
         var examinedClaims = 0
         var content: AssignmentResponse.Content =
@@ -32,14 +34,26 @@ extension Replica {
                 .group(machine.group(named: group, examinedClaims: &examinedClaims))
             }
         let (version, byteCount) = content.version()
-        if version == request.knownVersion {
-            content = .unchanged
+        if version == request.knownVersion { content = .unchanged }
+        // A follower passes on only one response. Its client learns of a change when it asks again.
+        if content == .unchanged, !isForwarded(requester) {
             watches.groupFollowers.add(
                 requester, ownedBy: ticket.owner, of: group, wantsOwners: request.worker == nil, now: now.monotonic)
         }
         respond(to: requester, with: AssignmentResponse(metadata: metadata, version: version, content: content))
         ticket.units = ReplicaLimits.assignmentBytes + byteCount + examinedClaims * ReplicaLimits.readBytesPerClaim
         admission.take(ticket)
+    }
+
+    /// Refuses or redirects a request for which this node's state is too old. Returns whether it has done so.
+    mutating func refuseIfBehind(_ request: AssignmentRequest, _ requester: Requester, now: TimeReading) -> Bool {
+        guard let refusal = refusal(ofLocalReadAt: request.minIndex, now: now) else { return false }
+        if refusal.scope == .node, !raft.isLeader {
+            respondNotLeader(to: requester)
+        } else {
+            refuseRequest(requester, with: refusal)
+        }
+        return true
     }
 
     /// Responds to the requests that follow the groups which the last applied entry has changed.

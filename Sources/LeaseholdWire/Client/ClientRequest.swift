@@ -52,9 +52,9 @@ package import LeaseholdBase
     package var isForwardable: Bool {
         switch self {
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
-            .bearerTokens, .readIndex, .checkCaller, .records, .jobs:
+            .bearerTokens, .readIndex, .checkCaller, .records, .jobs, .assignment:
             true
-        case .status, .snapshot, .watch, .cancelWatch, .followClaims, .assignment: false
+        case .status, .snapshot, .watch, .cancelWatch, .followClaims: false
         }
     }
 }

@@ -7,7 +7,9 @@ enum ReinstallCheck {
     static func checkAtEnd(of world: World) {
         guard !world.hasWallJumps, !world.nodes.isEmpty else { return }
         let node = world.nodes[world.checks.automation.creator]
-        let now = node.reading(at: world.now)
+        var now = node.reading(at: world.now)
+        // Healing corrects the clocks during a bootstrap. The guarantee does not cover a clock that was set back.
+        now.wall = max(now.wall, world.clock(of: node.processIndex).reading(at: world.now).wall)
         let member = Member(id: node.id, peerAddress: "new:7501", clientAddress: "new:7401", incarnation: .unknown)
         var bootstrap = Bootstrap(
             configuration: BootstrapConfiguration(id: node.id, incarnation: Incarnation(1), listed: [member]),

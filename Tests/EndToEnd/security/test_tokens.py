@@ -267,7 +267,12 @@ def test_node_that_was_stopped_accepts_a_new_token_and_refuses_a_revoked_one(sta
         assert result["unconfirmed_nodes"] == [follower.id], "nodes that have not confirmed the revocation"
     finally:
         os.kill(follower.pid, signal.SIGCONT)
-    client(cluster, old_secret, follower.client_address).failure(77, "unauthenticated", "acquire", "jobs/stolen")
+    revoked = client(cluster, old_secret, follower.client_address)
+    # If the node applies the revocation while the acquire is in flight, it closes the connection: the outcome is unknown.
+    status, _, error = revoked.run("acquire", "jobs/stolen", "--ttl", "2m")
+    assert status in (76, 77), error
+    cluster.agree()
+    revoked.failure(77, "unauthenticated", "acquire", "jobs/stolen")
     assert verdict(follower, secret) is None, "refusal of a new token"
     assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked token"
 

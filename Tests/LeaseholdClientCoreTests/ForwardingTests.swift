@@ -47,6 +47,17 @@ struct ForwardingTests {
         #expect(harness.results.count == 1 && harness.core.counts.forwarded == 1)
     }
 
+    @Test func readThatIsRedirectedToAnUnreachableLeaderIsForwardedWithoutBackoff() throws {
+        var (harness, _) = try follower()
+        #expect(refuseDials(&harness, for: .milliseconds(1)) == 1)
+        _ = try harness.core.getAssignment(AssignmentRequest(group: "orders"), wait: .zero, now: harness.now)
+        harness.turn()
+        let request = try #require(harness.takeRequests().first)
+        #expect(!request.isForwardable)
+        harness.notLeader(request, 2)
+        #expect(harness.takeRequests().map(\.isForwardable) == [true])
+    }
+
     /// A firewall drops packets silently. Requests wait for 100 ms, not for the dial timeout.
     @Test func unresponsiveLeaderDelaysForwardingOnlyBriefly() throws {
         var (harness, connection) = try follower()

@@ -256,24 +256,46 @@ struct ForwardingTests {
         #expect(!scene.sent.contains { $0.kind == .forwardedRequest })
     }
 
-    @Test func leaderServesForwardedCommands() throws {
-        var node = try SingleNode()
+    /// Delivers a request from a follower. Afterwards, `takeResponses` reads what the node sends to that follower.
+    private func forward(_ operation: RequestOperation, _ body: [UInt8], to node: inout SingleNode) {
         let peer = ConnectionID(slot: 7, generation: 1)
         node.connectPeer(NodeIdentity(node: NodeID(2), incarnation: Incarnation(5)), over: peer)
         node.runTurn()
+        var frame: [UInt8] = []
+        _ = ForwardedRequest.encodeFrame(
+            operation, body: body.span.bytes, as: RawSpan(), correlation: CorrelationID(9), timeout: .seconds(5),
+            into: &frame)
+        _ = node.replica.received(peer, frame.span.bytes, now: node.now)
+        node.client = peer
+        node.runTurn()
+    }
+
+    /// A follower passes on only one response, so a notice would be wasted.
+    @Test func onlyADirectReadOfAnAssignmentWaitsForANotice() throws {
+        var node = try SingleNode()
+        let client = node.client
+        var body: [UInt8] = []
+        AssignmentRequest(group: "orders").encode(into: &body)
+        let first = try #require(try node.request(.assignment, body))
+        let version = try AssignmentResponse(decoding: first.body.span.bytes).version
+        body = []
+        AssignmentRequest(group: "orders", knownVersion: version).encode(into: &body)
+        forward(.assignment, body, to: &node)
+        #expect(try node.takeResponses().map(\.header.kind) == [.assignment])
+        #expect(node.replica.watches.groupFollowers.isEmpty == true)
+        node.client = client
+        _ = try node.request(.assignment, body)
+        #expect(node.replica.watches.groupFollowers.isEmpty == false)
+    }
+
+    @Test func leaderServesForwardedCommands() throws {
+        var node = try SingleNode()
         let request = RequestID(instance: ClientInstance(33), sequence: RequestSequence(1))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime)
         var command: [UInt8] = []
         Command(header, .acquire(Acquire(name: "jobs/a", holder: "far:1", ttl: .seconds(5)))).encode(into: &command)
-        var frame: [UInt8] = []
-        _ = ForwardedRequest.encodeFrame(
-            .command, body: command.span.bytes, as: RawSpan(), correlation: CorrelationID(9), timeout: .seconds(5),
-            into: &frame)
-        _ = node.replica.received(peer, frame.span.bytes, now: node.now)
-        // From here on, `takeResponses` reads what the node sends to the follower.
-        node.client = peer
-        node.runTurn()
+        forward(.command, command, to: &node)
         let responses = try node.takeResponses()
         #expect(responses.map(\.header.correlation) == [CorrelationID(9)])
         guard case .acquired(_, .holding)? = try responses.first?.outcome().0 else {

@@ -46,7 +46,8 @@ package struct AssignmentRequest: Hashable, Sendable {
 ///     | metadata | version u64 | kind u8 | assignment or group | optional …
 package struct AssignmentResponse: Hashable, Sendable {
     package enum Content: Hashable, Sendable {
-        /// The client has the current version. The node responds again when the group changes.
+        /// The client has the current version. The node responds again when the group changes, unless the request was
+        /// forwarded.
         case unchanged
         /// That second response. The client asks again.
         case notice

@@ -1,6 +1,7 @@
 """Clients that cannot reach the leader, and clients behind a load balancer."""
 
 import contextlib
+import subprocess
 
 import pytest
 
@@ -61,3 +62,41 @@ def test_commands_succeed_through_a_load_balancer(cluster):
             CommandLine(cluster.binary, address).value(GRANT, "acquire", f"balanced/{number}", "--timeout", "5s")
             times.append(boot_time() - began)
     say(f"a command through the load balancer took {milliseconds(percentile(times, 0.5))} (median)")
+
+
+@contextlib.contextmanager
+def delayed_syncs(node, delay):
+    """Delays each sync of a running node. Yields the lines of the trace."""
+    words = f"strace -f -e trace=fdatasync -e inject=fdatasync:delay_enter={delay} -p {node.pid}"
+    tracer = processes.start(words.split(), stderr=subprocess.PIPE, text=True)
+    try:
+        assert "attached" in tracer.stderr.readline()
+        yield tracer.stderr
+    finally:
+        tracer.kill()
+        tracer.wait(timeout=10)
+
+
+@pytest.mark.nightly
+def test_worker_gets_its_partitions_through_a_follower_with_a_stalled_disk(cluster, line):
+    leader = cluster.leader()
+    follower, other = (node for node in cluster.running if node is not leader)
+    leader.relay.close()
+    other.relay.close()
+    direct = CommandLine(cluster.binary, socket_of(leader))
+    # Only after a slow sync does a node sync on another thread. Before that, a stall would silence it.
+    with delayed_syncs(follower, "200ms") as trace:
+        direct.value(GRANT, "acquire", "reach/slow")
+        assert any("DELAYED" in row for row in trace)
+    with delayed_syncs(follower, "90s"):
+        # The follower applies entries until the leader stops sending, after 256 unacknowledged messages.
+        direct.value(None, "bench", "--workload", "acquire", "--connections", "1", "--count", "300")
+        token = int(direct.value(GRANT, "acquire", "reach/stalled")["token"])
+        processes.start([line.binary, "run", "orders", "--partitions", "2", "--", "sleep", "60"], env=line.environment)
+        wait_for(
+            lambda: all(direct.value(None, "get", f"orders/{number}")["holders"] for number in range(2)),
+            20,
+            "an owner for each partition",
+            interval=0.1,
+        )
+        assert follower.status(timeout=10)["applied"] < token, "the follower must have been behind all the time"

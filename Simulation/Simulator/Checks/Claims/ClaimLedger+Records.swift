@@ -16,7 +16,8 @@ extension ClaimLedger {
         }
         if let named = write.namedClaim {
             guard let (lease, claimIndex) = locate(named.id), leases[lease].name == named.name,
-                case let claim = leases[lease].claims[claimIndex], !claim.isWaiting, claim.deadline > entry.logTime
+                case let claim = leases[lease].claims[claimIndex], claim.deadline > entry.logTime,
+                !claim.isWaiting || isGranted(named.id, before: write)
             else { return findings.add(35, by: entry.label, "\(action) for claim \(named.id)", "it is not a holder") }
             return checkOwner(of: claim, header.principal, entry, "\(action) for", &findings)
         }
@@ -26,6 +27,17 @@ extension ClaimLedger {
             })
         else { return }
         findings.add(35, by: entry.label, "\(action) without a claim", "claim \(holder.claim) holds the lease")
+    }
+
+    /// Whether the entry has granted a claim before it changed the record. A write first records the expirations of its
+    /// lease, which can make a waiter the holder.
+    private func isGranted(_ claim: ClaimID, before write: RecordWrite) -> Bool {
+        let change = output.events.lastIndex {
+            if case .record = $0.kind { output.name(of: $0) == write.name } else { false }
+        }
+        return output.events[..<(change ?? output.events.endIndex)].contains {
+            $0.kind == .granted && $0.claimID == claim
+        }
     }
 
     /// Records how a write has extended claims.

@@ -31,8 +31,12 @@ struct RecordWriteCheckTests {
         #expect(findings.violations.isEmpty)
     }
 
-    @Test mutating func writeOfAWaiterWithoutAGrantIsAViolation() {
-        ledger.checkWrite(write, ClaimFixture.makeHeader(3), ClaimFixture.entry(3, 6_000), &findings)
+    @Test mutating func grantDoesNotExcuseTheWriteOfAnotherWaiter() {
+        apply(.acquire(Acquire(name: "a", holder: "z", ttl: .seconds(60), wait: .forever)), ClaimFixture.entry(3, 0))
+        apply(.writeRecord(write), ClaimFixture.entry(4, 6_000))
+        #expect(findings.violations.isEmpty)
+        let other = RecordWrite(name: "a", content: [1], claim: .keep(ClaimID(3)))
+        ledger.checkWrite(other, ClaimFixture.makeHeader(4), ClaimFixture.entry(4, 6_000), &findings)
         #expect(findings.violations.map(\.property) == [35])
     }
 }

@@ -124,9 +124,7 @@ let impure: [Target] = [
         dependencies: [
             "LeaseholdBase", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdSystem", "Leasehold",
         ], swiftSettings: strict + returnsSpans),
-    .target(
-        name: "CommandLineToolkit", dependencies: ["LeaseholdBase"], path: "Tools/command-line",
-        swiftSettings: strict),
+    .target(name: "CommandLineToolkit", dependencies: ["LeaseholdBase"], swiftSettings: strict),
     .executableTarget(
         name: "LeaseholdCommand",
         dependencies: [
@@ -134,7 +132,7 @@ let impure: [Target] = [
             "LeaseholdJournal",
             "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdReports", "LeaseholdSystem", "LeaseholdServer",
             "Leasehold", "LeaseholdGateway",
-        ], path: "Tools/leasehold", swiftSettings: strict, linkerSettings: withoutOrigin),
+        ], swiftSettings: strict, linkerSettings: withoutOrigin),
     .executableTarget(
         name: "LeaseholdExamples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker", "server"],
         swiftSettings: relaxed),

@@ -89,7 +89,7 @@ struct DispatcherTests {
 
     /// A command that is declared, but in no group, can neither be found nor run.
     @Test func everyCommandIsInOneGroup() throws {
-        let folder = URL(filePath: #filePath).appending(path: "../../../Tools/leasehold").standardized
+        let folder = URL(filePath: #filePath).appending(path: "../../../Sources/LeaseholdCommand").standardized
         var declaredCount = 0
         for path in try FileManager.default.subpathsOfDirectory(atPath: folder.path) where path.hasSuffix(".swift") {
             let text = try String(contentsOf: folder.appending(path: path), encoding: .utf8)

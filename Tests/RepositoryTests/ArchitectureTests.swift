@@ -32,7 +32,7 @@ struct ArchitectureTests {
     /// The targets below `Sources` and their dependencies, as `Package.swift` declares them.
     static func dependencies(in package: String) throws -> [String: Set<String>] {
         let target = try NSRegularExpression(
-            pattern: #"\.target\(\s*name: "(\w+)"(?:,\s*dependencies: \[([^\]]*)\])?"#)
+            pattern: #"\.(?:target|executableTarget)\(\s*name: "(\w+)"(?:,\s*dependencies: \[([^\]]*)\])?"#)
         var dependencies: [String: Set<String>] = [:]
         for match in target.matches(in: package, range: NSRange(package.startIndex..., in: package)) {
             guard let name = Range(match.range(at: 1), in: package) else { continue }

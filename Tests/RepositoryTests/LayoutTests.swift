@@ -64,7 +64,7 @@ struct LayoutTests {
     }
 
     @Test func productionCodeDoesNotImportFoundation() throws {
-        for file in try Self.files(below: ["Sources", "Tools/command-line", "Tools/leasehold"]) {
+        for file in try Self.files(below: ["Sources"]) {
             let found = try Code(path: file).locations(matching: #"\bimport (Foundation|Dispatch)"#)
             #expect(found.isEmpty, "\(found)")
         }

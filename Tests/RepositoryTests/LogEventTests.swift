@@ -7,7 +7,7 @@ struct LogEventTests {
     private static func loggedEvents() throws -> [String: Set<String>] {
         let expression = try NSRegularExpression(pattern: #"\.(info|warning|error),\s*"([a-z_]+)""#)
         var events: [String: Set<String>] = [:]
-        for file in try Repository.files(below: "Sources") + Repository.files(below: "Tools/leasehold") {
+        for file in try Repository.files(below: "Sources") {
             let text = try Repository.text(file)
             for match in expression.matches(in: text, range: NSRange(text.startIndex..., in: text)) {
                 guard let level = Range(match.range(at: 1), in: text), let event = Range(match.range(at: 2), in: text)

@@ -34,12 +34,9 @@ struct TextTests {
     ]
 
     @Test func noCodeTreatsTextAsCharacters() throws {
-        let folders = ["Tools/leasehold": "LeaseholdCommand", "Tools/command-line": "CommandLineToolkit"]
-        var objects: [String] = []
-        for source in try (["Sources"] + folders.keys).flatMap({ try Repository.files(below: $0) }) {
+        let objects = try Repository.files(below: "Sources").map { source in
             let parts = source.components(separatedBy: "/")
-            objects.append(
-                ".build/debug/\(folders["\(parts[0])/\(parts[1])"] ?? parts[1]).build/\(parts[parts.count - 1]).o")
+            return ".build/debug/\(parts[1]).build/\(parts[parts.count - 1]).o"
         }
         for offence in try Self.offences(in: objects) { Issue.record("\(offence)") }
     }

@@ -44,7 +44,7 @@ let lineTablesOnly: [SwiftSetting] = [
 
 /// The program loads no library from its own folder. Packages that depend on the libraries are not affected.
 let withoutOrigin: [LinkerSetting] = [
-    .unsafeFlags(["-ld-path=\(Context.packageDirectory)/Tools/link-without-origin"], .when(platforms: [.linux]))
+    .unsafeFlags(["-ld-path=\(Context.packageDirectory)/Tools/scripts/link-without-origin"], .when(platforms: [.linux]))
 ]
 
 let forTests = relaxed + quickDebugBuild + lineTablesOnly
@@ -142,7 +142,7 @@ let impure: [Target] = [
         name: "LeaseholdInstructions",
         dependencies: [
             "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdTesting",
-        ], path: "Tools/instructions/nodes", swiftSettings: relaxed),
+        ], path: "Tools/benchmarks/instructions/nodes", swiftSettings: relaxed),
     .executableTarget(
         name: "LeaseholdDriver", dependencies: ["Leasehold"], path: "Tests/EndToEnd/conformance/drivers/swift",
         swiftSettings: relaxed),

@@ -26,7 +26,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: Tools/nightly nightly
+      - run: Tools/scripts/nightly nightly
       - name: Keep the logs, replay files and findings
         if: failure()
         uses: actions/upload-artifact@v4

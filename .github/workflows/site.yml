@@ -27,7 +27,7 @@ jobs:
       - run: apt-get update && apt-get install -y --no-install-recommends python3-pip
       - id: pages
         uses: actions/configure-pages@v5
-      - run: Tools/documentation
+      - run: Tools/scripts/documentation
         env:
           SITE_URL: ${{ steps.pages.outputs.base_url }}
       - uses: actions/upload-pages-artifact@v4

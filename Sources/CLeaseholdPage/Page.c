@@ -11,7 +11,7 @@ const uint8_t *const leasehold_page = page;
 const size_t leasehold_page_size = sizeof page;
 
 // Only the script and the styles of the page itself can run. Trusted Types forbid the script to create HTML from text.
-// Tools/live-page/policy updates the hashes.
+// Tools/scripts/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
     "script-src 'sha256-tJp32oOTZRicscKvlP69nqzUeVU1eaYNfrAbDRIRfnk='; "

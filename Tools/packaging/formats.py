@@ -67,7 +67,7 @@ def installed_files(release, zsh_folder):
     for name, page in manual_pages(release).items():
         entries[f"share/man/man1/{name}.1.gz"] = Entry(compress(page.encode()))
     for name in ("alerts.yml", "dashboard.json"):
-        entries[f"share/leasehold/{name}"] = copy_of(TOP / "Tools/monitoring" / name)
+        entries[f"share/leasehold/{name}"] = copy_of(TOP / "Tools/packaging/monitoring" / name)
     return entries
 
 

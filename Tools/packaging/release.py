@@ -56,7 +56,9 @@ class Checkout:
         self.commit = git("describe", "--always", "--abbrev=12", "--exclude=*", "--dirty=-modified")
         #: The time of every packaged file, so that a second build gives the same bytes.
         self.time = int(git("log", "-1", "--format=%ct"))
-        self.version = re.search(r'let version = "(.*)"', (TOP / "Sources/LeaseholdCommand/Commands/Dispatcher.swift").read_text())[1]
+        self.version = re.search(
+            r'let version = "(.*)"', (TOP / "Sources/LeaseholdCommand/Commands/Dispatcher.swift").read_text()
+        )[1]
         if tag not in (None, f"v{self.version}"):
             raise PackagingError(f"the tag is {tag}, but the program has version {self.version}: change Dispatcher.version")
 

@@ -19,7 +19,7 @@ from harness.paths import TOP
 from harness.ports import free_base
 from harness.timing import wait_for
 
-FILES = TOP / "Tools/monitoring"
+FILES = TOP / "Tools/packaging/monitoring"
 PAGE = TOP / "Tools/manual/operate/metrics.md"
 
 

@@ -89,7 +89,7 @@ def test_own_issuer_replaces_the_ca(render):
 
 
 def test_alerts_and_dashboard_are_those_of_the_project(render, yaml):
-    objects, folder = render(EVERYTHING), TOP / "Tools/monitoring"
+    objects, folder = render(EVERYTHING), TOP / "Tools/packaging/monitoring"
     assert objects["PrometheusRule/leasehold"]["spec"] == yaml.safe_load((folder / "alerts.yml").read_text())
     assert objects["ConfigMap/leasehold-dashboard"]["data"]["leasehold.json"] == (folder / "dashboard.json").read_text()
 

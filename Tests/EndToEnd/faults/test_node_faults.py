@@ -1,4 +1,4 @@
-"""Holders and standbys of three kinds of clients during 100 faults of one node. `Tools/nightly` runs this."""
+"""Holders and standbys of three kinds of clients during 100 faults of one node. `Tools/scripts/nightly` runs this."""
 
 import collections
 import contextlib

@@ -1,4 +1,4 @@
-"""Two clients of the SDK under load for minutes, while the leader is killed repeatedly. `Tools/nightly` runs it."""
+"""Two clients of the SDK under load for minutes, while the leader is killed repeatedly. `Tools/scripts/nightly` runs it."""
 
 import json
 import subprocess

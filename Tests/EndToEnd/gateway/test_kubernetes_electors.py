@@ -1,4 +1,4 @@
-"""Unmodified electors of client-go, Python and Java. Building client-go takes minutes, so `Tools/nightly` runs this."""
+"""Unmodified electors of client-go, Python and Java. Building client-go takes minutes, so `Tools/scripts/nightly` runs this."""
 
 import contextlib
 import http.client

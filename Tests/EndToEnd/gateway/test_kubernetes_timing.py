@@ -1,4 +1,4 @@
-"""The rules of the Lease API that depend on time. They take two minutes, so `Tools/nightly` runs this."""
+"""The rules of the Lease API that depend on time. They take two minutes, so `Tools/scripts/nightly` runs this."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/nightly` runs it."""
+"""The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/scripts/nightly` runs it."""
 
 import subprocess
 import time

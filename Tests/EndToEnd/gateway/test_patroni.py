@@ -1,4 +1,4 @@
-"""Patroni with its Consul store and two PostgreSQL servers. It takes minutes, so `Tools/nightly` runs this."""
+"""Patroni with its Consul store and two PostgreSQL servers. It takes minutes, so `Tools/scripts/nightly` runs this."""
 
 import contextlib
 import json

@@ -1,1 +1,1 @@
-../../../monitoring/alerts.yml
+../../monitoring/alerts.yml

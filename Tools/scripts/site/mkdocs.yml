@@ -1,9 +1,9 @@
-# Tools/documentation builds this site. The navigation comes from the tables in Tools/manual/README.md.
+# Tools/scripts/documentation builds this site. The navigation comes from the tables in Tools/manual/README.md.
 site_name: Leasehold
 site_description: A lease store with fencing tokens
 site_url: !ENV [SITE_URL, ""]
-docs_dir: ../manual
-site_dir: ../../.build/documentation
+docs_dir: ../../manual
+site_dir: ../../../.build/documentation
 use_directory_urls: false
 strict: true
 hooks: [hooks.py]

@@ -3,7 +3,7 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 
-/// The load on the nodes for `Tools/instructions/count`: `leasehold-instructions acquire|renew leader|follower ROUNDS`.
+/// The load on the nodes for `Tools/benchmarks/instructions/count`: `leasehold-instructions acquire|renew leader|follower ROUNDS`.
 ///
 /// In each round, 64 clients send one request each to the leader. Prints the number of counted requests.
 @main struct Workload {

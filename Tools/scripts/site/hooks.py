@@ -9,7 +9,7 @@ import re
 from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File
 
-TOP = pathlib.Path(__file__).resolve().parents[2]
+TOP = pathlib.Path(__file__).resolve().parents[3]
 MANUAL = TOP / "Tools/manual"
 #: The site has DocC's version of this page, which leads to all symbols.
 API_PAGE, API_URL = TOP / "Sources/Leasehold/Leasehold.docc/Leasehold.md", "api.html"
@@ -53,7 +53,7 @@ def on_config(config):
 
 def on_files(files, config):
     for name in ("style.css", "search.js"):
-        files.append(File.generated(config, name, abs_src_path=str(TOP / "Tools/site" / name)))
+        files.append(File.generated(config, name, abs_src_path=str(TOP / "Tools/scripts/site" / name)))
     files.append(File.generated(config, API_URL, content=API_REDIRECT))
     unread = sorted(MANUAL.rglob("*.md"))
     origins.update({site_path(path): path for path in unread})

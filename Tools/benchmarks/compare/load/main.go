@@ -1,4 +1,4 @@
-// Command load gives one lock service the work of the comparison. Tools/compare/run starts it.
+// Command load gives one lock service the work of the comparison. Tools/benchmarks/compare/run starts it.
 //
 // It speaks each protocol itself, with one connection and one request in flight for each client. Client libraries differ
 // widely in cost, and they would take that time from the servers. It never retries: any failure ends the program.

@@ -23,7 +23,7 @@ WORKLOADS = ("acquire", "cycle")
 
 
 def parse_arguments():
-    parser = argparse.ArgumentParser(prog="Tools/compare/run", description=__doc__)
+    parser = argparse.ArgumentParser(prog="Tools/benchmarks/compare/run", description=__doc__)
     parser.add_argument("--leasehold", metavar="PROGRAM", help="the program to measure (default: build it)")
     parser.add_argument("--before", metavar="PROGRAM", help="also measure this earlier build; not for the manual")
     parser.add_argument("--rounds", type=int, default=3, metavar="N", help="turns of each system (default 3)")
@@ -43,7 +43,7 @@ def build_leasehold():
 
 def build_load():
     command = ["go", "build", "-buildvcs=false", "-o", FOLDER / "load"]
-    subprocess.run(command, cwd=TOP / "Tools/compare/load", env=libraries.tool_environment(), check=True)
+    subprocess.run(command, cwd=TOP / "Tools/benchmarks/compare/load", env=libraries.tool_environment(), check=True)
 
 
 def processor_seconds(pids):

@@ -16,7 +16,7 @@ HEADINGS = {
 WORKLOADS = {"acquire": "Acquire", "cycle": "Acquire and release"}
 
 PAGE, CHART = TOP / "Tools/manual/reference/comparison.md", TOP / "Tools/manual/diagrams/comparison.svg"
-BEGIN, END = "<!-- Tools/compare/run --write replaces the text from here. -->", "<!-- To here. -->"
+BEGIN, END = "<!-- Tools/benchmarks/compare/run --write replaces the text from here. -->", "<!-- To here. -->"
 
 
 def median(row, workload, key="per_second"):

@@ -3,7 +3,7 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdTesting
 
-/// Runs a step whose instructions callgrind counts. `Tools/instructions/count` finds the function by its name.
+/// Runs a step whose instructions callgrind counts. `Tools/benchmarks/instructions/count` finds the function by its name.
 @inline(never) @_optimize(none)
 func runCounted(_ step: () -> Void) { step() }
 

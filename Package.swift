@@ -3,6 +3,9 @@
 
 import PackageDescription
 
+/// Set by `Tools/test`. The package then consists of this test target and its dependencies.
+let onlyTestTarget = Context.environment["ONLY_LEASEHOLD_TEST_TARGET"]
+
 /// What every Swift target of this package is compiled with.
 let strict: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
@@ -47,7 +50,8 @@ let withoutOrigin: [LinkerSetting] = [
     .unsafeFlags(["-ld-path=\(Context.packageDirectory)/Tools/scripts/link-without-origin"], .when(platforms: [.linux]))
 ]
 
-let forTests = relaxed + quickDebugBuild + lineTablesOnly
+/// A single target is compiled incrementally, so that an edit recompiles only the files that it affects.
+let forTests = relaxed + lineTablesOnly + (onlyTestTarget == nil ? quickDebugBuild : [])
 
 /// The pure targets, lowest first: each may import those before it and nothing else.
 let pure: [Target] = [
@@ -156,10 +160,14 @@ let everyPureTarget: [Target.Dependency] = [
 
 let simulation: [Target] = [
     .target(
-        name: "Simulator", dependencies: everyPureTarget + ["LeaseholdHTTP", "LeaseholdSystem"],
+        name: "DiskSimulator", dependencies: ["LeaseholdBase", "Raft", "LeaseholdJournal"],
+        path: "Simulation/DiskSimulator", swiftSettings: strict),
+    .target(
+        name: "Simulator", dependencies: everyPureTarget + ["DiskSimulator", "LeaseholdHTTP", "LeaseholdSystem"],
         path: "Simulation/Simulator", swiftSettings: strict + quickDebugBuild),
     .executableTarget(
-        name: "simulate", dependencies: ["CommandLineToolkit", "LeaseholdBase", "LeaseholdSystem", "Simulator"],
+        name: "simulate",
+        dependencies: ["CommandLineToolkit", "LeaseholdBase", "LeaseholdSystem", "DiskSimulator", "Simulator"],
         path: "Simulation/simulate",
         swiftSettings: relaxed + [.enableUpcomingFeature("InternalImportsByDefault")]),
 ]
@@ -180,10 +188,7 @@ let tests: [Target] = [
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdJournalTests",
-        dependencies: [
-            "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdJournal",
-            "Simulator",
-        ],
+        dependencies: ["LeaseholdBase", "Raft", "LeaseholdJournal", "DiskSimulator"],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdReplicaTests",
@@ -191,7 +196,7 @@ let tests: [Target] = [
             "CAllocationCounter", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
             "LeaseholdPeerWire",
             "LeaseholdJournal",
-            "LeaseholdReplica", "Simulator",
+            "LeaseholdReplica", "DiskSimulator", "Simulator",
         ], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdClientCoreTests",
@@ -215,11 +220,12 @@ let tests: [Target] = [
         dependencies: everyPureTarget + ["LeaseholdSystem", "LeaseholdServer"], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdTests",
-        dependencies: everyPureTarget + ["LeaseholdSystem", "LeaseholdServer", "Leasehold", "Simulator"],
+        dependencies: everyPureTarget + ["LeaseholdSystem", "LeaseholdServer", "Leasehold", "DiskSimulator"],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdTestingTests", dependencies: ["Leasehold", "LeaseholdTesting"], swiftSettings: forTests),
-    .testTarget(name: "SimulatorTests", dependencies: everyPureTarget + ["Simulator"], swiftSettings: forTests),
+    .testTarget(
+        name: "SimulatorTests", dependencies: everyPureTarget + ["DiskSimulator", "Simulator"], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdCommandTests",
         dependencies: everyPureTarget + [
@@ -229,7 +235,9 @@ let tests: [Target] = [
     .testTarget(
         name: "SimulateCommandTests", dependencies: ["CommandLineToolkit", "LeaseholdBase", "Simulator", "simulate"],
         swiftSettings: forTests),
-    .testTarget(name: "RepositoryTests", swiftSettings: forTests),
+    // These tests read the object files of everything in `Sources`.
+    .testTarget(
+        name: "RepositoryTests", dependencies: ["LeaseholdCommand", "LeaseholdTesting"], swiftSettings: forTests),
 ]
 
 let package = Package(
@@ -248,3 +256,13 @@ let package = Package(
         .executable(name: "simulate", targets: ["simulate"]),
     ],
     targets: instructions + page + pure + impure + simulation + tests)
+
+if let onlyTestTarget {
+    var needed: Set = [onlyTestTarget]
+    // Each target is listed after its dependencies.
+    for target in package.targets.reversed() where needed.contains(target.name) {
+        for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
+    }
+    package.targets.removeAll { !needed.contains($0.name) }
+    package.products = []
+}

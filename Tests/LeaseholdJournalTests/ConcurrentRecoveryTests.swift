@@ -1,6 +1,6 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
-import Simulator
 import Testing
 
 /// Recovery in a second process that has bypassed the lock, while the node keeps writing.

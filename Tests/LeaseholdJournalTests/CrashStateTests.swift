@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Simulator
 import Testing
 
 /// Enumerates all states that a crash can leave, at every point of small workloads.

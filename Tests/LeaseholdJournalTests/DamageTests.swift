@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Simulator
 import Testing
 
 /// Damage to stored data is reported with file and offset. It is only truncated if no acknowledged data can be

@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Simulator
 import Testing
 
 /// Another process deletes or replaces files that the journal writes to.

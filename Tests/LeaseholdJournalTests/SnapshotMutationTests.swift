@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Simulator
 import Testing
 
 /// Damaged snapshots never cause a trap, whether they are read, received, or found by recovery.

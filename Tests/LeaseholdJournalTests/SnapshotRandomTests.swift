@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Simulator
 import Testing
 
 /// Random operations on local and received snapshots, with power failures at any point.

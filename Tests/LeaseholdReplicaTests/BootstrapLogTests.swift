@@ -1,6 +1,6 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdReplica
-import Simulator
 import Testing
 
 /// What a node logs while it waits for the bootstrap.

@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
-import Simulator
 import Testing
 
 /// File sizes on small volumes.

@@ -1,8 +1,8 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
-import Simulator
 import Testing
 
 /// Clients that connect before the bootstrap.

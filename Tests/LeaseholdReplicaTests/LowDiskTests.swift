@@ -1,10 +1,10 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Simulator
 import Testing
 
 struct LowDiskTests {

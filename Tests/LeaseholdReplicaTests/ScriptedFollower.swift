@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
@@ -6,7 +7,6 @@ import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Simulator
 import Testing
 
 /// A follower. The test plays its leader.

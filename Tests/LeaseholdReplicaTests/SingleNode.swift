@@ -1,4 +1,5 @@
 import CAllocationCounter
+import DiskSimulator
 import LeaseModel
 import LeaseholdBase
 import LeaseholdJournal
@@ -6,7 +7,6 @@ import LeaseholdPeerWire
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Simulator
 
 /// A cluster of one node. The test controls its clock and its disk, and acts as its client.
 struct SingleNode {

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
@@ -5,7 +6,6 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Simulator
 import Testing
 
 struct ReplicaSnapshotTests {

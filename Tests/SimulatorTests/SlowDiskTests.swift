@@ -4,6 +4,7 @@ import LeaseholdReplica
 import Raft
 import Testing
 
+@testable import DiskSimulator
 @testable import Simulator
 
 /// Disks that are slow, stall or end the process, and the effect on the node.

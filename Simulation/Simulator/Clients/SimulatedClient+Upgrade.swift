@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseModel
 package import LeaseholdBase
 package import LeaseholdClientCore

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 
@@ -30,9 +31,7 @@ extension World {
         node.imageAtDeletion = image
         node.isDirectoryReplaced = true
         node.disk.deleteDirectory()
-        atlas.recordWipe(of: node.processIndex)
-        atlas.record(
-            .init(nodeIndex: node.processIndex, kind: .wipe, file: "", ranges: [], offsets: [], damagedAt: now))
+        atlas.recordWipe(of: node.processIndex, at: now)
         expectEnd(of: node, startCount: node.startCount, within: Self.detectionTimeout, "its directory was deleted")
     }
 

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// A process that sends HTTP requests, written as a chain of callbacks.

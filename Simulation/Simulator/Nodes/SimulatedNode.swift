@@ -1,3 +1,4 @@
+package import DiskSimulator
 import LeaseModel
 import LeaseStateMachine
 package import LeaseholdBase

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// Clients that cannot reach every node by its address.

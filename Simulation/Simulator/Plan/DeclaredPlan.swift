@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// Nodes that are declared by name, and what happens to their lists and disks. Nodes are indices, times milliseconds.

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// Many clients that hold one lease each, while the faults of the plan kill leaders. Times are in milliseconds.

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// Verified identities of clients and nodes, and an intruder with one of its own.

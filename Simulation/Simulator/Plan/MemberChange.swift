@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// A membership change that a client requests as an operator. The cluster may refuse it.

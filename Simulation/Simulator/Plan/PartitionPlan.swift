@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// A partition group, whose workers run in all clients. They join and leave at random.

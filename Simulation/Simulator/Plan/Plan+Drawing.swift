@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 extension Plan {

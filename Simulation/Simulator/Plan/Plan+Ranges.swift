@@ -1,3 +1,5 @@
+import DiskSimulator
+
 /// The valid ranges of all values.
 ///
 /// A replay file may contain anything. Every plan within these ranges runs to its end without a trap.

@@ -1,3 +1,4 @@
+package import DiskSimulator
 import LeaseholdBase
 
 /// The complete configuration of a run. Two runs of the same plan are identical.

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// How often clients use records, Lease objects of Kubernetes, sessions of Consul, and HTTP requests with a key.

@@ -1,3 +1,4 @@
+import DiskSimulator
 import LeaseholdBase
 
 /// What clients watch, and how many events nodes keep. The limits are so small that some watches must start over.

@@ -1,3 +1,4 @@
+import DiskSimulator
 package import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdJournal

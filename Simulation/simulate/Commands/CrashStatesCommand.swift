@@ -1,4 +1,5 @@
 import CommandLineToolkit
+import DiskSimulator
 import Foundation
 import Simulator
 

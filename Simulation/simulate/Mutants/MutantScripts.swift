@@ -1,4 +1,5 @@
 #if PLANTED_BUGS
+import DiskSimulator
 import LeaseholdBase
 import Simulator
 

@@ -1,4 +1,4 @@
-import Simulator
+import DiskSimulator
 
 extension [SimulatedDisk] {
     /// The states of a crash that a test checks: all of them in an optimised build, and one in seven in others, which are

@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Simulator
 
 /// Snapshots of a test journal. Their content is a function of the index.
 extension JournalHarness {

@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Simulator
 
 /// The state that recovery produces: the log and the vote.
 struct Recovered: JournalVisitor, Equatable {

@@ -1,10 +1,10 @@
+import DiskSimulator
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 import Raft
-import Simulator
 import Testing
 
 /// What a node writes to its audit log.

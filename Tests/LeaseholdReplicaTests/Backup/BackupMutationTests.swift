@@ -1,9 +1,9 @@
+import DiskSimulator
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
-import Simulator
 import Testing
 
 /// Damaged backups and directories never trap, even if their checksums are valid.

@@ -1,10 +1,10 @@
+import DiskSimulator
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import Raft
-import Simulator
 import Testing
 
 struct RestorationTests {

@@ -1,9 +1,9 @@
+import DiskSimulator
 import LeaseModel
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import Raft
-import Simulator
 import Testing
 
 /// A data directory that a test writes entry by entry.

@@ -1,7 +1,7 @@
+import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdWire
-import Simulator
 import Testing
 
 @testable import LeaseholdReplica

@@ -1,9 +1,9 @@
+import DiskSimulator
 import Leasehold
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdSystem
-import Simulator
 
 /// A one-node cluster in the process of the test: a real replica with real sockets, on a thread of its own, with a disk
 /// in memory.

@@ -2,6 +2,7 @@ import LeaseholdBase
 import Raft
 import Testing
 
+@testable import DiskSimulator
 @testable import Simulator
 
 /// Damaged and wiped disks count with their original contents, and no node may continue with one as if it were intact.

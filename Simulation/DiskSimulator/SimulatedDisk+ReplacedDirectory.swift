@@ -1,5 +1,5 @@
-import LeaseholdBase
-import LeaseholdJournal
+package import LeaseholdBase
+package import LeaseholdJournal
 import Raft
 
 /// Changes that other processes make to the directory of a running node.
@@ -7,7 +7,7 @@ import Raft
 /// Open files stay open as in a real kernel, but they no longer belong to a directory.
 extension SimulatedDisk {
     /// Deletes the directory and its files.
-    mutating func deleteDirectory() {
+    package mutating func deleteDirectory() {
         (names, durableNames, pendingNames) = (DirectoryEntries(), DirectoryEntries(), [])
         isDeleted = true
         reclaimUnusedInodes()
@@ -17,7 +17,7 @@ extension SimulatedDisk {
     /// faults stay reserved for the node.
     ///
     /// - Returns: Whether it replaced a file that the node has open.
-    mutating func recoverFromSecondProcess(_ node: NodeID, _ configuration: JournalConfiguration) -> Bool {
+    package mutating func recoverFromSecondProcess(_ node: NodeID, _ configuration: JournalConfiguration) -> Bool {
         guard !isCrashDue else { return false }
         let (faults, script, crashPoints, calls) = (faults, script, crashPoints, (callCount, syncCallCount))
         (self.faults, self.script, self.crashPoints) = (DiskFaults(), DiskCallScript(), [])

@@ -101,7 +101,7 @@ extension SimulatedDisk {
 
 extension Journal {
     /// A copy of the bytes that an effect writes.
-    func copiedBytes(of effect: DiskEffect) -> [UInt8] {
+    package func copiedBytes(of effect: DiskEffect) -> [UInt8] {
         var copy: [UInt8] = []
         copy.append(bytes: bytes(of: effect))
         return copy

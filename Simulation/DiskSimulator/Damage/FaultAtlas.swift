@@ -61,19 +61,22 @@ package struct FaultAtlas: Hashable, Sendable {
     }
 
     /// Recorded damage that the node must detect when it starts on its disk, or nil.
-    func undetectedDamage(of node: Int, on disk: SimulatedDisk) -> Entry? {
+    package func undetectedDamage(of node: Int, on disk: SimulatedDisk) -> Entry? {
         entries.first {
             $0.nodeIndex == node && $0.mustBeDetected && disk.showsDamage(in: $0.file, $0.ranges)
         }
     }
 
     /// Whether the message names a file with recorded damage.
-    func explains(_ message: String, of node: Int) -> Bool {
+    package func explains(_ message: String, of node: Int) -> Bool {
         entries.contains { $0.nodeIndex == node && !$0.file.isEmpty && message.contains($0.file) }
     }
 
-    /// Removes the damage of a wiped directory. New files may have the same names.
-    mutating func recordWipe(of node: Int) { entries.removeAll { $0.nodeIndex == node } }
+    /// Records a wiped directory in place of its earlier damage. New files may have the same names.
+    package mutating func recordWipe(of node: Int, at now: UInt64) {
+        entries.removeAll { $0.nodeIndex == node }
+        record(Entry(nodeIndex: node, kind: .wipe, file: "", ranges: [], offsets: [], damagedAt: now))
+    }
 
     /// Records destroyed data.
     package mutating func record(_ entry: Entry) { entries.append(entry) }
@@ -95,8 +98,7 @@ extension SimulatedDisk {
         if kind == .wipe {
             guard atlas.mayDamage(nodeIndex) else { return false }
             wipe()
-            atlas.recordWipe(of: nodeIndex)
-            atlas.record(.init(nodeIndex: nodeIndex, kind: kind, file: "", ranges: [], offsets: [], damagedAt: now))
+            atlas.recordWipe(of: nodeIndex, at: now)
             return true
         }
         var chooser = DamageChooser(self, randomSource(.diskDamage), isIdle: isIdle)

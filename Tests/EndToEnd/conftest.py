@@ -34,10 +34,11 @@ def pytest_sessionstart(session):
         if not shutil.which(os.path.abspath(named)):
             raise pytest.UsageError(f"LEASEHOLD names {named}, which is not a program")
         return
+    configuration = os.environ.get("END_TO_END_BUILD", "release")
     for product in ("leasehold", "leasehold-examples", "leasehold-worker", "leasehold-driver"):
-        if subprocess.run(["swift", "build", "-c", "release", "--product", product], cwd=TOP).returncode != 0:
+        if subprocess.run(["swift", "build", "-c", configuration, "--product", product], cwd=TOP).returncode != 0:
             pytest.exit("the build failed")
-    os.environ["LEASEHOLD"] = str(BUILD / "release/leasehold")
+    os.environ["LEASEHOLD"] = str(BUILD / configuration / "leasehold")
 
 
 def pytest_terminal_summary(terminalreporter, exitstatus):

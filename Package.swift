@@ -150,6 +150,8 @@ let impure: [Target] = [
     .executableTarget(
         name: "LeaseholdDriver", dependencies: ["Leasehold"], path: "Tests/EndToEnd/conformance/drivers/swift",
         swiftSettings: relaxed),
+    .executableTarget(
+        name: "LeaseholdLoad", dependencies: ["Leasehold"], path: "Tools/benchmarks/load", swiftSettings: relaxed),
 ]
 
 let everyPureTarget: [Target.Dependency] = [
@@ -252,6 +254,7 @@ let package = Package(
         .executable(name: "leasehold-examples", targets: ["LeaseholdExamples"]),
         .executable(name: "leasehold-worker", targets: ["LeaseholdWorker"]),
         .executable(name: "leasehold-driver", targets: ["LeaseholdDriver"]),
+        .executable(name: "leasehold-load", targets: ["LeaseholdLoad"]),
         .executable(name: "leasehold-instructions", targets: ["LeaseholdInstructions"]),
         .executable(name: "simulate", targets: ["simulate"]),
     ],

@@ -26,8 +26,7 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
     for (int target = 0; target < 3; target++) {
         if (streams[target] >= 0 && dup2(streams[target], target) < 0) goto failed;
     }
-    if (options->own_session && setsid() < 0) goto failed;
-    if (options->own_group && !options->own_session && setpgid(0, 0) < 0) goto failed;
+    if (options->own_group && setpgid(0, 0) < 0) goto failed;
     // If the terminal has disappeared, the program still runs.
     if (options->terminal >= 0) leasehold_terminal_set_group(options->terminal, getpid());
     if (options->inherited_descriptor >= 0 && fcntl(options->inherited_descriptor, F_SETFD, 0) < 0) goto failed;

@@ -63,14 +63,6 @@ struct BenchReportTests {
         #expect(text.hasSuffix(#""per_s": 0.0, "p50_us": null, "p99_us": null, "p999_us": null, "gap_ms_max": 0}"#))
     }
 
-    @Test func failoverReportsMeasureGaps() {
-        var gaps = LatencyHistogram()
-        gaps.record(.milliseconds(40))
-        gaps.record(.milliseconds(90))
-        let text = BenchStatistics().report(BenchOptions(.failover, prefix: ""), gaps: gaps).json.text
-        #expect(text.contains(#""p99_us": 90000, "p999_us": 90000, "gap_ms_max": 90}"#))
-    }
-
     @Test func countAloneRemovesTheTimeLimit() throws {
         func plan(_ line: String) throws(CommandError) -> BenchOptions {
             let bench = Subcommand.all.first { $0.name == "bench" }

@@ -28,7 +28,6 @@ struct ProcessTests {
         var options = shell("echo \"$A-$HOME-$(pwd -P)\"")
         options.environment = ["A=1 2", "PATH=/bin:/usr/bin"]
         options.directory = "/usr"
-        options.hasOwnSession = true
         options.output = output.number
         #expect(try ChildProcess.spawn(executable: "/bin/sh", options).wait() == .exited(0))
         let text = String(decoding: try FileSystem.readAll("\(directory.path)/output"), as: UTF8.self)

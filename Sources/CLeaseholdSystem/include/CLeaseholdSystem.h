@@ -203,8 +203,6 @@ typedef struct {
     int32_t input, output, error;
     // Creates a process group, so that signals of the terminal do not reach the child.
     int32_t own_group;
-    // Creates a session and a process group. The child is detached from the terminal.
-    int32_t own_session;
     // The working directory. NULL: inherit.
     const char *directory;
     // The kernel kills the child when the thread that started it ends. Linux only.

@@ -7,7 +7,7 @@ extension Subcommand {
         name: "bench",
         flags: [
             .value(
-                "workload", "WORKLOAD", "acquire, renew, cycle, read, failover, watch or fleet",
+                "workload", "WORKLOAD", "acquire, renew, cycle, read, watch or fleet",
                 choices: BenchOptions.Workload.allCases.map(\.rawValue)),
             .value("connections", "N", "number of clients (default 64)"),
             .value("depth", "N", "requests in flight per connection (default 1)"),
@@ -17,10 +17,6 @@ extension Subcommand {
             .value("prefix", "TEXT", "prefix of the lease names (default bench/ and six random digits)"),
             .value("leases-per-renew", "N", "claims per renewal request (default 1)"),
             .value("changes", "N", "changes per second with --workload watch (default 1000)"),
-            .value("rounds", "N", "how often --workload failover kills the leader (default 20)"),
-            .value("log", "FILE", "write a log of the acknowledged operations"),
-            .value("verify", "FILE", "check such a log against the cluster instead"),
-            .boolean("through-sdk", "generate the load through the SDK"),
         ] + Flag.client,
         summary: "Measure the performance of a cluster.",
         details: """
@@ -28,9 +24,6 @@ extension Subcommand {
             and counts claims. cycle acquires and releases one lease per connection. read reads held leases. In the
             result, errors are operations that failed after all retries, unknown are those without an answer, and
             gap_ms_max is the longest time without an acknowledgement.
-
-            failover kills the leader's process with SIGKILL, waits for the next grant, and restarts the process. The
-            reported times are these gaps. It must run on the machine of the nodes, as their user.
 
             watch changes the values of leases that all connections watch. In the result, ops are delivered changes,
             errors are changes that a watcher missed or received twice, and unknown are watchers that had to
@@ -42,48 +35,29 @@ extension Subcommand {
             the lost leases, the dials since then, and the smallest margin: the least time that a lease had left when
             it was renewed. Run it for longer than the TTL after the failure. The leases expire after the end.
 
-            --through-sdk generates the load of acquire, cycle and read as applications do: each connection is a client
-            of the SDK. The leases are renewed, and released at the end.
-
-            --verify exits with 1 if an acknowledgement does not hold, and shows the first one. Leases whose TTL has
-            passed are not checked, so verify soon or use a long --ttl.
+            The exit status is 1 if the result has errors or lost leases.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold bench --workload cycle --connections 8 --seconds 2"
     ) { (arguments) throws(CommandError) -> Int32 in
-        if let path = arguments.text("verify") { return try verify(path, arguments) }
         let plan = try BenchOptions(arguments)
         let endpoints = try arguments.endpoints()
-        let log = try log(arguments)
         let report: BenchReport
-        if plan.workload == .watch {
-            let report = try WatchLoad.run(plan, endpoints: endpoints)
-            try arguments.output.write(report.json) { report.table }
-            return 0
-        }
-        if plan.workload == .fleet {
+        switch plan.workload {
+        case .fleet:
             let report = try FleetLoad.run(plan, endpoints: endpoints)
             try arguments.output.write(report.json) { report.table }
-            return 0
-        }
-        if arguments.has("through-sdk") {
-            report = try SDKBenchRun(SDKLoad(plan, endpoints: endpoints, log: log), plan).load()
-        } else {
+            return report.losses == 0 ? 0 : 1
+        case .watch: report = try WatchLoad.run(plan, endpoints: endpoints)
+        case .acquire, .renew, .cycle, .read:
             var run: BenchRun
             do throws(SystemError) {
                 let signals = try SignalQueue([.interrupt, .terminate])
-                run = BenchRun(try LoadGenerator(plan, endpoints: endpoints, log: log), signals)
+                run = BenchRun(try LoadGenerator(plan, endpoints: endpoints), signals)
             } catch { throw CommandError(error) }
-            report = plan.workload == .failover ? try run.failover() : try run.load()
+            report = try run.load()
         }
         try arguments.output.write(report.json) { report.table }
-        return 0
-    }
-
-    private static func log(_ arguments: Arguments) throws(CommandError) -> OperationLog? {
-        guard let path = arguments.text("log") else { return nil }
-        do throws(SystemError) { return try OperationLog(path) } catch {
-            throw CommandError(.ioError, "\(path): \(error)")
-        }
+        return report.errors == 0 ? 0 : 1
     }
 }

@@ -14,8 +14,6 @@ package struct BenchOptions: Sendable {
         case cycle
         /// Reads held leases, linearizably.
         case read
-        /// Acquires leases while the leader is killed repeatedly.
-        case failover
         /// Changes leases that all connections watch.
         case watch
         /// Holds one lease for each of many clients.
@@ -40,12 +38,8 @@ package struct BenchOptions: Sendable {
     package var leasesPerRenew = 1
     /// The number of changes per second for watchers.
     package var changes = 1_000
-    /// How often the leader is killed.
-    package var rounds = 20
     /// The timeout of one operation.
     package var timeout = Nanoseconds.seconds(10)
-    /// How long a worker waits between two operations.
-    package var pause = Nanoseconds.zero
 
     /// Creates default options.
     package init(_ workload: Workload, prefix: String) {
@@ -77,10 +71,7 @@ package struct BenchOptions: Sendable {
         ttl = try arguments.duration("ttl") ?? ttl
         leasesPerRenew = try arguments.integer("leases-per-renew", in: 1...1_000) ?? leasesPerRenew
         changes = try arguments.integer("changes", in: 1...100_000) ?? changes
-        rounds = try arguments.integer("rounds", in: 1...10_000) ?? rounds
         timeout = try arguments.timeout()
-        // The load must notice a killed leader immediately, without a backlog that is not measured.
-        if workload == .failover { pause = .milliseconds(10) }
     }
 
     /// A random prefix, because leases of an earlier run may still be held.

@@ -4,10 +4,10 @@ internal import LeaseholdSystem
 
 /// Runs a benchmark from start to report.
 struct BenchRun: ~Copyable {
-    var driver: LoadGenerator
-    let signals: SignalQueue
+    private var driver: LoadGenerator
+    private let signals: SignalQueue
     /// Whether a signal has asked the benchmark to stop.
-    var isStopRequested = false
+    private var isStopRequested = false
     private var checkedAt = MonotonicTime.zero
     private var progress = BenchProgress()
 
@@ -32,13 +32,13 @@ struct BenchRun: ~Copyable {
     }
 
     /// Connects the clients and acquires the leases that the workload needs.
-    mutating func prepare() throws(CommandError) {
+    private mutating func prepare() throws(CommandError) {
         while driver.isPreparing, !isStopRequested { try turn(until: .never) }
         if isStopRequested { throw CommandError(.unreachable, "stopped before all clients were connected") }
     }
 
     /// Runs one turn. Checks signals and shows progress from time to time.
-    mutating func turn(until limit: MonotonicTime) throws(CommandError) {
+    private mutating func turn(until limit: MonotonicTime) throws(CommandError) {
         try driver.turn(until: min(limit, checkedAt + Self.checkInterval))
         let now = SystemClocks.monotonic
         guard now >= checkedAt + Self.checkInterval else { return }
@@ -50,14 +50,14 @@ struct BenchRun: ~Copyable {
     }
 
     /// Stops the load. Waits for requests in flight; after a stop signal only for a short time.
-    mutating func finish() throws(CommandError) {
+    private mutating func finish() throws(CommandError) {
         driver.drain()
         let stopDeadline = SystemClocks.monotonic + Self.stopTimeout
         while !driver.isDone {
             if isStopRequested, SystemClocks.monotonic >= stopDeadline { break }
             try turn(until: isStopRequested ? stopDeadline : .never)
         }
-        do throws(SystemError) { try driver.abandonRequests() } catch { throw CommandError(error) }
+        driver.abandonRequests()
         driver.waitForCancellations(for: .milliseconds(500))
         progress.end(driver.statistics)
     }

@@ -48,18 +48,17 @@ package struct BenchStatistics: Sendable {
     /// The time from the start to the last acknowledgement.
     package var length: Nanoseconds { lastSuccess - startedAt }
 
-    /// Creates the report. A failover benchmark reports `gaps` instead of latencies.
-    package func report(_ plan: BenchOptions, gaps: LatencyHistogram? = nil) -> BenchReport {
-        let histogram = gaps ?? latencies
+    /// Creates the report.
+    package func report(_ plan: BenchOptions) -> BenchReport {
         let seconds = length.rawValue
         // In thousandths of an operation per second.
         let rate = seconds > 0 ? Double(operations) * 1e12 / Double(seconds) : 0
         return BenchReport(
             workload: plan.workload, connections: plan.connections, depth: plan.depth, operations: operations,
             errors: errors, unknown: unknown, thousandthsOfSeconds: length.milliseconds,
-            thousandthsPerSecond: Int64(rate), p50: histogram.quantile(thousandths: 500),
-            p99: histogram.quantile(thousandths: 990), p999: histogram.quantile(thousandths: 999),
-            longestGap: gaps?.longest ?? longestGap)
+            thousandthsPerSecond: Int64(rate), p50: latencies.quantile(thousandths: 500),
+            p99: latencies.quantile(thousandths: 990), p999: latencies.quantile(thousandths: 999),
+            longestGap: longestGap)
     }
 }
 
@@ -95,13 +94,12 @@ package struct BenchReport: Sendable {
 
     package var table: String {
         func formatLatency(_ time: Nanoseconds?) -> String { time.map { "\($0.rawValue / 1_000)us" } ?? "" }
-        let what = workload == .failover ? "gap" : "latency"
         return fieldTable([
             ("workload", workload.rawValue), ("connections", "\(connections)"), ("depth", "\(depth)"),
             ("ops", "\(operations)"), ("errors", "\(errors)"), ("unknown", "\(unknown)"),
             ("seconds", JSON.thousandths(thousandthsOfSeconds).text),
-            ("per second", "\(thousandthsPerSecond / 1_000)"), ("\(what) p50", formatLatency(p50)),
-            ("\(what) p99", formatLatency(p99)), ("\(what) p99.9", formatLatency(p999)),
+            ("per second", "\(thousandthsPerSecond / 1_000)"), ("latency p50", formatLatency(p50)),
+            ("latency p99", formatLatency(p99)), ("latency p99.9", formatLatency(p999)),
             ("longest gap", "\(longestGap.milliseconds)ms"),
         ])
     }

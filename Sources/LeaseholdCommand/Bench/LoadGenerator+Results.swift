@@ -9,68 +9,63 @@ internal import LeaseholdWire
 /// Handling of results.
 extension LoadGenerator {
     /// The worker's request is complete.
-    mutating func handleResult(_ lane: Int, _ result: RequestResult, at now: MonotonicTime) throws(SystemError) {
+    mutating func handleResult(_ lane: Int, _ result: RequestResult, at now: MonotonicTime) {
         workers[lane].request = nil
         inFlight -= 1
         switch result {
-        case .done(let answer): try answered(lane, answer, at: now)
+        case .done(let answer): answered(lane, answer, at: now)
         case .notDone(let reason):
             notDone(lane, CommandError(reason, endpoints: endpoints, timeout: plan.timeout), at: now)
         case .unknown:
             inFlight += 1
-            try recordUnknownOutcome(lane, at: now)
-            scheduleNextOperation(lane, at: now)
+            recordUnknownOutcome(lane)
+            startNextOperation(lane, at: now)
         }
     }
 
-    private mutating func answered(_ lane: Int, _ answer: RequestAnswer, at now: MonotonicTime) throws(SystemError) {
+    private mutating func answered(_ lane: Int, _ answer: RequestAnswer, at now: MonotonicTime) {
         switch (workers[lane].step, answer) {
         case (.connecting, .lease): startNextOperation(lane, at: now)
         case (.preparing, .acquired(let acquired)), (.acquiring, .acquired(let acquired)):
-            try self.acquired(lane, acquired, at: now)
-        case (.renewing, .renewed(let range)): try renewed(lane, range, at: now)
-        case (.releasing, .outcome(.released(_, let reason))): try released(lane, reason, at: now)
-        case (.reading, .lease(let lease)):
+            self.acquired(lane, acquired, at: now)
+        case (.renewing, .renewed(let range)): renewed(lane, range, at: now)
+        case (.releasing, .outcome(.released(_, let reason))): released(lane, reason, at: now)
+        case (.reading, .lease):
             statistics.recordSuccess(1, startedAt: workers[lane].startedAt, at: now)
-            try record(.read, lane, lease.lease.name, lease.lease.holders.first.map { ($0.claimID, $0.token) }, now)
-            scheduleNextOperation(lane, at: now)
+            startNextOperation(lane, at: now)
         default: notDone(lane, ClientSession.unexpectedAnswerError(answer), at: now)
         }
     }
 
-    private mutating func acquired(_ lane: Int, _ acquired: AcquiredClaim, at now: MonotonicTime) throws(SystemError) {
-        guard case .holding(let token, _) = acquired.status else {
+    private mutating func acquired(_ lane: Int, _ acquired: AcquiredClaim, at now: MonotonicTime) {
+        guard case .holding = acquired.status else {
             if case .ended(let reason, _) = acquired.status { return notDone(lane, .ended(reason), at: now) }
             return notDone(lane, CommandError(.internal, "the acquire was answered by \(acquired.status)"), at: now)
         }
         let name = workers[lane].name
-        try record(.acquire, lane, name, (acquired.claim, token), now)
-        recordGrant(sent: acquired.sentAt, at: now)
         if workers[lane].step == .preparing || plan.workload == .cycle {
-            workers[lane].add(LoadWorker.HeldClaim(name: name, claim: acquired.claim, token: token))
+            workers[lane].add(LoadWorker.HeldClaim(name: name, claim: acquired.claim))
         }
         if workers[lane].step == .preparing { return startNextOperation(lane, at: now) }
         if plan.workload == .cycle, phase == .running || phase == .draining { return startRelease(lane, at: now) }
         statistics.recordSuccess(1, startedAt: workers[lane].startedAt, at: now)
-        scheduleNextOperation(lane, at: now)
+        startNextOperation(lane, at: now)
     }
 
-    private mutating func renewed(_ lane: Int, _ range: Range<Int>, at now: MonotonicTime) throws(SystemError) {
+    private mutating func renewed(_ lane: Int, _ range: Range<Int>, at now: MonotonicTime) {
         let core = workers[lane].core
         guard range.count == workers[lane].heldClaims.count else {
             return notDone(lane, CommandError(.internal, "a renewal's answer has another length"), at: now)
         }
         var held = 0
         var firstEnd: ClaimStatus?
-        for (position, index) in range.enumerated() {
+        for index in range {
             let status = loop.cores[core].context.renewedClaims[index].status
-            guard case .holding(let token, _) = status else {
+            guard case .holding = status else {
                 firstEnd = firstEnd ?? status
                 continue
             }
             held += 1
-            let holding = workers[lane].heldClaims[position]
-            if log != nil { try record(.renew, lane, holding.name, (holding.claim, token), now) }
         }
         if held > 0 { statistics.recordSuccess(held, startedAt: workers[lane].startedAt, at: now) }
         if let firstEnd {
@@ -82,20 +77,17 @@ extension LoadGenerator {
             }
             workers[lane].removeAllClaims()
         }
-        scheduleNextOperation(lane, at: now)
+        startNextOperation(lane, at: now)
     }
 
-    private mutating func released(_ lane: Int, _ reason: EndReason, at now: MonotonicTime) throws(SystemError) {
-        if let holding = workers[lane].heldClaims.last {
-            try record(.release, lane, holding.name, (holding.claim, nil), now)
-        }
+    private mutating func released(_ lane: Int, _ reason: EndReason, at now: MonotonicTime) {
         workers[lane].removeAllClaims()
         if reason == .released {
             statistics.recordSuccess(1, startedAt: workers[lane].startedAt, at: now)
         } else {
             statistics.recordFailure(1, CommandError.ended(reason))
         }
-        scheduleNextOperation(lane, at: now)
+        startNextOperation(lane, at: now)
     }
 
     /// The operation failed, or no node was reached.
@@ -108,39 +100,29 @@ extension LoadGenerator {
         }
         statistics.recordFailure(step == .renewing ? workers[lane].heldClaims.count : 1, failure)
         if step == .acquiring || step == .releasing { useFreshName(lane) }
-        scheduleNextOperation(lane, at: now)
+        startNextOperation(lane, at: now)
     }
 
     /// The outcome of the worker's request is unknown.
-    mutating func recordUnknownOutcome(_ lane: Int, at now: MonotonicTime) throws(SystemError) {
+    mutating func recordUnknownOutcome(_ lane: Int) {
         inFlight -= 1
         workers[lane].request = nil
         switch workers[lane].step {
         case .idle, .connecting: return
         case .preparing: return workers[lane].removeAllClaims()
-        case .acquiring, .reading: statistics.recordUnknownOutcome(1)
+        case .acquiring, .releasing, .reading: statistics.recordUnknownOutcome(1)
         case .renewing: return statistics.recordUnknownOutcome(workers[lane].heldClaims.count)
-        case .releasing:
-            statistics.recordUnknownOutcome(1)
-            if let log, let holding = workers[lane].heldClaims.last {
-                try log.record(
-                    OperationLog.Record(
-                        .unknown, name: holding.name, claim: holding.claim, token: holding.token,
-                        sent: workers[lane].sent, replied: nil, ttl: nil))
-            }
         }
         if plan.workload != .read { useFreshName(lane) }
     }
+}
 
-    private func record(
-        _ operation: OperationLog.Operation, _ lane: Int, _ name: String, _ claim: (ClaimID, FencingToken?)?,
-        _ now: MonotonicTime
-    ) throws(SystemError) {
-        guard let log else { return }
-        let isExtended = operation == .acquire || operation == .renew
-        try log.record(
-            OperationLog.Record(
-                operation, name: name, claim: claim?.0, token: claim?.1, sent: workers[lane].sent, replied: now,
-                ttl: isExtended ? plan.ttl : nil))
+extension CommandError {
+    /// Whether the load continues after this error.
+    fileprivate var isToleratedUnderLoad: Bool {
+        switch code {
+        case .held, .unreachable, .overloaded, .diskLow, .ended, .claimUnknown, .requestExpired, .outcomeUnknown: true
+        default: false
+        }
     }
 }

@@ -24,31 +24,25 @@ struct LoadGenerator: ~Copyable {
     private(set) var phase = Phase.preparing
     /// The measurements.
     var statistics = BenchStatistics()
-    /// When the first grant was answered that was requested after ``firstGrantAfter``.
-    private(set) var firstGrant: MonotonicTime?
-    /// Only grants that were requested later than this are considered.
-    private(set) var firstGrantAfter = MonotonicTime.never
 
     var loop: ClientLoop
     var workers: [LoadWorker]
-    let log: OperationLog?
     let holder: String
     /// The number of workers with a request in flight.
     var inFlight = 0
     private var startedCount = 0
     private var usedNameCount = 0
-    /// When the next idle worker starts an operation.
-    private var nextStart = MonotonicTime.zero
+    /// Whether a phase has begun whose workers have not started yet.
+    private var isPhaseNew = true
     /// A permanent error, which ends the benchmark.
     var fatal: CommandError?
 
     /// Connections to the leader, and to other nodes while the leader is unknown.
     private static var connectionsPerClient: Int { 4 }
 
-    init(_ plan: BenchOptions, endpoints: [Endpoint], log: OperationLog?) throws(SystemError) {
+    init(_ plan: BenchOptions, endpoints: [Endpoint]) throws(SystemError) {
         self.plan = plan
         self.endpoints = endpoints
-        self.log = log
         holder = "bench:\(CurrentProcess.id)"
         CurrentProcess.raiseDescriptorLimit()
         var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
@@ -77,19 +71,12 @@ struct LoadGenerator: ~Copyable {
     /// Ends the preparation and starts the measurement.
     mutating func start() {
         phase = .running
-        let now = SystemClocks.monotonic
-        statistics.begin(at: now)
-        nextStart = now
+        statistics.begin(at: SystemClocks.monotonic)
+        isPhaseNew = true
     }
 
     /// Starts no new operations.
     mutating func drain() { phase = .draining }
-
-    /// Measures when the first lease is granted that is requested from now on.
-    mutating func measureFirstGrant(after now: MonotonicTime) {
-        firstGrantAfter = now
-        firstGrant = nil
-    }
 
     /// Whether some workers are still connecting or preparing.
     var isPreparing: Bool {
@@ -111,29 +98,23 @@ struct LoadGenerator: ~Copyable {
         }
     }
 
-    /// Runs one turn: starts operations that are due, waits until the limit at most, and handles results.
+    /// Runs one turn: waits until the limit at most, and handles results.
     mutating func turn(until limit: MonotonicTime) throws(CommandError) {
-        do throws(SystemError) {
-            try startDueOperations(at: SystemClocks.monotonic)
-            let deadline = phase == .draining ? .never : nextStart
-            try loop.runTurn(until: min(limit, deadline))
-            let now = SystemClocks.monotonic
-            for position in loop.coreEvents.indices {
-                let item = loop.coreEvents[position]
-                guard case .completed(let request, let result) = item.effect else { continue }
-                guard let lane = lane(of: request, on: item.core) else { continue }
-                try handleResult(lane, result, at: now)
-            }
-            try log?.flush(ifDueAt: now)
-        } catch { throw CommandError(error) }
+        startIdleWorkers()
+        do throws(SystemError) { try loop.runTurn(until: limit) } catch { throw CommandError(error) }
+        let now = SystemClocks.monotonic
+        for position in loop.coreEvents.indices {
+            let item = loop.coreEvents[position]
+            guard case .completed(let request, let result) = item.effect else { continue }
+            guard let lane = lane(of: request, on: item.core) else { continue }
+            handleResult(lane, result, at: now)
+        }
         if let fatal { throw fatal }
     }
 
     /// Abandons all requests in flight. Their outcomes are unknown.
-    mutating func abandonRequests() throws(SystemError) {
-        let now = SystemClocks.monotonic
-        for lane in workers.indices where workers[lane].request != nil { try recordUnknownOutcome(lane, at: now) }
-        try log?.flush()
+    mutating func abandonRequests() {
+        for lane in workers.indices where workers[lane].request != nil { recordUnknownOutcome(lane) }
     }
 
     /// Waits a moment until the clients have cancelled acquires with an unknown outcome.
@@ -152,17 +133,12 @@ struct LoadGenerator: ~Copyable {
 
     // MARK: Starting operations
 
-    /// Starts the next operation of idle workers.
-    private mutating func startDueOperations(at now: MonotonicTime) throws(SystemError) {
-        guard phase != .draining, now >= nextStart else { return }
-        nextStart = .never
-        for lane in workers.indices where workers[lane].request == nil {
-            if workers[lane].wakesAt <= now {
-                startNextOperation(lane, at: now)
-            } else {
-                nextStart = min(nextStart, workers[lane].wakesAt)
-            }
-        }
+    /// Starts the idle workers at the beginning of a phase. After that, each result starts the next operation.
+    private mutating func startIdleWorkers() {
+        guard isPhaseNew else { return }
+        isPhaseNew = false
+        let now = SystemClocks.monotonic
+        for lane in workers.indices where workers[lane].request == nil { startNextOperation(lane, at: now) }
     }
 
     /// Starts the worker's next operation, or a request that must come before it.
@@ -185,7 +161,7 @@ struct LoadGenerator: ~Copyable {
         startedCount += size
         workers[lane].startedAt = now
         switch plan.workload {
-        case .acquire, .failover:
+        case .acquire:
             workers[lane].name = freshName()
             submit(lane, .acquiring, at: now)
         case .cycle:
@@ -209,7 +185,6 @@ struct LoadGenerator: ~Copyable {
     private mutating func submit(_ lane: Int, _ step: LoadWorker.Step, at now: MonotonicTime) {
         let core = workers[lane].core
         workers[lane].step = step
-        workers[lane].sent = now
         do throws(SubmissionError) {
             switch step {
             case .idle: return
@@ -242,22 +217,6 @@ struct LoadGenerator: ~Copyable {
 
     /// Releases the lease that the worker has just acquired.
     mutating func startRelease(_ lane: Int, at now: MonotonicTime) { submit(lane, .releasing, at: now) }
-
-    /// Schedules the worker's next operation, immediately or after the pause.
-    mutating func scheduleNextOperation(_ lane: Int, at now: MonotonicTime) {
-        if plan.pause > .zero, phase == .running {
-            workers[lane].step = .idle
-            workers[lane].wakesAt = now + plan.pause
-            nextStart = min(nextStart, workers[lane].wakesAt)
-        } else {
-            startNextOperation(lane, at: now)
-        }
-    }
-
-    /// Notes a grant whose request was sent at that time.
-    mutating func recordGrant(sent: MonotonicTime, at now: MonotonicTime) {
-        if firstGrant == nil, sent > firstGrantAfter { firstGrant = now }
-    }
 
     /// Uses another lease from now on. The old one may be held by a claim with an unknown outcome.
     mutating func useFreshName(_ lane: Int) {

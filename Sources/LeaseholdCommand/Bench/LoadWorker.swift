@@ -6,7 +6,7 @@ internal import LeaseholdClientCore
 struct LoadWorker {
     /// What the worker is doing.
     enum Step {
-        /// Waiting for the time of its next operation.
+        /// Waiting for its next operation.
         case idle
         /// Sending a first request, so that its client knows the leader before the measurement starts.
         case connecting
@@ -22,7 +22,6 @@ struct LoadWorker {
     struct HeldClaim {
         var name: String
         var claim: ClaimID
-        var token: FencingToken
     }
 
     /// The index of its client.
@@ -32,10 +31,6 @@ struct LoadWorker {
     var request: RequestHandle?
     /// When the operation started.
     var startedAt = MonotonicTime.zero
-    /// When the request in flight was sent. An operation may consist of two requests.
-    var sent = MonotonicTime.zero
-    /// When the next operation may start.
-    var wakesAt = MonotonicTime.zero
     /// The name of the requested lease.
     var name = ""
     /// The claims that it holds.

@@ -36,8 +36,6 @@ package struct ChildProcess: Hashable, Sendable {
         package var error: Int32?
         /// Whether the child gets its own process group. Ctrl-C in the terminal does not reach it.
         package var hasOwnGroup = false
-        /// Whether the child gets its own session. It continues when this process and its terminal end.
-        package var hasOwnSession = false
         /// Whether the kernel kills the child when the *thread* that started it ends. Linux only.
         package var diesWithParent = false
         /// Whether the child inherits ignored signals, as from a shell.
@@ -78,7 +76,6 @@ package struct ChildProcess: Hashable, Sendable {
             if options.directory != nil, let first = unsafe directory.pointer[0] {
                 unsafe raw.directory = UnsafePointer(first)
             }
-            unsafe raw.own_session = options.hasOwnSession ? 1 : 0
             unsafe raw.own_group = options.hasOwnGroup ? 1 : 0
             unsafe raw.dies_with_parent = options.diesWithParent ? 1 : 0
             unsafe raw.inherits_ignored_signals = options.inheritsIgnoredSignals ? 1 : 0

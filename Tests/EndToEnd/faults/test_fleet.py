@@ -129,3 +129,12 @@ def test_thirty_thousand_clients_lose_no_lease(stage):
     report = fleet.stop()
     say(f"elections {elections}, {report}")
     assert report["lost"] == 0 and elections == [1]
+
+
+def test_bench_fails_if_its_fleet_loses_leases(cluster, line):
+    fleet = Fleet(line, 3, "2s")
+    for node in cluster.running:
+        node.kill()
+    time.sleep(4)
+    # This also checks the exit status.
+    assert fleet.stop()["lost"] == 3

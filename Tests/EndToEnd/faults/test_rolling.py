@@ -7,7 +7,7 @@ from harness import history
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.timing import boot_time, milliseconds, say
-from harness.workload import Bench, caught_up, report_benches, report_writers, verify
+from harness.workload import background_load, caught_up, report_writers, verify
 
 ROUNDS = 2
 PAUSE = 0.3
@@ -19,8 +19,8 @@ def test_rolling_restart_loses_no_lease(stage):
     cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints)
     writers = [history.Writer(cluster, str(number)) for number in range(2)]
-    benches = [Bench(line, workload, cluster.directory) for workload in ("renew", "cycle")]
-    for load in writers + benches:
+    clients = background_load(line)
+    for load in writers + clients:
         load.start()
     began = boot_time()
     led = 0
@@ -34,15 +34,16 @@ def test_rolling_restart_loses_no_lease(stage):
             caught_up(cluster, node)
             time.sleep(PAUSE)
     took = boot_time() - began
-    for load in writers + benches:
+    for load in writers + clients:
         load.finish()
     cluster.agree()
     assert led > 0, "no leader was restarted"
     report_writers(writers)
     verify(cluster, writers)
-    report_benches(line, benches)
-    gap = max(result["gap_ms_max"] for bench in benches for result in bench.results)
-    unknown = sum(result["unknown"] for bench in benches for result in bench.results)
+    for client in clients:
+        client.verify(cluster)
+    gap = max(client.result["gap_ms"] for client in clients)
+    unknown = sum(client.result["unknown"] for client in clients)
     assert unknown == 0, "operations without an answer"
     # If the leadership transfer fails, an election takes up to one election timeout.
     assert gap < 2000, f"the longest time without an acknowledgement is {gap} ms"

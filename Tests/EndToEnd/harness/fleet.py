@@ -42,6 +42,7 @@ class Fleet:
         for bench in self._benches:
             bench.send_signal(signal.SIGTERM)
         reports = [json.loads(bench.communicate(timeout=60)[0]) for bench in self._benches]
+        assert [bench.returncode for bench in self._benches] == [min(report["lost"], 1) for report in reports], "exit statuses"
         combine = {"clients": sum, "lost": sum, "dials": sum, "dials_max": max, "margin_ms_min": min}
         return {key: function(report[key] for report in reports) for key, function in combine.items()}
 

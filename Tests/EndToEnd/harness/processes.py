@@ -4,7 +4,6 @@ import ctypes
 import os
 import signal
 import subprocess
-import time
 
 _library = ctypes.CDLL(None, use_errno=True)
 _started = []
@@ -45,18 +44,6 @@ def next_level_program(binary, folder):
     status, _, error = run(["objcopy", "--strip-debug", f"--update-section=.leasehold_commit={commit}", binary, program], 120)
     assert status == 0, error
     return program
-
-
-def end_foreign(pid, seconds=10):
-    """Ends a process that was not started here, and waits for its end."""
-    try:
-        os.kill(pid, signal.SIGTERM)
-        end = time.monotonic() + seconds
-        while time.monotonic() < end and os.path.exists(f"/proc/{pid}/exe"):
-            time.sleep(0.02)
-        os.kill(pid, signal.SIGKILL)
-    except ProcessLookupError:
-        pass
 
 
 def forget(process):

@@ -1,40 +1,53 @@
 """Load during faults, and the check of its history."""
 
 import json
-import threading
+import os
+import subprocess
 
-from harness import history
-from harness.command_line import BENCH
+from harness import history, processes
 from harness.timing import milliseconds, say, wait_for
 
 
-class Bench(threading.Thread):
-    """Runs `leasehold bench --log` repeatedly until it is stopped."""
+class SDKLoad:
+    """One client of the Swift SDK in `leasehold-load`. The names of its leases begin with the workload."""
 
-    def __init__(self, line, workload, directory):
-        super().__init__(daemon=True)
-        self.line, self.workload, self.directory = line, workload, directory
-        self.results, self.logs = [], []
-        self.failure = None
-        self._over = threading.Event()
+    def __init__(self, line, workload, tasks=2, ttl=15, leases=2000, pause_ms=0):
+        self.workload, self._environment = workload, line.environment
+        self._command = [f"{os.path.dirname(line.binary)}/leasehold-load", workload, *map(str, (tasks, ttl, leases, pause_ms))]
+        self.process = self.result = None
 
-    def run(self):
-        try:
-            while not self._over.is_set():
-                log = f"{self.directory}/{self.workload}-{len(self.logs)}.log"
-                self.logs.append(log)
-                words = f"bench --workload {self.workload} --connections 2 --seconds 3 --ttl 1h".split()
-                prefix = f"bench/{self.workload}/{len(self.logs)}/"
-                self.results.append(self.line.value(BENCH, *words, "--prefix", prefix, "--log", log))
-        except Exception as failure:  # Raised again by finish().
-            self.failure = failure
+    def start(self):
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
+        self.process = processes.start(self._command, env=self._environment, **pipes)
+        return self
 
     def finish(self):
-        self._over.set()
-        self.join(30)
-        if self.failure:
-            raise self.failure
-        assert not self.is_alive(), f"bench --workload {self.workload} did not stop"
+        """Ends the load, and returns its result. The client keeps its leases."""
+        print(file=self.process.stdin, flush=True)
+        self.result = result = json.loads(self.process.stdout.readline())
+        assert result["failures"] == [] and result["operations"] > 0, f"{self.workload}: {result['failures']}"
+        say(f"{self.workload}: {result['operations']} operations, {result['unknown']} unknown, longest gap {result['gap_ms']} ms")
+        return result
+
+    def verify(self, cluster):
+        """Checks that exactly the acknowledged claims are held, apart from unknown outcomes. Then releases them."""
+        found = holders(cluster.client(), f"{self.workload}/")
+        held = {name: [tuple(claim)] for name, claim in self.result["held"].items()}
+        assert {name: found.get(name) for name in held} == held, "acknowledged and held claims"
+        assert len(found) - len(held) <= self.result["unknown"], "leases are held although their release was acknowledged"
+        self.process.communicate(timeout=30)
+        assert self.process.returncode == 0, "exit status of the load"
+
+
+def background_load(line):
+    """One client that collects leases for 20 seconds, and one that acquires and releases as fast as it can."""
+    return [SDKLoad(line, "hold", pause_ms=20), SDKLoad(line, "cycle")]
+
+
+def holders(client, prefix):
+    """The claims and tokens of the held leases, by name."""
+    leases = client.list(prefix).items()
+    return {name: [(each["claim"], each["token"]) for each in lease["holders"]] for name, lease in leases if lease["holders"]}
 
 
 def caught_up(cluster, node):
@@ -66,36 +79,3 @@ def verify(cluster, writers):
         f"independent check: {grants} grants are held under their tokens, after {renewals} renewals and {shared} grants of "
         f"contended names; {len(surplus)} of {len(unknown)} unknown acquires took effect"
     )
-
-
-def report_benches(line, benches):
-    """Checks the logs with `bench --verify`, which must also find a manipulated log."""
-    text = []
-    for bench in benches:
-        for log, result in zip(bench.logs, bench.results):
-            status, output, error = line.run("bench", "--verify", log, seconds=60)
-            assert status == 0, f"exit status of bench --verify of {log} ({output} {error})"
-            assert result["errors"] == 0, f"errors of bench --workload {bench.workload}"
-        total = sum(result["ops"] for result in bench.results)
-        unknown = sum(result["unknown"] for result in bench.results)
-        gap = max(result["gap_ms_max"] for result in bench.results)
-        text.append(f"{bench.workload} {total} operations, {unknown} unknown, longest gap {gap} ms")
-    say("bench --log and --verify: " + "; ".join(text))
-    check_manipulated(line, benches[0].logs[0])
-
-
-def check_manipulated(line, log):
-    """`bench --verify` must find an acquire with a wrong token."""
-    with open(log, encoding="utf-8") as file:
-        lines = file.read().splitlines()
-    index = next(index for index, text in enumerate(lines) if '"acquire"' in text and '"token"' in text)
-    entry = json.loads(lines[index])
-    entry["token"] = str(int(entry["token"]) + 1)
-    lines[index] = json.dumps(entry)
-    with open(f"{log}.manipulated", "w", encoding="utf-8") as file:
-        file.write("\n".join(lines) + "\n")
-    status, output, error = line.run("bench", "--verify", f"{log}.manipulated", seconds=60)
-    assert status == 1, f"exit status of bench --verify of a manipulated log ({output} {error})"
-    said = (output + error).strip().splitlines()
-    assert said, "bench --verify reports no violation"
-    say(f"a manipulated log is found: {said[-1][:150]}")

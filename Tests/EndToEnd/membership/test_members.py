@@ -9,11 +9,10 @@ from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.members import addresses, change, voters
 from harness.timing import boot_time, milliseconds, say, wait_for
-from harness.workload import Bench, report_benches, report_writers
+from harness.workload import background_load, report_writers
 
 WRITERS = 2
 PAUSE = 0.3
-WORKLOADS = ("acquire", "renew")
 
 
 def joined(cluster, line, number):
@@ -54,8 +53,8 @@ def test_all_nodes_are_replaced_under_load_without_losing_a_lease(stage):
     writers = [history.Writer(cluster, str(number)) for number in range(WRITERS)]
     for writer in writers:
         writer.client.addresses = endpoints.split(",")
-    benches = [Bench(line, workload, cluster.directory) for workload in WORKLOADS]
-    for load in writers + benches:
+    clients = background_load(line)
+    for load in writers + clients:
         load.start()
     began = boot_time()
     for number in (4, 5):
@@ -80,13 +79,14 @@ def test_all_nodes_are_replaced_under_load_without_losing_a_lease(stage):
         time.sleep(PAUSE)
     assert len(voters(line)) == 3, "number of voters at the end"
     took = boot_time() - began
-    for load in writers + benches:
+    for load in writers + clients:
         load.finish()
     cluster.ready()
     cluster.agree()
     report_writers(writers)
     check_history(cluster, writers)
-    report_benches(line, benches)
+    for client in clients:
+        client.verify(cluster)
     say(f"all three nodes were replaced, by way of five nodes, in {milliseconds(took)}")
 
 

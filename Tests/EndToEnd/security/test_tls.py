@@ -19,6 +19,7 @@ from harness.command_line import CommandLine
 from harness.secure_cluster import SecureCluster
 from harness.timing import boot_time, wait_for
 from harness.tls import create, openssl_client, sign, unfinished_handshakes
+from harness.workload import SDKLoad
 
 
 @pytest.fixture(scope="module")
@@ -67,10 +68,7 @@ def test_client_with_a_certificate_holds_a_lease(cluster, identity):
 
 
 def test_swift_library_works_over_tls(cluster, identity):
-    result = cluster.line(identity).value(
-        None, "bench", "--workload", "cycle", "--through-sdk", "--connections", "8", "--seconds", "1"
-    )
-    assert result["ops"] > 0 and result["errors"] == 0, f"the Swift library does not work over TLS: {result}"
+    SDKLoad(cluster.line(identity), "cycle").start().finish()
 
 
 REFUSALS = {

@@ -18,6 +18,7 @@ from harness.connections import MINUTE, greet
 from harness.gateway import API, Caller
 from harness.secure_cluster import SecureCluster
 from harness.timing import wait_for
+from harness.workload import SDKLoad
 
 
 def start(stage, **options):
@@ -81,10 +82,7 @@ def test_new_token_identifies_its_client_at_every_node(cluster):
 
 
 def test_swift_library_works_with_a_token(cluster, secret):
-    result = client(cluster, secret).value(
-        None, "bench", "--workload", "cycle", "--through-sdk", "--connections", "4", "--seconds", "1"
-    )
-    assert result["ops"] > 0 and result["errors"] == 0, f"the Swift library does not work with a token: {result}"
+    SDKLoad(client(cluster, secret), "cycle").start().finish()
 
 
 def test_list_has_the_principal_the_creator_and_the_note(cluster):

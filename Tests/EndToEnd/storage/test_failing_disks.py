@@ -1,6 +1,7 @@
 """Nodes of a cluster whose disks are full, slow or failing, simulated with small file systems and with strace."""
 
 import contextlib
+import json
 import os
 import signal
 import subprocess
@@ -12,7 +13,7 @@ import pytest
 from harness import processes
 from harness.client import Refused
 from harness.cluster import Cluster
-from harness.command_line import BENCH, CommandLine
+from harness.command_line import CommandLine
 from harness.timing import boot_time, milliseconds, say, wait_for
 
 ROOM = 64 << 20
@@ -63,7 +64,10 @@ def fill_disks(stage):
         while refused is None:
             assert boot_time() < began + 60, f"no acquire was refused on full disks, after {granted} grants"
             words = ["--workload", "acquire", "--connections", "16", "--seconds", "1", "--ttl", "1h", "--timeout", "1s"]
-            granted += line.value(BENCH, "bench", *words)["ops"]
+            status, output, _ = line.run("bench", *words, "-o", "json")
+            result = json.loads(output)
+            assert status == min(result["errors"], 1), "exit status of bench"
+            granted += result["ops"]
             try:
                 client.acquire(f"more/{boot_time()}", 3600)
             except Refused as refusal:

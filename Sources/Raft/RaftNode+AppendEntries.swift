@@ -24,23 +24,17 @@ extension RaftNode {
         guard !role.isLeader, termLeader == nil || termLeader == request.sender else { return dropInvalidMessage() }
         recordLeaderContact(request.sender)
         #if PLANTED_BUGS
-        if planted(.commitBeforeCompared) {
-            advanceCommitIndex(to: min(request.commitIndex, log.lastIndex), into: &effects)
-        }
+        if planted(.commitBeforeCompared) { commitUnmatchedEntries(for: request, into: &effects) }
         #endif
         guard checkPreviousEntry(of: request, into: &effects) else { return }
         #if PLANTED_BUGS
-        if planted(.truncateOnAnyAppend), request.previousIndex < log.lastIndex {
-            truncateLog(after: max(commitIndex, request.previousIndex))
-        }
+        if planted(.truncateOnAnyAppend) { truncateWithoutConflict(for: request) }
         #endif
         guard appendMissingEntries(entries, from: request.sender) else { return dropInvalidMessage() }
         let matchIndex = entries.headers.last?.index ?? request.previousIndex
         role.followerState?.leader?.recordMatch(through: matchIndex, round: request.round)
         #if PLANTED_BUGS
-        if planted(.heartbeatCommitsAll), entries.isEmpty {
-            return advanceCommitIndex(to: min(request.commitIndex, log.lastIndex), into: &effects)
-        }
+        if planted(.heartbeatCommitsAll), entries.isEmpty { commitUnmatchedEntries(for: request, into: &effects) }
         #endif
         // Entries after the match index may be a former leader's, so they are not committed yet (trap 13).
         if request.commitIndex > matchIndex { marks.hit(.commitIndexLimitedToMatch) }
@@ -140,23 +134,12 @@ extension RaftNode {
     /// to reject an older leader (trap 6).
     mutating func sendAppendEntriesResponse(into effects: inout [RaftEffect]) {
         #if PLANTED_BUGS
-        if planted(.appendBeforeTermDurable), let leader = role.followerState?.leader,
-            let response = role.followerState?.leader?.nextResponse(durableIndex: persistQueue.durableIndex)
-        {
-            return send(response, to: leader.id, into: &effects)
-        }
+        if acknowledgeWithPlantedBug(into: &effects) { return }
         #endif
         guard let leader = role.followerState?.leader else { return }
         // The snapshot that replaced the log is durable, but the record that installs it is not.
         guard !persistQueue.isResetPending else { return }
         guard persistQueue.durableState.term == term else { return marks.hit(.responseDelayedForTerm) }
-        #if PLANTED_BUGS
-        if planted(.appendBeforeSync),
-            let response = role.followerState?.leader?.nextResponse(durableIndex: log.lastIndex)
-        {
-            return send(response, to: leader.id, into: &effects)
-        }
-        #endif
         if let response = role.followerState?.leader?.nextResponse(durableIndex: persistQueue.durableIndex) {
             send(response, to: leader.id, into: &effects)
         }

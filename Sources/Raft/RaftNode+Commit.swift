@@ -16,39 +16,13 @@ extension RaftNode {
     /// leader counts itself only as far as its own log is durable (trap 19).
     mutating func commitReplicatedEntries(into effects: inout [RaftEffect]) {
         #if PLANTED_BUGS
-        if let reached = miscountedIndex, reached > commitIndex, log.term(at: reached) == term {
-            return advanceCommitIndex(to: reached, into: &effects)
-        }
+        if commitWithPlantedBug(into: &effects) { return }
         #endif
         guard
             let replicated = role.leaderState?.replicatedIndex(membership, id: id, durable: persistQueue.durableIndex)
         else { return }
-        #if PLANTED_BUGS
-        if planted(.stalledLeaderStays), replicated > persistQueue.durableIndex { return }
-        if planted(.olderTermByCounting), replicated > commitIndex {
-            return advanceCommitIndex(to: replicated, into: &effects)
-        }
-        if planted(.olderTermOffByOne), replicated > commitIndex,
-            replicated.next >= role.leaderState?.termStartIndex ?? .zero
-        {
-            return advanceCommitIndex(to: replicated, into: &effects)
-        }
-        #endif
         guard replicated > commitIndex else { return }
         guard log.term(at: replicated) == term else { return marks.hit(.olderTermNotCommitted) }
         advanceCommitIndex(to: replicated, into: &effects)
     }
 }
-
-#if PLANTED_BUGS
-extension RaftNode {
-    /// The replicated index of a leader that counts wrongly.
-    private var miscountedIndex: LogIndex? {
-        if planted(.leaderCountsItselfEarly) {
-            return role.leaderState?.replicatedIndex(membership, id: id, durable: log.lastIndex)
-        }
-        guard planted(.commitWithoutQuorum), let peers = role.leaderState?.peers else { return nil }
-        return peers.map(\.matchIndex).reduce(persistQueue.durableIndex, max)
-    }
-}
-#endif

@@ -120,11 +120,7 @@ extension RaftNode {
         switch election.tally(membership) {
         case .won:
             #if PLANTED_BUGS
-            if planted(.ownVoteBeforeDurable), canCampaign {
-                becomeCandidate(isTransfer: false)
-                return requestVotes(
-                    for: ElectionRound(term: term), now: TimeReading(monotonic: now, wall: .zero), into: &effects)
-            }
+            if planted(.ownVoteBeforeDurable), canCampaign { return campaignBeforeVoteIsDurable(into: &effects) }
             #endif
             if canCampaign { becomeCandidate(isTransfer: false) }
         case .lost: stepDown()

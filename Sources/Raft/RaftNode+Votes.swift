@@ -58,11 +58,7 @@ extension RaftNode {
     ) {
         #if PLANTED_BUGS
         if planted(.refusalTeachesNoTerm), !granted, answered > term { return }
-        if planted(.preVoteCountsAsVote), granted, case .candidate(var election) = role, election.hasRequestedVotes {
-            election.recordVote(from: sender, granted: true)
-            role = .candidate(election)
-            return tallyVotes(now: TimeReading(monotonic: now, wall: .zero))
-        }
+        if planted(.preVoteCountsAsVote), granted, countPreVoteAsVote(from: sender) { return }
         #endif
         if !granted, answered > term {
             marks.hit(.termLearnedFromRefusal)

@@ -36,6 +36,37 @@ package struct PlantedBugState: Sendable {
 }
 
 extension StateMachine {
+    mutating func renewWithPlantedBug(_ item: borrowing RenewalView, _ found: ClaimSlot?) -> ClaimStatus? {
+        if planted(.renewalOfExpired), let expired = found,
+            claimStore.matches(expired, name: item.name, principal: item.principal)
+        {
+            claimStore.extendDeadline(of: expired, to: logTime + claimStore.claims[expired].ttl)
+            return status(ofLive: expired)
+        }
+        return nil
+    }
+
+    mutating func releaseWithPlantedBug(
+        _ claim: borrowing ClaimView, by principal: RawSpan, into output: inout ApplyOutput
+    ) -> Outcome? {
+        if planted(.releaseByName), let lease = claimStore.lease(named: claim.name),
+            claimStore.leases[lease].holders.first != .none
+        {
+            endClaim(claimStore.leases[lease].holders.first, .released, into: &output)
+            return .released(claim: claim.id, .released)
+        }
+        if planted(.failureRecordsSuccess) { return complete(claim, by: principal, into: &output) }
+        return nil
+    }
+
+    mutating func finishLoadingWithPlantedBug() {
+        if planted(.requestsMissingFromSnapshot) { requestStore = RequestStore(hash: SeededHash(seed: 1)) }
+        if planted(.waitersMissingFromSnapshot) { removeWaiters() }
+        if planted(.successMissingFromSnapshot) { jobStore = JobStore(hash: SeededHash(seed: 1)) }
+        if planted(.recordsMissingFromSnapshot) { recordStore = RecordStore(hash: SeededHash(seed: 1)) }
+        if planted(.snapshotLosesLogTime) { logTime = .zero }
+    }
+
     /// Records the term of an entry that is being applied.
     package mutating func recordTerm(_ term: Term, logTime: LogTime) {
         guard term > plantedBugState.term else { return }

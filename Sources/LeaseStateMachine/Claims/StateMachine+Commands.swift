@@ -42,12 +42,7 @@ extension StateMachine {
     ) -> ClaimStatus {
         let found = claimStore.isActive(item.claimID, atSlot: candidate) ? candidate : claimStore.claim(item.claimID)
         #if PLANTED_BUGS
-        if planted(.renewalOfExpired), let expired = found,
-            claimStore.matches(expired, name: item.name, principal: item.principal)
-        {
-            claimStore.extendDeadline(of: expired, to: logTime + claimStore.claims[expired].ttl)
-            return status(ofLive: expired)
-        }
+        if let status = renewWithPlantedBug(item, found) { return status }
         #endif
         if let found, entryState.isAnythingDue, !reserveExpirationWork(forRenewalOf: found) {
             marks.hit(.renewalLeftExpirations)
@@ -111,13 +106,7 @@ extension StateMachine {
         -> Outcome
     {
         #if PLANTED_BUGS
-        if planted(.releaseByName), let lease = claimStore.lease(named: claim.name),
-            claimStore.leases[lease].holders.first != .none
-        {
-            endClaim(claimStore.leases[lease].holders.first, .released, into: &output)
-            return .released(claim: claim.id, .released)
-        }
-        if planted(.failureRecordsSuccess) { return complete(claim, by: principal, into: &output) }
+        if let outcome = releaseWithPlantedBug(claim, by: principal, into: &output) { return outcome }
         #endif
         let id = claim.id
         if let slot = findLiveClaim(id, name: claim.name, principal: principal, into: &output) {

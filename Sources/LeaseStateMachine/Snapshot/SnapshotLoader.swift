@@ -68,11 +68,7 @@ package struct SnapshotLoader: Sendable {
         }
         machine.marks.hit(.snapshotLoaded)
         #if PLANTED_BUGS
-        if planted(.requestsMissingFromSnapshot) { machine.requestStore = RequestStore(hash: SeededHash(seed: 1)) }
-        if planted(.waitersMissingFromSnapshot) { machine.removeWaiters() }
-        if planted(.successMissingFromSnapshot) { machine.jobStore = JobStore(hash: SeededHash(seed: 1)) }
-        if planted(.recordsMissingFromSnapshot) { machine.recordStore = RecordStore(hash: SeededHash(seed: 1)) }
-        if planted(.snapshotLosesLogTime) { machine.logTime = .zero }
+        machine.finishLoadingWithPlantedBug()
         #endif
         return machine
     }

@@ -129,15 +129,7 @@ extension Journal {
             try writeCopy(copy, of: segment, size: size, on: &disk)
         }
         #if PLANTED_BUGS
-        if planted(.tailCopiedToNewSegment), segment.name == SegmentName.plain(segment.header.firstIndex) {
-            let (first, batch) = (segment.header.firstIndex, segment.header.firstBatch)
-            let name = SegmentName.numbered(first, firstBatch: batch)
-            try disk.journalRename(copy, to: name)
-            try disk.journalSyncDirectory(SegmentName.directory)
-            try disk.journalRemove(segment.name)
-            return segment = JournalSegment(
-                name: name, header: segment.header, size: size, end: segment.end, file: segment.file)
-        }
+        if planted(.tailCopiedToNewSegment), try segment.moveToNewName(copy, size: size, on: &disk) { return }
         #endif
         try disk.journalRename(copy, to: segment.name)
         try disk.journalSyncDirectory(SegmentName.directory)

@@ -17,18 +17,7 @@ extension Journal {
         _ completion: DiskCompletion, now: MonotonicTime, into effects: inout [DiskEffect]
     ) -> JournalProgress? {
         #if PLANTED_BUGS
-        if planted(.syncErrorIgnored), case .failed = completion.result {
-            return handleCompletion(
-                DiskCompletion(number: completion.number, result: .success), now: now, into: &effects)
-        }
-        if planted(.halfRecordAfterFullDisk), completion.result == .outOfSpace, stage == .writingBatch {
-            return handleCompletion(
-                DiskCompletion(number: completion.number, result: .success), now: now, into: &effects)
-        }
-        if isIgnoredByPlantedBug(completion.result) {
-            return handleCompletion(
-                DiskCompletion(number: completion.number, result: .success), now: now, into: &effects)
-        }
+        let completion = ignoringErrorWithPlantedBug(completion)
         #endif
         guard failure == nil else { return nil }
         if let failure = verificationFailure(completion) { return poison(failure) }

@@ -35,13 +35,4 @@ extension Journal {
         }
     }
 
-    #if PLANTED_BUGS
-    func isIgnoredByPlantedBug(_ result: DiskCompletion.Result) -> Bool {
-        switch result {
-        case .replaced(.directory): planted(.deletedDirectoryIgnored)
-        case .replaced(.file): planted(.replacedSegmentIgnored)
-        default: false
-        }
-    }
-    #endif
 }

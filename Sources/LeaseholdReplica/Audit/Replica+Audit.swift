@@ -36,17 +36,3 @@ extension Replica {
         audit?.refusals.record("denied", principal: principal, note: refusal.message)
     }
 }
-
-#if PLANTED_BUGS
-extension Replica {
-    /// Writes the lines of a command as if it were already committed, and its lease free.
-    mutating func auditProposal(_ command: RawSpan, at index: LogIndex) {
-        guard let header = raft.header(at: index) else { return }
-        var output = ApplyOutput()
-        var empty = StateMachine(settings: machine.settings)
-        let stamp = EntryStamp(index: index, logTime: header.logTime, wallTime: header.wallTime)
-        do throws(UnsupportedCommandError) { try empty.apply(command, at: stamp, into: &output) } catch { return }
-        audit?.recordEntry(header, of: raft.log, output)
-    }
-}
-#endif

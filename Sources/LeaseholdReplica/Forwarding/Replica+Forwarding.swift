@@ -26,10 +26,7 @@ extension Replica {
             let route = forwardingRoute
         else { return false }
         #if PLANTED_BUGS
-        if planted(.forwardedReadFromOwnState), operation == .get || operation == .list {
-            respondFromOwnState(operation, request.body, requester)
-            return true
-        }
+        if planted(.forwardedReadFromOwnState), respondFromOwnState(operation, request.body, requester) { return true }
         #endif
         if sessions[requester.connection]?.usesForwarding == false {
             sessions.update(requester.connection) { $0.usesForwarding = true }
@@ -48,7 +45,7 @@ extension Replica {
         return true
     }
 
-    /// Takes room for a request and its response, or refuses the request.
+    /// Reserves forwarding capacity for a request and its response, or refuses the request.
     private mutating func admitForForwarding(
         _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan
     ) -> Admission.Ticket? {
@@ -135,22 +132,3 @@ extension Replica {
         performRequest(request.operation, request.body, requester, as: request.principal, now: now)
     }
 }
-
-#if PLANTED_BUGS
-extension Replica {
-    private mutating func respondFromOwnState(
-        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester
-    ) {
-        if operation == .get, let request = try? GetRequest(decoding: body) {
-            respondToRead(
-                .get(name: request.name.copiedBytes, after: request.after),
-                from: requester, staleness: .zero)
-        } else if let request = try? ListRequest(decoding: body) {
-            let (prefix, after) = (request.prefix.copiedBytes, request.after.copiedBytes)
-            respondToRead(
-                .list(prefix: prefix, after: after, limit: request.limit, principalsFor: nil), from: requester,
-                staleness: .zero)
-        }
-    }
-}
-#endif

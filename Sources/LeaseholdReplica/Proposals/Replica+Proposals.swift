@@ -297,16 +297,3 @@ extension Replica {
         return max(proposals.pulse.earliest, turn.endedAt + max(.zero, due - clock))
     }
 }
-
-#if PLANTED_BUGS
-extension Replica {
-    private mutating func respond(to requester: Requester, fromMemory outcome: Outcome) {
-        let header = responseHeader(for: requester, .outcome)
-        output.send(to: requester.connection) { bytes in
-            let start = header.begin(in: &bytes)
-            outcome.encode(into: &bytes)
-            FrameWriter.finish(at: start, in: &bytes)
-        }
-    }
-}
-#endif

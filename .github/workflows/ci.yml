@@ -14,8 +14,14 @@ concurrency:
 
 jobs:
   check:
+    name: ${{ matrix.stages }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # The last two stages share the optimised build.
+        stages: [lint, clients, planted, docs, unit, simulate end-to-end]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 40
     container:
       image: swift:6.3-bookworm
       # End-to-end tests create network namespaces, mount small file systems, and keep data in /dev/shm.
@@ -24,13 +30,23 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0
       # The checkout belongs to another user, and .ci/run derives its seeds from the commit.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      # The next step unpacks micromamba with it.
-      - run: apt-get update && apt-get install -y --no-install-recommends bzip2
+      # The next step unpacks micromamba with bzip2.
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 git-restore-mtime
       # It installs Go and TypeScript.
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      # The installed tools and the builds. SwiftPM compares the times of files, so each file gets that of its last commit.
+      - run: git restore-mtime
+      - uses: actions/cache@v4
+        with:
+          path: |
+            .build
+            ~/.cache/go-build
+          key: ${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-${{ github.sha }}
+          restore-keys: ${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-
+      - run: .ci/run ${{ matrix.stages }}

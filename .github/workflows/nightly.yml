@@ -9,9 +9,27 @@ permissions:
   contents: read
 
 jobs:
-  check:
+  list:
     runs-on: ubuntu-24.04
-    timeout-minutes: 355
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The steps on Kubernetes need cgroup v1, which hosted runners lack. Run them on another machine.
+      - id: list
+        run: echo "names=$(Tools/scripts/nightly --list | grep -v ^kubernetes- | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  check:
+    name: ${{ matrix.step }}
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.list.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
     container:
       image: swift:6.3-bookworm
       # End-to-end tests create network namespaces, mount small file systems, and keep data in /dev/shm.
@@ -20,16 +38,16 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      # The next step unpacks micromamba with it.
-      - run: apt-get update && apt-get install -y --no-install-recommends bzip2
+      # The next step unpacks micromamba with bzip2.
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 python3
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: Tools/scripts/nightly nightly
+      - run: Tools/scripts/nightly ${{ matrix.step }} --folder nightly
       - name: Keep the logs, replay files and findings
         if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: nightly
+          name: ${{ matrix.step }}
           path: nightly

@@ -11,13 +11,14 @@ package struct Backup: Sendable {
     /// The members as of that entry.
     package let membership: Membership
     /// The state as of that entry.
-    package private(set) var machine: StateMachine
+    package var machine: StateMachine { boxedMachine.value }
+    let boxedMachine: Boxed<StateMachine>
 
     /// Creates a backup from parts that belong to the same entry.
     init(header: SnapshotHeader, membership: Membership, machine: consuming StateMachine) {
         self.header = header
         self.membership = membership
-        self.machine = machine
+        boxedMachine = Boxed(machine)
     }
 
     /// How long no leases are granted yet, if the cluster itself was restored recently.
@@ -33,7 +34,7 @@ package struct Backup: Sendable {
 ///         if let id { break }
 ///     }
 package struct BackupWriter: Sendable {
-    private var machine: StateMachine
+    private var machine: Boxed<StateMachine>
     private var file: SnapshotFileWriter
 
     /// The approximate size of a chunk.
@@ -41,16 +42,16 @@ package struct BackupWriter: Sendable {
 
     /// Begins to encode a backup.
     package init(_ backup: consuming Backup) {
-        machine = backup.machine
+        machine = backup.boxedMachine
         file = SnapshotFileWriter(backup.header)
-        machine.beginSnapshot()
+        machine.value.beginSnapshot()
     }
 
     /// Appends the next chunk.
     /// - Returns: The snapshot ID of the file after the last chunk, otherwise `nil`. Do not call this again afterwards.
     package mutating func write(into bytes: inout [UInt8]) -> SnapshotID? {
         var content: [UInt8] = []
-        let isComplete = machine.writeSnapshot(atMost: Self.chunkBytes, into: &content)
+        let isComplete = machine.value.writeSnapshot(atMost: Self.chunkBytes, into: &content)
         unsafe file.append(content.span.bytes)
         let id = isComplete ? file.finish() : nil
         file.drainOutput(into: &bytes)

@@ -19,7 +19,7 @@ internal import Raft
 package struct BackupReader: Sendable {
     private let name: String
     private var file: SnapshotFileReader
-    private var loader: SnapshotLoader
+    private var loader: Boxed<SnapshotLoader>
     private var header: SnapshotHeader?
     private var membership = Membership.none
     private var id: SnapshotID?
@@ -32,7 +32,7 @@ package struct BackupReader: Sendable {
     package init(name: String, hashSeed: UInt64, knownLevel: UInt64? = nil) {
         self.name = name
         file = SnapshotFileReader(name: name)
-        loader = SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel ?? Settings.knownLevel)
+        loader = Boxed(SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel ?? Settings.knownLevel))
     }
 
     /// Whether the header was read. A file without one is not a backup.
@@ -51,7 +51,9 @@ package struct BackupReader: Sendable {
             switch item {
             case .header(let header): try readHeader(header)
             case .content:
-                do throws(SnapshotError) { try loader.load(file.content) } catch { throw journalError(for: error) }
+                do throws(SnapshotError) { try loader.value.load(file.content) } catch {
+                    throw journalError(for: error)
+                }
             case .trailer(let id): self.id = id
             }
         }
@@ -61,7 +63,7 @@ package struct BackupReader: Sendable {
     package consuming func finish() throws(JournalError) -> (Backup, SnapshotID) {
         guard let header, let id else { throw file.truncationError }
         let machine: StateMachine
-        do throws(SnapshotError) { machine = try loader.finish() } catch { throw journalError(for: error) }
+        do throws(SnapshotError) { machine = try loader.value.finish() } catch { throw journalError(for: error) }
         let state = (machine.appliedIndex, machine.logTime, machine.wallTime)
         guard state == (header.lastIndex, header.logTime, header.wallTime) else {
             throw .snapshotCorrupt(file: name, offset: 0, reason: "its header and its state are of different entries")

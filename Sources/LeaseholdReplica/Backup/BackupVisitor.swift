@@ -9,7 +9,7 @@ internal import Raft
 /// Later entries are counted and left out. A majority that is gone may have committed them, or another leader may have
 /// replaced them long ago. Only if the node alone is a quorum is everything on its disk committed.
 struct BackupVisitor: JournalVisitor {
-    private(set) var machine: StateMachine
+    private(set) var machine: Boxed<StateMachine>
     /// The last entry in the state.
     private(set) var position = LogPosition.zero
     /// The payload of the last membership entry in the state, and its index.
@@ -24,7 +24,7 @@ struct BackupVisitor: JournalVisitor {
 
     private let hashSeed: UInt64
     private let knownLevel: UInt64
-    private var loader: SnapshotLoader?
+    private var loader: Boxed<SnapshotLoader>?
     /// The entries after the state, in order.
     private var uncommittedEntries: [Entry] = []
     private var output = ApplyOutput()
@@ -35,8 +35,8 @@ struct BackupVisitor: JournalVisitor {
     }
 
     init(hashSeed: UInt64, knownLevel: UInt64) {
-        machine = StateMachine(hashSeed: hashSeed)
-        machine.knownLevel = knownLevel
+        machine = Boxed(StateMachine(hashSeed: hashSeed))
+        machine.value.knownLevel = knownLevel
         self.hashSeed = hashSeed
         self.knownLevel = knownLevel
     }
@@ -67,7 +67,7 @@ struct BackupVisitor: JournalVisitor {
     // MARK: The snapshot
 
     mutating func visitSnapshot(_ snapshot: DurableSnapshot) -> Bool {
-        loader = SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel)
+        loader = Boxed(SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel))
         position = LogPosition(index: snapshot.header.lastIndex, term: snapshot.header.lastTerm)
         (membership, membershipIndex) = (snapshot.header.membership, snapshot.header.membershipIndex)
         bootstrapPayload = snapshot.header.bootstrapEntry
@@ -76,18 +76,19 @@ struct BackupVisitor: JournalVisitor {
 
     mutating func visitSnapshotContent(_ bytes: RawSpan) -> Bool {
         do throws(SnapshotError) {
-            try loader?.load(bytes)
+            try loader?.value.load(bytes)
             return true
         } catch { return fail(.state(error)) }
     }
 
     mutating func visitSnapshotEnd() -> Bool {
         do throws(SnapshotError) {
-            guard let loaded = try loader?.finish() else { return false }
-            (machine, loader) = (loaded, nil)
+            guard let loaded = try loader?.value.finish() else { return false }
+            (machine.value, loader) = (loaded, nil)
         } catch { return fail(.state(error)) }
-        guard machine.appliedIndex == position.index else {
-            return fail(.contradiction("the snapshot \(position.index) holds the state of \(machine.appliedIndex)"))
+        guard machine.value.appliedIndex == position.index else {
+            return fail(
+                .contradiction("the snapshot \(position.index) holds the state of \(machine.value.appliedIndex)"))
         }
         return true
     }
@@ -128,13 +129,13 @@ struct BackupVisitor: JournalVisitor {
         let stamp = EntryStamp(index: header.index, logTime: header.logTime, wallTime: header.wallTime)
         do throws(UnsupportedCommandError) {
             switch header.kind {
-            case .command: try unsafe machine.apply(entry.payload.span.bytes, at: stamp, into: &output)
+            case .command: try unsafe machine.value.apply(entry.payload.span.bytes, at: stamp, into: &output)
             case .membership:
                 (membership, membershipIndex) = (entry.payload, header.index)
                 if position == .zero { bootstrapPayload = entry.payload }
-                try unsafe machine.begin(with: entry.payload.span.bytes)
-                machine.applyEmpty(at: stamp, into: &output)
-            case .empty: machine.applyEmpty(at: stamp, into: &output)
+                try unsafe machine.value.begin(with: entry.payload.span.bytes)
+                machine.value.applyEmpty(at: stamp, into: &output)
+            case .empty: machine.value.applyEmpty(at: stamp, into: &output)
             }
         } catch {
             _ = fail(.unknownCommand(header.index, error))

@@ -18,13 +18,13 @@ package struct Restoration: Sendable {
     package let membership: Membership
     /// How long the new cluster grants no leases. Zero if the quarantine was waived.
     package let quarantine: Nanoseconds
-    private var machine: StateMachine
+    private var machine: Boxed<StateMachine>
     private let segmentSeed: UInt64
 
     /// Who may do what in the new cluster.
-    package var rights: ClusterRights { machine.rights }
+    package var rights: ClusterRights { machine.value.rights }
     /// The bearer tokens that are valid in the new cluster.
-    package var bearerTokens: BearerTokenStore { machine.bearerTokens }
+    package var bearerTokens: BearerTokenStore { machine.value.bearerTokens }
 
     /// The index of the new cluster's first entry. It is higher than every index, and so every token, that was used
     /// before.
@@ -74,7 +74,7 @@ package struct Restoration: Sendable {
             membershipIndex: base, membership: membership.encoded())
         self.membership = membership
         self.quarantine = machine.quarantineRemaining
-        self.machine = machine
+        self.machine = Boxed(machine)
     }
 
     /// Creates the data directory. When this returns, everything in it is durable, but not the directory's own name. An
@@ -82,11 +82,11 @@ package struct Restoration: Sendable {
     package mutating func make(
         on disk: inout some Disk, configuration: JournalConfiguration = JournalConfiguration()
     ) throws(JournalError) {
-        machine.beginSnapshot()
+        machine.value.beginSnapshot()
         try JournalDirectory.initialize(
             on: &disk, identity: identity, configuration: configuration, seed: segmentSeed, restoring: header
         ) { bytes in
-            machine.writeSnapshot(atMost: BackupWriter.chunkBytes, into: &bytes)
+            machine.value.writeSnapshot(atMost: BackupWriter.chunkBytes, into: &bytes)
         }
     }
 }

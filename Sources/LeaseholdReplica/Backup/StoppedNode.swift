@@ -63,8 +63,8 @@ extension BackupVisitor {
         }
         let header = SnapshotHeader(
             group: identity.group, cluster: identity.cluster, lastIndex: position.index, lastTerm: position.term,
-            logTime: machine.logTime, wallTime: machine.wallTime, membershipIndex: membershipIndex,
+            logTime: machine.value.logTime, wallTime: machine.value.wallTime, membershipIndex: membershipIndex,
             membership: membership, bootstrapEntry: bootstrapPayload)
-        return Backup(header: header, membership: members, machine: machine)
+        return Backup(header: header, membership: members, machine: machine.value)
     }
 }

@@ -23,12 +23,12 @@ struct IncomingSnapshot: Sendable {
     private(set) var loadedBytes = 0
     private var header: SnapshotHeader?
     private var reader = SnapshotFileReader(name: "a snapshot that is received")
-    private var loader: SnapshotLoader
+    private var loader: Boxed<SnapshotLoader>
 
     init(_ id: SnapshotID, from sender: NodeID, hashSeed: UInt64, knownLevel: UInt64) {
         self.id = id
         self.sender = sender
-        loader = SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel)
+        loader = Boxed(SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel))
     }
 
     /// Loads the next bytes of the file.
@@ -39,7 +39,7 @@ struct IncomingSnapshot: Sendable {
             while let item = try reader.next() {
                 switch item {
                 case .header(let found): header = found
-                case .content: try loader.load(reader.content)
+                case .content: try loader.value.load(reader.content)
                 case .trailer: break
                 }
             }
@@ -57,12 +57,12 @@ struct IncomingSnapshot: Sendable {
         guard let header, let metadata = SnapshotMetadata(header) else {
             throw LoadError(code: "snapshot_corrupt", description: "its header has no valid membership")
         }
-        let position = loader.position
+        let position = loader.value.position
         guard position?.index == header.lastIndex, position?.logTime == header.logTime else {
             throw LoadError(code: "snapshot_corrupt", description: "its header and its state are of different entries")
         }
         do throws(SnapshotError) {
-            return (ReceivedState(machine: try loader.finish(), bootstrapEntry: header.bootstrapEntry), metadata)
+            return (ReceivedState(machine: try loader.value.finish(), bootstrapEntry: header.bootstrapEntry), metadata)
         } catch {
             throw LoadError(code: error.code, description: error.description)
         }

@@ -9,7 +9,7 @@ struct RecoveryVisitor: JournalVisitor {
     /// The log, the term and the vote.
     private(set) var recovery: RaftRecovery
     /// The state as of the last entry that is known to be committed.
-    private(set) var machine: StateMachine
+    private(set) var machine: Boxed<StateMachine>
     /// The last entry in that state.
     private(set) var applied = AppliedPosition(index: .zero, logTime: .zero)
     /// The payload of the cluster's first entry.
@@ -24,7 +24,7 @@ struct RecoveryVisitor: JournalVisitor {
     /// The entry that this version does not support.
     private var unsupported: (index: LogIndex, error: UnsupportedCommandError)?
     /// The snapshot that the journal begins with, as far as it is loaded.
-    private var snapshot: (durable: DurableSnapshot, loader: SnapshotLoader)?
+    private var snapshot: (durable: DurableSnapshot, loader: Boxed<SnapshotLoader>)?
     private var snapshotError: SnapshotError?
     private let hashSeed: UInt64
     private let knownLevel: UInt64
@@ -38,19 +38,19 @@ struct RecoveryVisitor: JournalVisitor {
         self.hashSeed = hashSeed
         self.knownLevel = knownLevel
         eventLog = EventLog(bytes: eventLogBytes)
-        machine = StateMachine(settings: .initial, hashSeed: hashSeed)
-        machine.knownLevel = knownLevel
+        machine = Boxed(StateMachine(settings: .initial, hashSeed: hashSeed))
+        machine.value.knownLevel = knownLevel
     }
 
     // MARK: The snapshot
 
     mutating func visitSnapshot(_ snapshot: DurableSnapshot) -> Bool {
-        self.snapshot = (snapshot, SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel))
+        self.snapshot = (snapshot, Boxed(SnapshotLoader(hashSeed: hashSeed, knownLevel: knownLevel)))
         return true
     }
 
     mutating func visitSnapshotContent(_ bytes: RawSpan) -> Bool {
-        do throws(SnapshotError) { try snapshot?.loader.load(bytes) } catch {
+        do throws(SnapshotError) { try snapshot?.loader.value.load(bytes) } catch {
             snapshotError = error
             return false
         }
@@ -61,11 +61,13 @@ struct RecoveryVisitor: JournalVisitor {
         guard let (durable, loader) = snapshot.take(), let metadata = SnapshotMetadata(durable.header) else {
             return false
         }
-        do throws(SnapshotError) { machine = try loader.finish() } catch {
+        do throws(SnapshotError) { machine.value = try loader.value.finish() } catch {
             snapshotError = error
             return false
         }
-        guard machine.appliedIndex == metadata.index, machine.logTime == metadata.logTime else { return false }
+        guard machine.value.appliedIndex == metadata.index, machine.value.logTime == metadata.logTime else {
+            return false
+        }
         attempt { visitor throws(RecoveryError) in try visitor.recovery.startLog(with: metadata) }
         applied = AppliedPosition(index: metadata.index, logTime: metadata.logTime)
         eventLog.reset(after: metadata.index)
@@ -92,7 +94,7 @@ struct RecoveryVisitor: JournalVisitor {
         if isFirst {
             bootstrapPayload = payload.copiedBytes
             eventLog.firstIndex = header.index
-            do throws(UnsupportedCommandError) { try machine.begin(with: payload) } catch {
+            do throws(UnsupportedCommandError) { try machine.value.begin(with: payload) } catch {
                 (failure, unsupported) = ("it \(error)", (header.index, error))
                 return false
             }
@@ -114,7 +116,7 @@ struct RecoveryVisitor: JournalVisitor {
             }
             let stamp = EntryStamp(index: next, logTime: header.logTime, wallTime: header.wallTime)
             do throws(UnsupportedCommandError) {
-                try Replica.applyEntry(header, of: recovery.log, at: stamp, to: &machine, into: &output)
+                try Replica.applyEntry(header, of: recovery.log, at: stamp, to: &machine.value, into: &output)
             } catch {
                 failure = "it \(error)"
                 unsupported = (next, error)

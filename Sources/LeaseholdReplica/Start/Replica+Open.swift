@@ -123,7 +123,7 @@ extension Replica {
                 window: configuration.watchWindowBytes, frameInterval: configuration.watchFrameInterval,
                 hashSeed: seeds.next()))
         admission = Admission(limits: configuration.admissionLimits, hashSeed: seeds.next())
-        machine = recovered.machine
+        machine = recovered.machine.value
         #if PLANTED_BUGS
         machine.plantedBugState.begin(at: configuration.id)
         #endif
@@ -158,7 +158,7 @@ extension Replica {
         peers = Peers(configuration: configuration, incarnation: incarnation)
         snapshots = SnapshotTransfers(configuration: configuration, startedAt: now.monotonic)
         health = NodeHealth(
-            electionTimeout: configuration.electionTimeout, level: recovered.machine.settings.level,
+            electionTimeout: configuration.electionTimeout, level: recovered.machine.value.settings.level,
             startedAt: now.monotonic)
         turn = TurnState(endedAt: now.monotonic)
         audit = recovered.audit

@@ -28,6 +28,17 @@ struct FleetSummaryTests {
         #expect(summary.lines.last == "INTERRUPTED after 2 of 1,200 seeds: 1 passed, 1 failed")
     }
 
+    @Test func profilesReportSimulatedHoursAndRecoveryTimes() {
+        var results = FleetResults()
+        for seed in 1...100 as ClosedRange<UInt64> {
+            var result = SeedResult(number: Int(seed), outcome: .passed)
+            (result.statistics.simulatedMilliseconds, result.statistics.recoveryTimes) = (90_000, [101 - seed])
+            results.add(Job(seed: seed, profile: .disks), .answered(result))
+        }
+        let line = FleetSummary(results, firstSeed: 1, elapsed: 1).lines[1]
+        #expect(line.hasSuffix("2.5 simulated hours, recovery p50 50 ms, p90 90 ms, p99 99 ms, max 100 ms"))
+    }
+
     @Test func completeFleetReportsOnlyCounts() {
         let summary = summary([.passed], interrupted: false)
         #expect(summary.outcome == .passed && summary.lines.last == "1 passed, 0 failed")

@@ -18,7 +18,7 @@ struct RecoveryProbeTests {
 
     @Test(arguments: [true, false]) func probeCompletesEveryStep(isGranted: Bool) {
         let (world, client) = working(1)
-        client.startProbe(RecoveryProbe(of: client.label, allowsGrants: isGranted), world)
+        client.startProbe(isGranted ? RecoveryProbe.Step.allCases : RecoveryProbe.stepsWithoutGrants, world)
         #expect(world.run(for: .seconds(2)) { client.probe?.isFinished == true })
         #expect(client.probe?.failure == nil && client.probe?.remainingSteps == [])
         // The client reads repeatedly until it has left the queue.
@@ -26,37 +26,25 @@ struct RecoveryProbeTests {
         #expect(client.isIdle && client.manualClaims.isEmpty)
     }
 
-    /// A request that timed out has not succeeded.
-    @Test func unsuccessfulStepFailsTheProbe() {
+    @Test func probeOutlastsAnOutage() {
         let (world, client) = working(2)
         world.cut([client.processIndex], Array(world.nodes.indices))
-        client.startProbe(RecoveryProbe(of: client.label, allowsGrants: true), world)
-        #expect(world.run(for: RecoveryProbe.requestTimeout + .seconds(2)) { client.probe?.isFinished == true })
-        #expect(client.probe?.failure?.contains("readFirst") == true)
+        client.startProbe(RecoveryProbe.Step.allCases, world)
+        #expect(!world.run(for: .seconds(15)) { client.probe?.isFinished == true })
+        world.cut([client.processIndex], Array(world.nodes.indices), false)
+        #expect(world.run(for: .seconds(30)) { client.probe?.remainingSteps == [] })
     }
 
-    /// The client's retry succeeds, but the follower keeps the first attempt. Other lost packets do not excuse that.
-    @Test(arguments: [true, false], [true, false])
-    func lostForwardedRequestMayWaitForItsTimeout(losesResponse: Bool, isLossKnown: Bool) throws {
-        let (world, client) = working(4)
-        let leader = try #require(world.nodes.first { $0.running?.replica.isLeader == true })
-        let follower = try #require(world.nodes.first { $0.id != leader.id })
-        world.core = Array(world.nodes.indices)
-        world.cut([client.processIndex], world.nodes.indices.filter { $0 != follower.processIndex })
-        client.startProbe(RecoveryProbe(of: client.label, allowsGrants: false), world)
-        #expect(world.run(for: .seconds(10)) { client.probe?.isFinished == true })
-
-        let (sender, receiver) = losesResponse ? (leader, follower) : (follower, leader)
-        let path = world.network.path(from: sender.processIndex, to: receiver.processIndex)
-        world.network.paths[path].loss = 10_000
-        client.startProbe(RecoveryProbe(of: client.label, allowsGrants: false), world)
-        world.run(for: .milliseconds(50))
-        world.network.paths[path].loss = 0
-        #expect(follower.running?.replica.forwardedRequestCount == 1)
-
-        if !isLossKnown { follower.lostRequestCount = 0 }
-        RecoveryPhase(world: world, stepTimeout: RecoveryProbe.requestTimeout / 2).checkNothingInFlight()
-        #expect(world.violations.map(\.property) == (isLossKnown ? [] : [24]))
+    @Test func clusterThatNeverAnswersFailsTheRecovery() {
+        var plan = Plan(seed: 4)
+        (plan.nodes, plan.core) = (1, [0])
+        (plan.process.heartbeat, plan.process.electionTimeout) = (1_000, 5_000)
+        let world = World(plan)
+        world.network.listeners = []
+        var recovery = RecoveryPhase(world: world)
+        recovery.run()
+        #expect(recovery.livenessFailures.first?.contains("readFirst") == true)
+        #expect(world.statistics.recoveryTimes == [])
     }
 
     /// The cluster continues with an isolated node, and the node returns.
@@ -66,7 +54,7 @@ struct RecoveryProbeTests {
         world.isolate(lost, way, for: .seconds(5), isPermanent: false)
         world.run(for: .seconds(5))
         world.reconnect([lost])
-        client.startProbe(RecoveryProbe(of: client.label, allowsGrants: true), world)
+        client.startProbe(RecoveryProbe.Step.allCases, world)
         #expect(world.run(for: .seconds(10)) { client.probe?.isFinished == true })
         #expect(client.probe?.failure == nil && world.violations == [])
         let together = world.run(for: .seconds(10)) {

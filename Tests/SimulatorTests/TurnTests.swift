@@ -124,7 +124,7 @@ struct TurnTests {
         world.wipe(world.nodes[2])
         world.nodes[2].mayRefuseToStart = true
         #expect(!world.atlas.entries.isEmpty && world.checks.committedIndex == .zero)
-        var healing = RecoveryPhase(world: world, stepTimeout: .seconds(20))
+        var healing = RecoveryPhase(world: world)
         healing.run()
         #expect(healing.livenessFailures == [] && world.violations == [])
         #expect(world.checks.committedIndex > .zero)

@@ -159,6 +159,7 @@ extension World {
         let name: String
         switch process {
         case let node as SimulatedNode: return identities.principal(ofNode: node.id, at: node.listing.peerAddress)
+        case _ where process === probeClient: name = "admin/probe"
         case let client as SimulatedClient: return identities.principal(ofClient: client.number)
         case let gateway as SimulatedGateway: return gateway.node.map { principal(of: $0) } ?? .anonymous
         case is LibraryClient: name = "admin/library"

@@ -109,7 +109,7 @@ extension SimulatedClient {
         }
         var random = randomSource(.administration, operationCount)
         let draw = random.below(1_000)
-        if draw >= 1_000 - UInt64(contention.quotas) {
+        if draw >= 1_000 - UInt64(contention.quotas), !world.faultEngine.hasStopped {
             changeQuota(&random, now)
             return true
         }

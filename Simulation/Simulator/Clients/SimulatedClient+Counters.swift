@@ -3,8 +3,6 @@ extension SimulatedClient {
     package struct Counters: Hashable, Sendable {
         /// Requests with a response from the cluster.
         package var completed = 0
-        /// Those of them that an entry of the log answered.
-        package var committed = 0
         /// Successful acquires.
         package var granted = 0
         /// Acquires refused because the lease was held.

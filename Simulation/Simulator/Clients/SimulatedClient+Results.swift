@@ -33,8 +33,7 @@ extension SimulatedClient {
         if case .transfer(let claim) = call.purpose { handleTransferResult(claim) }
         handleReleaseFailures()
         if case .done = result { counters.completed += 1 }
-        if Self.isFromLog(result) { counters.committed += 1 }
-        defer { if probe?.requestInFlight == handle { handleProbeResult(result, turn.now) } }
+        defer { if probe?.requestInFlight == handle { handleProbeResult(result, world) } }
         defer { handleWorkerResult(result, of: call, world) }
         switch result {
         case .unknown: counters.outcomeUnknown += 1
@@ -78,14 +77,6 @@ extension SimulatedClient {
             LeaseQuery(
                 client: number, invokedAt: invokedAt, completedAt: world.now, name: name, index: index,
                 answer: answer(token)))
-    }
-
-    private static func isFromLog(_ result: RequestResult) -> Bool {
-        switch result {
-        case .done(.acquired), .done(.renewed), .done(.outcome): return true
-        case .notDone(.declined(.quotaExceeded)), .notDone(.declined(.recordQuotaExceeded)): return true
-        default: return false
-        }
     }
 
     private func handleGrant(_ acquired: AcquiredClaim, _ call: Call, _ world: World) {

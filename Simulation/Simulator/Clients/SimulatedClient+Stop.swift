@@ -162,7 +162,7 @@ extension SimulatedClient {
         let expected = Acquire(name: "\(label)'s last", holder: label, ttl: .seconds(60))
         submitRecorded(.acquire(expected, isManaged: true), .acquire(name: expected.name), world) {
             core throws(SubmissionError) in
-            try core.acquire(expected, isManaged: true, timeout: RecoveryProbe.requestTimeout, now: now)
+            try core.acquire(expected, isManaged: true, timeout: RecoveryPhase.timeLimit, now: now)
         }
         world.scheduleTurn(self)
     }

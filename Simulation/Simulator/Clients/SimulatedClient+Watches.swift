@@ -21,7 +21,7 @@ extension SimulatedClient {
 
     /// Starts or resumes the watches after the client was started.
     func startWatches(_ world: World, _ now: MonotonicTime) {
-        guard let plan = world.plan.watching else { return }
+        guard let plan = world.plan.watching, self !== world.probeClient else { return }
         let scopes = Self.scopes + (world.plan.records == nil ? [] : Self.recordScopes)
         while watches.count < plan.watches {
             watches.append(ClientWatch(check: WatchCheck(scopes[(number + watches.count) % scopes.count])))

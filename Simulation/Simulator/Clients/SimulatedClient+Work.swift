@@ -20,7 +20,7 @@ extension SimulatedClient {
         continueProbe(world, now)
         continueSnapshotSave(world, now)
         guard acceptsNewWork, !isStopping, now >= nextOperationAt else { return }
-        changeSettings(world, now)
+        if !world.faultEngine.hasStopped { changeSettings(world, now) }
         continueUpgrade(world)
         changeMembers(world, now)
         changeRights(world, now)
@@ -292,10 +292,10 @@ extension SimulatedClient {
             let expected = Acquire(
                 name: name, holder: label, ttl: max(.seconds(2), workload.ttl.lowerBound),
                 capacity: workload.capacity(of: name),
-                wait: workload.contention == nil ? .none : .upTo(.seconds(18)))
+                wait: workload.contention == nil ? .none : .forever)
             submitRecorded(.acquire(expected, isManaged: true), .acquire(name: expected.name), world) {
                 core throws(SubmissionError) in
-                try core.acquire(expected, isManaged: true, timeout: .seconds(10), now: now)
+                try core.acquire(expected, isManaged: true, timeout: RecoveryPhase.timeLimit, now: now)
             }
         }
         world.scheduleTurn(self)

@@ -48,8 +48,6 @@ package final class SimulatedNode: SimulatedProcess {
     var clusterList: [ListedNode]
     /// Number of address changes.
     var relocationCount = 0
-    /// How many of its requests to other nodes, or of their responses, the network has dropped.
-    var lostRequestCount = 0
     /// Received bytes that are not consumed, by connection.
     private var unread = ConnectionMap<[UInt8]>()
     /// The input of the current turn. It takes turns with `inbox`, so that both keep their memory.

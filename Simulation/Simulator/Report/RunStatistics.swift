@@ -60,8 +60,8 @@ package struct RunStatistics: Codable, Hashable, Sendable {
     /// Time in milliseconds during which terms were required to stay the same (property 23).
     package var termWatchTime: UInt64 = 0
 
-    /// The slowest request after healing, in milliseconds.
-    package var slowestProbeRequest: UInt64 = 0
+    /// For each run, the milliseconds from healing to the first linearizable read of the probe client.
+    package var recoveryTimes: [UInt64] = []
 
     /// Committed memberships.
     package var memberships: UInt64 = 0
@@ -123,7 +123,7 @@ package struct RunStatistics: Codable, Hashable, Sendable {
         expirationWatchTime += other.expirationWatchTime
         checkedExpirations += other.checkedExpirations
         termWatchTime += other.termWatchTime
-        slowestProbeRequest = max(slowestProbeRequest, other.slowestProbeRequest)
+        recoveryTimes += other.recoveryTimes
         memberships += other.memberships
         snapshots += other.snapshots
         comparedSnapshots += other.comparedSnapshots

@@ -26,8 +26,6 @@ extension World {
         sum.driftingLeaderWatchTime = checks.clockDrift.longestWatch / 1_000_000
         sum.excusedOverlaps = exclusion.excusedOverlaps
         for client in clients {
-            sum.slowestProbeRequest = max(
-                sum.slowestProbeRequest, UInt64(max(0, client.probe?.longestRequest.rawValue ?? 0)) / 1_000_000)
             sum.reads += UInt64(client.counters.reads)
             sum.saves += UInt64(client.counters.saves)
             for watch in client.watches {

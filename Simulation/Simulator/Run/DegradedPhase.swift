@@ -1,6 +1,4 @@
 import DiskSimulator
-import LeaseModel
-import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdReplica
 import Raft
@@ -9,7 +7,7 @@ import Raft
 ///
 /// The others are down, isolated in one or both directions, or come and go. If all nodes were healed, a minority is
 /// isolated for this phase. They must not disturb the majority or keep leading. The checks with deadlines apply here:
-/// terms do not grow (property 23), abandoned leases become free (16), and clients make progress (22).
+/// terms do not grow (property 23), abandoned leases become free (16), and the probe succeeds (22).
 struct DegradedPhase {
     let world: World
     private var duration: Nanoseconds { Self.duration(for: world.plan) }
@@ -22,58 +20,11 @@ struct DegradedPhase {
         return .milliseconds(plan.faultDuration < 30_000 ? Int64(max(0, plan.faultDuration / 3)) : drawn)
     }
 
-    /// The last part of the phase, in which clients must make progress.
-    static let finalPeriod = Nanoseconds.seconds(10)
-
-    /// Runs the phase. Returns false if no command was committed in the last part although a leader was possible. A
-    /// membership change may have turned the isolated nodes into a majority, which excuses it.
-    func run() -> Bool {
+    /// Runs the phase. Returns the nodes that it has isolated, which the caller must reconnect.
+    func run() -> [SimulatedNode] {
         let lost = isolateMinority()
-        let isLong = duration > Self.finalPeriod
-        if isLong { world.run(for: duration - Self.finalPeriod) }
-        let (before, start) = (committedCommands, world.now)
-        world.run(for: isLong ? Self.finalPeriod : duration)
-        let isWorking =
-            committedCommands > before || hasQueuedAcquire(since: start) || servedOnlyReads(since: start) || !isLong
-            || !expectsProgress(since: start) || leavesNoQuorum(lost)
-        if !lost.isEmpty { world.reconnect(lost) }
-        return isWorking
-    }
-
-    private func leavesNoQuorum(_ lost: [SimulatedNode]) -> Bool {
-        world.plan.hasChangingVoters && !world.membership.isQuorum { voter in !lost.contains { $0.id == voter } }
-    }
-
-    private var committedCommands: Int { world.clients.reduce(0) { $0 + $1.counters.committed } }
-
-    /// Whether an acquire that began after `start` waits in a queue. It was committed, although it has no result yet.
-    private func hasQueuedAcquire(since start: UInt64) -> Bool {
-        world.clients.contains { client in
-            client.callsInFlight.contains { call in
-                guard let index = call.historyIndex, client.isQueued(call) else { return false }
-                return world.history.operations[index].invokedAt >= start
-            }
-        }
-    }
-
-    /// Whether clients happened to ask for no command after `start`, wait for none, and got the answer to a linearizable
-    /// read. Such a read needs a leader with a quorum.
-    private func servedOnlyReads(since start: UInt64) -> Bool {
-        let operations = world.history.operations
-        let recent = operations.reversed().prefix { $0.invokedAt >= start }
-        let inFlight = world.clients.flatMap(\.callsInFlight).compactMap(\.historyIndex).map { operations[$0] }
-        return !recent.contains(where: \.isCommand) && !inFlight.contains(where: \.isCommand)
-            && recent.contains(where: \.isAnsweredLinearizableRead)
-    }
-
-    /// Whether clients can expect a command to succeed. Operators may have raised the minimum TTL above everything that
-    /// clients ask for.
-    private func expectsProgress(since start: UInt64) -> Bool {
-        guard !world.clients.isEmpty else { return false }
-        let replicas = world.nodes.compactMap { $0.running?.replica }
-        guard let newest = replicas.max(by: { $0.appliedIndex < $1.appliedIndex }) else { return true }
-        let commands = world.history.operations.reversed().prefix { $0.invokedAt >= start }.filter(\.isCommand)
-        return commands.isEmpty || !commands.allSatisfy { $0.isRejected(by: newest.machine.settings) }
+        world.run(for: duration)
+        return lost
     }
 
     /// Isolates a minority if all nodes were healed, and returns it.
@@ -134,29 +85,6 @@ struct DegradedPhase {
         for node in lost { world.isolate(node, .poweredOff, for: duration, isPermanent: false) }
         world.reconnect([candidate])
         return lost
-    }
-}
-
-extension Operation {
-    /// Whether it is answered by a log entry.
-    fileprivate var isCommand: Bool {
-        switch input {
-        case .get, .list: false
-        default: true
-        }
-    }
-
-    fileprivate var isAnsweredLinearizableRead: Bool {
-        switch (input, result) {
-        case (.get(_, let isStale), .done), (.list(_, _, _, let isStale), .done): !isStale
-        default: false
-        }
-    }
-
-    /// Whether the settings do not allow its TTL.
-    fileprivate func isRejected(by settings: Settings) -> Bool {
-        guard case .acquire(let expected, _) = input else { return false }
-        return !(settings.ttlMinimum...settings.ttlMaximum).contains(expected.ttl)
     }
 }
 

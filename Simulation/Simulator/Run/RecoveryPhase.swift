@@ -8,22 +8,20 @@ import Raft
 
 /// The phase after healing (property 22).
 ///
-/// A majority is healed and everything else stays broken. Within a limited time there must be a leader, requests must
-/// succeed, every lease must be available, and the healed nodes must agree.
+/// A majority is healed and everything else stays broken. Eventually requests must succeed, every lease must be
+/// available, and the healed nodes must agree.
 struct RecoveryPhase {
+    /// The limit for everything that must happen eventually. A step ends as soon as it succeeds, so a generous limit
+    /// costs nothing. The times that the manual promises have properties of their own.
+    static let timeLimit = Nanoseconds.seconds(600)
+
     let world: World
-    let stepTimeout: Nanoseconds
-    /// What did not happen in time.
+    /// What did not happen.
     private(set) var livenessFailures: [String] = []
 
-    /// How often a moved learner reports its address. A request can fail while the leader changes.
-    private static let maxAnnouncements = 5
+    init(world: World) { self.world = world }
 
-    init(world: World, stepTimeout: Nanoseconds) {
-        self.world = world
-        self.stepTimeout = stepTimeout
-    }
-
+    var hasFailed: Bool { !livenessFailures.isEmpty || !world.violations.isEmpty }
     /// The healed nodes.
     private var healed: [SimulatedNode] { world.nodes.filter { world.core.contains($0.processIndex) } }
     /// The healed nodes that are members of the cluster.
@@ -34,46 +32,71 @@ struct RecoveryPhase {
         // If a directory was destroyed before the bootstrap, an operator would start again. After the bootstrap, a
         // majority has it on intact disks, even if nothing is committed.
         guard world.isBootstrapped || world.atlas.entries.isEmpty else { return }
-        let healed = healed
-        // Nodes that are stopping may finish first.
-        expect(
-            "a node that was stopped, or whose disk failed, is still running",
-            within: .seconds(30 + Int64(world.plan.declared?.stopWait ?? 0) / 1_000)
-        ) {
+        let (healed, healedAt, probeClient) = (healed, world.now, world.addProbeClient())
+        probeClient.startProbe([.readFirst], world)
+        expect("a node that was stopped, or whose disk failed, is still running") {
             !healed.contains { $0.isUp && $0.isExiting }
         }
-        expect("a client that was stopped is still running", within: .seconds(30)) { [world] in
+        expect("a client that was stopped is still running") { [world] in
             !world.clients.contains { $0.isUp && $0.isStopping }
         }
         for node in healed { world.start(node) }
         for client in world.clients { world.start(client) }
         if let declared = world.plan.declared { settle(declared) }
-        // A leader with a stalled disk may continue while there is nothing to write. The requests of clients show that
-        // it does not.
-        expect("no leader") { [world] in world.nodes.contains { $0.running?.replica.isLeader == true } }
-        guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
-        if !DegradedPhase(world).run(), world.violations.isEmpty {
-            livenessFailures.append(
-                "no command succeeded for \(DegradedPhase.finalPeriod), although a majority was healthy")
-            livenessFailures += StallDiagnosis.lines(for: world)
+        awaitProbes(of: [probeClient]) { false }
+        guard !hasFailed, let recoveredAt = probeClient.probe?.succeededAt else { return }
+        world.statistics.recoveryTimes = [(recoveredAt - healedAt) / 1_000_000]
+        runDegradedPhase(probeClient)
+        finishWork()
+        guard !hasFailed else { return }
+        world.limitClientsToOneNode()
+        probe(world.clients + [probeClient])
+        let core = core
+        // A new leader may have entries that no node has applied yet.
+        expect("a claim outlived its TTL") {
+            core.allSatisfy {
+                // This includes slots blocked by a lock-delay, because their capacity may conflict with later requests.
+                $0.running?.inPlace { $0.machine.leaseCount == 0 && $0.appliedIndex == $0.raft.lastIndex } ?? false
+            }
         }
-        for client in world.clients { client.stopNewWork(world) }
+        acquireEveryLease()
+        saveSnapshot()
+        expect("clients do not receive the events that they watch") { [world] in
+            world.clients.allSatisfy { $0.hasReceivedAllEvents(world) }
+        }
+        stopClients()
+        world.crash(probeClient)
+        expectConvergence()
+    }
+
+    /// The probe client succeeds while the other clients are busy and a minority is lost.
+    private mutating func runDegradedPhase(_ probeClient: SimulatedClient) {
+        let lost = DegradedPhase(world).run()
+        // A membership change can turn the lost nodes into a majority.
+        let lacksQuorum = { [world] in !world.membership.isQuorum { id in !lost.contains { $0.id == id } } }
         if let operating = world.clients.first {
-            // Later requests would queue behind them.
             expect("changes of settings are still pending") { [world] in
                 !world.clients.contains(where: \.isChangingSettings)
             }
+            // Limits of the whole cluster also apply to the probe client.
             operating.restoreSettings(world)
+            expect("the settings are not restored") { operating.hasRestoredSettings || lacksQuorum() }
+        }
+        probe([probeClient], without: lost, unless: lacksQuorum)
+        if !lost.isEmpty, !hasFailed { world.reconnect(lost) }
+    }
+
+    /// Clients and operators finish what they have begun.
+    private mutating func finishWork() {
+        for client in world.clients { client.stopNewWork(world) }
+        if let operating = world.clients.first {
             expect("the settings are not restored") { operating.hasRestoredSettings }
             operating.restoreRights(world)
             expect("the rights are not restored") { [world] in world.checks.claims.rights.areRestored }
         }
         announceMovedLearners()
-        // A client that stopped working loses its lease after one TTL.
-        let work = SimulatedClient.Workload(world.plan.work)
-        let longest = stepTimeout + work.hold.upperBound + work.ttl.upperBound
         // The journal asks again for space that it could not allocate, and the repaired disks have it.
-        expect("a journal has no space", within: .seconds(40)) {
+        expect("a journal has no space") { [healed] in
             healed.allSatisfy { $0.running?.inPlace { !$0.journal.isOutOfSpace } ?? true }
         }
         if let operating = world.clients.first, world.raisableLevel != nil {
@@ -81,38 +104,15 @@ struct RecoveryPhase {
             expect("the level is not raised") { [world] in world.raisableLevel == nil }
         }
         if world.plan.partitionGroup != nil {
-            // Outsiders may still hold partitions, and workers that have failed wait up to 5 s.
-            let phase = self
-            expect("the partition group does not settle", within: longest + .seconds(10)) { [world] in
-                world.isGroupSettled || phase.isDiskLow
-            }
+            expect("the partition group does not settle") { [world] in world.isGroupSettled || world.isDiskLow() }
             for client in world.clients { client.stopWorkers(world) }
         }
-        expect("clients are still waiting", within: longest) { [world] in world.clients.allSatisfy(\.isIdle) }
-        if livenessFailures.isEmpty { world.limitClientsToOneNode() }
-        runProbes()
+        expect("clients are still waiting") { [world] in world.clients.allSatisfy(\.isIdle) }
+    }
+
+    /// The healed members reach one state, become ready, and have nothing in flight.
+    mutating func expectConvergence() {
         let core = core
-        // A probe that ended early for lack of space leaves a lease of one minute.
-        let isCutShort = world.clients.contains { $0.probe?.failure(isDiskLow: false) != nil }
-        // So may a session of Consul with its lock-delay.
-        let leaseTime: Nanoseconds = isCutShort || world.plan.http != nil ? .seconds(60) : .zero
-        // This is the first step that waits for nodes which need a snapshot.
-        let transferTime = world.plan.transferTime(snapshotBytes: world.checks.snapshots.largestByteCount)
-        // A new leader may have entries that no node has applied yet.
-        expect("a claim outlived its TTL", within: stepTimeout + leaseTime + transferTime) {
-            core.allSatisfy {
-                // This includes slots blocked by a lock-delay, because their capacity may conflict with later requests.
-                ($0.running?.replica.machine.leaseCount ?? 1) == 0
-                    && $0.running?.replica.appliedIndex == $0.running?.replica.raft.lastIndex
-            }
-        }
-        acquireEveryLease()
-        saveSnapshot()
-        // Clients also try removed nodes, which takes longer the more of them there are.
-        expect("clients do not receive the events that they watch", within: .seconds(60)) { [world] in
-            world.clients.allSatisfy { $0.hasReceivedAllEvents(world) }
-        }
-        stopClients()
         expect("the nodes do not agree") { [world] in
             let first = core.first?.running
             guard let applied = first?.replica.appliedIndex, applied >= world.checks.committedIndex else {
@@ -158,26 +158,10 @@ struct RecoveryPhase {
         // Empty nodes follow only declared ones. So an operator does not drop the only founder with the first entry from
         // the list, but lets it pass the entry on.
         if !world.isBootstrapped, world.nodes.contains(where: \.declared.belongsToCluster) {
-            world.run(for: .seconds(60)) { [world] in world.areFoundersInitialized }
+            world.run(for: Self.timeLimit) { [world] in world.areFoundersInitialized }
         }
         for node in world.nodes { world.declare(declared.finalList, on: node) }
-        // A lost learner is removed after 30 s, and its successor replaces a lost voter after another 10 s. A new leader
-        // begins these times again.
-        expect("the declared nodes are not the voters", within: .seconds(150)) { [world] in
-            world.hasVoters(declared.finalList)
-        }
-    }
-
-    /// Whether new leases may be refused because no quorum of the healed nodes has free disk space. Everything else
-    /// must work.
-    private var isDiskLow: Bool {
-        !world.membership.isQuorum { voter in
-            guard let node = world.node(voter), world.core.contains(node.processIndex), let running = node.running
-            else {
-                return false
-            }
-            return !running.inPlace { $0.journal.isDiskLow }
-        }
+        expect("the declared nodes are not the voters") { [world] in world.hasVoters(declared.finalList) }
     }
 
     /// Reports the addresses of new members that no other member can find, as `leasehold serve --join` does.
@@ -185,7 +169,9 @@ struct RecoveryPhase {
         guard let client = world.clients.first else { return }
         for node in core {
             let isReachable = { [world] in !world.hasMovedBeforeFirstContact(node) }
-            for _ in 0..<Self.maxAnnouncements where !isReachable() && world.violations.isEmpty {
+            // A request can fail while the leader changes.
+            let end = world.now + Self.timeLimit.rawValue.magnitude
+            while !isReachable(), !hasFailed, world.now < end {
                 client.announceAddresses(of: node, world)
                 _ = world.run(for: .seconds(6), until: isReachable)
             }
@@ -193,63 +179,64 @@ struct RecoveryPhase {
         }
     }
 
-    /// Every client performs one operation of each kind, all at the same time.
-    private mutating func runProbes() {
-        guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
-        for client in world.clients {
-            client.startProbe(RecoveryProbe(of: client.label, allowsGrants: !isDiskLow), world)
+    /// The clients perform one operation of each kind, all at the same time.
+    private mutating func probe(
+        _ clients: [SimulatedClient], without lost: [SimulatedNode] = [], unless isImpossible: () -> Bool = { false }
+    ) {
+        for client in clients { client.startProbe(RecoveryProbe.Step.allCases, world) }
+        awaitProbes(of: clients) { [world] in isImpossible() || world.isDiskLow(without: lost) }
+        let refused = clients.filter { $0.probe?.isFinished == false }
+        for client in refused { client.startProbe(RecoveryProbe.stepsWithoutGrants, world) }
+        awaitProbes(of: refused, unless: isImpossible)
+    }
+
+    private mutating func awaitProbes(of clients: [SimulatedClient], unless isImpossible: () -> Bool) {
+        guard !hasFailed else { return }
+        let isOver = world.run(for: Self.timeLimit) {
+            clients.allSatisfy { $0.probe?.isFinished == true } || isImpossible()
         }
-        expect(
-            "requests of clients did not succeed",
-            within: RecoveryProbe.requestTimeout * Int64(RecoveryProbe.Step.allCases.count + 1)
-        ) {
-            [world] in world.clients.allSatisfy { $0.probe?.isFinished ?? true }
+        for client in clients {
+            if let failure = client.probe?.failure { fail(failure) }
+            guard !isOver, let step = client.probe?.remainingSteps.first else { continue }
+            fail("the probe of \(client.label) is still at the step \(step) after \(Self.timeLimit)")
         }
-        // The journal may have reached its size limit meanwhile.
-        let isLowNow = isDiskLow
-        let failures = world.clients.compactMap { $0.probe?.failure(isDiskLow: isLowNow) }
-        guard let failure = failures.first else { return }
-        livenessFailures.append("\(failure), which must succeed within \(RecoveryProbe.requestTimeout)")
-        livenessFailures += StallDiagnosis.lines(for: world)
     }
 
     /// Every lease can be acquired.
     private mutating func acquireEveryLease() {
-        guard let client = world.clients.first, livenessFailures.isEmpty, world.violations.isEmpty else { return }
-        guard !isDiskLow else { return }
+        guard let client = world.clients.first, !hasFailed, !world.isDiskLow() else { return }
         let before = client.counters.granted
         let count = client.acquireEveryName(world)
-        expect("free leases are not granted") { client.counters.granted >= before + count }
+        expect("free leases are not granted") { [world] in
+            client.counters.granted >= before + count || world.isDiskLow()
+        }
+        client.stopNewWork(world)
         expect("clients cannot release their leases") { client.isIdle }
     }
 
     /// A client can save a snapshot of the cluster.
     private mutating func saveSnapshot() {
-        guard let client = world.clients.first, livenessFailures.isEmpty, world.violations.isEmpty, !isDiskLow else {
-            return
-        }
+        guard let client = world.clients.first, !hasFailed, !world.isDiskLow() else { return }
         let before = client.counters.saves
         client.beginSnapshotSave(world, mustComplete: true)
-        let phase = self
-        expect("no snapshot of the cluster can be saved", within: .seconds(90)) {
-            client.counters.saves > before || phase.isDiskLow
+        expect("no snapshot of the cluster can be saved") { [world] in
+            client.counters.saves > before || world.isDiskLow()
         }
     }
 
     /// Clients stop gracefully. The cluster must answer all their releases, so that no lease remains.
     private mutating func stopClients() {
-        guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
+        guard !hasFailed else { return }
         let clients = world.clients
-        if !isDiskLow {
+        if !world.isDiskLow() {
             let before = clients.map(\.counters.granted)
             for client in clients { client.acquireUntilStopped(world) }
             // The disk may become full meanwhile.
-            let phase = self
-            expect("clients cannot acquire new leases") {
-                phase.isDiskLow || !zip(clients, before).contains { $0.counters.granted == $1 }
+            expect("clients cannot acquire new leases") { [world] in
+                world.isDiskLow() || !zip(clients, before).contains { $0.counters.granted == $1 }
             }
         }
-        guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
+        guard !hasFailed else { return }
         let failed = clients.map(\.counters.failedReleases)
         for client in clients { client.stop(world) }
         expect("clients do not stop") { !clients.contains { $0.isUp } }
@@ -257,49 +244,41 @@ struct RecoveryPhase {
             let cause = client.lastReleaseFailure.map { ": \($0)" } ?? ""
             livenessFailures.append("\(client.label) could not release its leases when it was stopped\(cause)")
         }
-        let core = core
-        expect("leases of stopped clients are still held") {
-            core.allSatisfy { ($0.running?.replica.machine.claimCount ?? 1) == 0 }
-        }
     }
 
     /// No request or connection is left (property 24).
-    func checkNothingInFlight() {
-        guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
+    private func checkNothingInFlight() {
+        guard !hasFailed else { return }
         // All healed nodes must also apply what is committed only now, such as a new leader's first entry.
         let core = core
-        let isApplied = { [world] in core.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
+        let isQuiet = world.run(for: Self.timeLimit) {
+            core.allSatisfy { $0.running?.replica.appliedIndex == world.checks.committedIndex }
+                && world.workInFlight.isEmpty
         }
-        let isQuiet = { [world] in world.workInFlight.isEmpty && isApplied() }
-        guard !world.run(for: stepTimeout, until: isQuiet), world.violations.isEmpty else { return }
-        var waited = stepTimeout
-        if areOnlyLostRequestsInFlight {
-            // A pulse may be on its way, but a node that lags behind gets no more time than that takes.
-            if world.run(for: .seconds(1), until: isApplied) {
-                waited = waited + ReplicaLimits.forwardingTimeout
-                if world.run(for: ReplicaLimits.forwardingTimeout, until: isQuiet) { return }
-            }
-            guard world.violations.isEmpty else { return }
-        }
+        guard !isQuiet, !hasFailed else { return }
         let unfinishedWork =
             world.workInFlight.isEmpty ? "the nodes have different states" : world.workInFlight.joined(separator: ", ")
-        world.violate(24, by: "the cluster", unfinishedWork, "there were no requests for \(waited)")
+        world.violate(24, by: "the cluster", unfinishedWork, "there were no requests for \(Self.timeLimit)")
     }
 
-    /// Unlike TCP, a simulated connection can lose a frame and stay open. If that was a forwarded request or its
-    /// response, the follower waits for the timeout of the request.
-    private var areOnlyLostRequestsInFlight: Bool {
-        let waitingNodes = core.count {
-            let count = $0.running?.replica.forwardedRequestCount ?? 0
-            return count > 0 && count <= $0.lostRequestCount
+    /// Runs until the condition holds. Does nothing after a failure.
+    mutating func expect(_ failure: String, _ condition: () -> Bool) {
+        guard !hasFailed, !world.run(for: Self.timeLimit, until: condition) else { return }
+        fail("\(failure) after \(Self.timeLimit)")
+    }
+
+    private mutating func fail(_ message: String) {
+        if !hasFailed { livenessFailures = [message] + StallDiagnosis.lines(for: world) }
+    }
+}
+
+extension World {
+    /// Whether new leases may be refused because no quorum of the healed nodes has free disk space. Everything else
+    /// must work.
+    func isDiskLow(without lost: [SimulatedNode] = []) -> Bool {
+        !membership.isQuorum { voter in
+            guard let node = node(voter), core.contains(node.processIndex) else { return false }
+            return !lost.contains { $0 === node } && node.running?.inPlace { $0.journal.isDiskLow } == false
         }
-        return waitingNodes > 0 && waitingNodes == world.workInFlight.count
-    }
-
-    private mutating func expect(_ what: String, within time: Nanoseconds? = nil, _ condition: () -> Bool) {
-        guard livenessFailures.isEmpty, world.violations.isEmpty else { return }
-        guard !world.run(for: time ?? stepTimeout, until: condition), world.violations.isEmpty else { return }
-        livenessFailures.append("\(what), \(time ?? stepTimeout) after healing")
-        livenessFailures += StallDiagnosis.lines(for: world)
     }
 }

@@ -1,13 +1,11 @@
 import LeaseModel
-package import LeaseholdBase
+import LeaseholdBase
 import LeaseholdReplica
 
 /// Runs a plan: first the fault phase, then recovery, then the final checks.
 package struct Run {
     /// The plan.
     package let plan: Plan
-    /// Time limit for each step of the recovery.
-    package var stepTimeout: Nanoseconds = .seconds(20)
 
     /// Numbers of properties that are not checked. Tests use this to show that a check can fail.
     package var disabledProperties: Set<Int> = []
@@ -52,7 +50,7 @@ package struct Run {
         return (report, world.history)
     }
 
-    /// Returns what did not happen in time after healing.
+    /// Returns what did not happen after healing.
     private func runPhases(in world: World) -> [String] {
         for _ in 0..<plan.clients { world.addClient() }
         world.addIntruder()
@@ -62,7 +60,7 @@ package struct Run {
         world.run(for: .milliseconds(Int64(plan.faultDuration)))
         world.http?.stop()
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil
-        var recovery = RecoveryPhase(world: world, stepTimeout: stepTimeout)
+        var recovery = RecoveryPhase(world: world)
         if world.violations.isEmpty { recovery.run() }
         if world.violations.isEmpty, recovery.livenessFailures.isEmpty { world.checks.checkAtEnd(of: world) }
         if world.violations.isEmpty { backup?.checkAtEnd(of: world) }

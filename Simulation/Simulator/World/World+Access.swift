@@ -11,7 +11,7 @@ extension World {
 
     /// Whether a client only knows the load balancer.
     func isBalanced(_ client: SimulatedClient) -> Bool {
-        guard let access = plan.access else { return false }
+        guard let access = plan.access, client !== probeClient else { return false }
         return client.number > max(1, plan.clients - access.balanced)
     }
 

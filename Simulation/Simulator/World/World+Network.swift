@@ -37,7 +37,7 @@ extension World {
         if state.lossyBlocks > 0 || isLostOnce { statistics.lostPackets += 1 }
         if !isStream, state.lossyBlocks > 0 || isLostOnce {
             record(.lost, process, other) { PacketDescription.describe(in: bytes) }
-            return countLostRequests(in: bytes, from: process, to: other)
+            return
         }
         if state.blocks > 0 || !network.links[link].sides[toward].blockedPackets.isEmpty {
             if isStream { network.links[link].sides[toward].streamPackets.append(bytes) }
@@ -71,17 +71,6 @@ extension World {
         }
         if keepsPacketsForReplay {
             replayEarlierPacket(link, toward, sent, state, choices.bits(.replay, process, other, count))
-        }
-    }
-
-    /// Counts the requests of nodes that get no response, because this packet was dropped.
-    private func countLostRequests(in bytes: [UInt8], from: Int, to: Int) {
-        guard from < nodes.count, to < nodes.count else { return }
-        var rest = unsafe bytes.span.bytes
-        while case .frame(let header, _, let consumed) = FrameParser.next(in: rest) {
-            if header.kind == .forwardedRequest { nodes[from].lostRequestCount += 1 }
-            if header.kind == .response { nodes[to].lostRequestCount += 1 }
-            rest = rest.extracting(consumed..<rest.byteCount)
         }
     }
 

@@ -39,6 +39,8 @@ package final class World {
     package internal(set) var nodes: [SimulatedNode] = []
     /// The clients in the order in which they were added.
     package internal(set) var clients: [SimulatedClient] = []
+    /// An administrator without a workload. It shows whether the healed cluster makes progress.
+    private(set) var probeClient: SimulatedClient?
     /// The client that tries all kinds of bearer tokens, if the plan has them.
     var bearerTokenClient: BearerTokenClient?
     /// The gateways and their clients, while they run.
@@ -166,6 +168,19 @@ package final class World {
             choices: choices, clock: clock(of: index))
         client.hasWorkers = plan.partitionGroup != nil
         clients.append(client)
+        add(client)
+        start(client)
+        return client
+    }
+
+    /// Adds and starts the probe client.
+    func addProbeClient() -> SimulatedClient {
+        let index = processes.count
+        let client = SimulatedClient(
+            processIndex: index, number: index - nodes.count + 1, workload: .init(), choices: choices,
+            clock: clock(of: index))
+        client.acceptsNewWork = false
+        probeClient = client
         add(client)
         start(client)
         return client

@@ -18,9 +18,9 @@ package struct FleetResults: Sendable {
     package private(set) var seedCount = 0
     /// Number of seeds by outcome, in the order of `Outcome.allCases`.
     private var outcomes = [Int](repeating: 0, count: Outcome.allCases.count)
-    /// Finished and passed seeds by profile, in the order of `Profile.allCases`.
-    package private(set) var profiles = [(ran: Int, passed: Int)](
-        repeating: (0, 0), count: Profile.allCases.count)
+    /// Finished seeds, passed seeds and statistics by profile, in the order of `Profile.allCases`.
+    package private(set) var profiles = [(ran: Int, passed: Int, statistics: RunStatistics)](
+        repeating: (0, 0, RunStatistics()), count: Profile.allCases.count)
     /// The sum of all statistics.
     package private(set) var statistics = RunStatistics()
     /// All reached coverage marks.
@@ -71,6 +71,7 @@ package struct FleetResults: Sendable {
     /// Adds the result of a seed.
     package mutating func add(_ job: Job, _ ending: JobResult, replayFile: String? = nil) {
         seedCount += 1
+        let index = Profile.allCases.firstIndex(of: job.profile) ?? 0
         var failure = Failure(
             seed: job.seed, profile: job.profile, outcome: .crash, headline: "", command: job.command, report: [],
             replayFile: replayFile)
@@ -81,6 +82,7 @@ package struct FleetResults: Sendable {
             failure.headline = result.headline
             failure.report = result.report
             statistics.add(result.statistics)
+            profiles[index].statistics.add(result.statistics)
             coverage.add(result.coverage)
             cpuMicros += result.cpuMicros
         case .crashed(let status, let lastErrorLines):
@@ -92,7 +94,6 @@ package struct FleetResults: Sendable {
             failure.report = Self.report(job, .timeout, failure.headline, [])
         }
         increment(failure.outcome)
-        let index = Profile.allCases.firstIndex(of: job.profile) ?? 0
         profiles[index].ran += 1
         if failure.outcome == .passed { profiles[index].passed += 1 } else { failures.append(failure) }
     }

@@ -7,6 +7,13 @@ package struct FleetSummary: Encodable {
         var profile: Profile
         var ran: Int
         var passed: Int
+        var simulatedHours: Double
+        var recoveryMilliseconds: Percentiles?
+
+        var line: String {
+            "  \(profile.rawValue)".padding(to: 14) + "\(passed)/\(ran) passed, \(simulatedHours) simulated hours"
+                + (recoveryMilliseconds.map { ", recovery \($0.text)" } ?? "")
+        }
     }
 
     struct Count: Encodable {
@@ -53,7 +60,10 @@ package struct FleetSummary: Encodable {
         failed = results.failures.count
         outcomes = Outcome.allCases.map { Count(outcome: $0, seeds: results.count($0)) }.filter { $0.seeds > 0 }
         profiles = zip(Profile.allCases, results.profiles).filter { $0.1.ran > 0 }.map {
-            ProfileCount(profile: $0.0, ran: $0.1.ran, passed: $0.1.passed)
+            ProfileCount(
+                profile: $0.0, ran: $0.1.ran, passed: $0.1.passed,
+                simulatedHours: Double($0.1.statistics.simulatedMilliseconds / 36_000) / 100,
+                recoveryMilliseconds: Percentiles($0.1.statistics.recoveryTimes))
         }
         verified = results.verifiedCount
         let elapsed = max(elapsed, 0.001)
@@ -92,8 +102,7 @@ package struct FleetSummary: Encodable {
         }
         let byOutcome = outcomes.map { "\($0.seeds) \($0.outcome.rawValue)" }.joined(separator: ", ")
         lines.append("seeds       \(formatNumber(seeds)) from \(firstSeed): \(byOutcome.isEmpty ? "none" : byOutcome)")
-        let byProfile = profiles.map { "\($0.profile.rawValue) \($0.passed)/\($0.ran)" }.joined(separator: ", ")
-        lines.append("profiles    \(byProfile)")
+        lines += profiles.map(\.line)
         if verified > 0 { lines.append("run twice   \(formatNumber(verified)) seeds") }
         lines.append(
             "simulated   \(Self.formatYears(years: simulatedYears)) in \(FleetProgress.formatDuration(seconds)): "

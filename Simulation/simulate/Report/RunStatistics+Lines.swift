@@ -30,11 +30,23 @@ extension RunStatistics {
             line(
                 "", (checkedClockEvidence, "clock deviations compared"),
                 (excusedOverlaps, "overlapping holds because of wrong clocks")),
-            line(
-                "slowest", (slowestProbeRequest, "ms for a request after healing"),
-                (driftingLeaderWatchTime, "ms for a leader with a wrong clock")),
-        ]
+            line("slowest", (driftingLeaderWatchTime, "ms for a leader with a wrong clock")),
+        ] + (Percentiles(recoveryTimes).map { ["recovery    \($0.text)"] } ?? [])
     }
+}
+
+/// The distribution of times in milliseconds, by the nearest-rank method.
+struct Percentiles: Encodable {
+    let p50, p90, p99, max: UInt64
+
+    init?(_ times: [UInt64]) {
+        guard !times.isEmpty else { return nil }
+        let sorted = times.sorted()
+        func rank(_ percent: Int) -> UInt64 { sorted[(sorted.count * percent + 99) / 100 - 1] }
+        (p50, p90, p99, max) = (rank(50), rank(90), rank(99), rank(100))
+    }
+
+    var text: String { "p50 \(p50) ms, p90 \(p90) ms, p99 \(p99) ms, max \(max) ms" }
 }
 
 extension String {

@@ -39,12 +39,10 @@ struct FailureReportTests {
         }
     }
 
-    @Test func stuckAndEmptyRunsReportWhatIsMissing() {
+    @Test func stuckRunReportsWhatIsMissing() {
         var stuck = Report(plan: Plan(seed: 5))
         stuck.livenessFailures = ["no leader within 20 s of healing"]
         #expect(FailureReport(stuck, events: [], command: "again").lines.contains("  no leader within 20 s of healing"))
         #expect(FailureReport(stuck, events: [], command: "again").lines[0].hasSuffix("FAILED: liveness"))
-        let empty = Report(plan: Plan(seed: 5))
-        #expect(empty.verdict == .empty && FailureReport.headline(empty).hasPrefix("too little happened: no elections"))
     }
 }

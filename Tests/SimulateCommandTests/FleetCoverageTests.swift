@@ -10,18 +10,22 @@ struct FleetCoverageTests {
         (statistics.comparedStarts, statistics.diskFailures, statistics.detectedDamage) = (1, 1, 1)
         (statistics.excusedOverlaps, statistics.rejectedStaleWrites, statistics.queuedGrants) = (1, 1, 1)
         (statistics.watchEvents, statistics.watchResyncs) = (1, 1)
+        (statistics.lostPackets, statistics.retries, statistics.wrongClocks) = (1, 1, 1)
+        statistics.evaluations = statistics.evaluations.map { _ in 1 }
         return statistics
     }()
 
     /// The results of passed seeds that together reached these marks.
-    private func tally(of seeds: Int, profiles: [Profile], _ coverage: Coverage) -> FleetResults {
+    private func tally(of seeds: Int, profiles: [Profile], _ coverage: Coverage, _ statistics: RunStatistics = ample)
+        -> FleetResults
+    {
         var tally = FleetResults()
         for seed in 0..<seeds {
             var result = SeedResult(number: seed, outcome: .passed)
             // Each seed reaches a part. The union counts.
             if seed == 0 {
                 result.coverage = coverage
-                result.statistics = Self.ample
+                result.statistics = statistics
             }
             tally.add(Job(seed: UInt64(seed), profile: profiles[seed % profiles.count]), .answered(result))
         }
@@ -37,16 +41,16 @@ struct FleetCoverageTests {
         #expect(tally(of: 2_000, profiles: [.quiet], coverage).outcome == .passed)
     }
 
-    /// This applies to any seeds and profiles: many expirations without a check prove nothing.
-    @Test func uncheckedExpirationsMakeFleetEmpty() {
-        for (expiries, checked) in [(99, 0), (100, 0), (100, 1)] as [(UInt64, UInt64)] {
-            var tally = FleetResults()
-            var result = SeedResult(number: 1, outcome: .passed)
-            (result.statistics.expirations, result.statistics.checkedExpirations) = (expiries, checked)
-            tally.add(Job(seed: 1, profile: .clocks), .answered(result))
-            #expect(tally.outcome == (expiries == 100 && checked == 0 ? .empty : .passed))
-        }
+    @Test(arguments: [(1, RunStatistics.minSeeds), (28, RunStatistics.minSeedsForRareEvents)])
+    func propertyWithoutEvaluationsMakesFleetEmpty(property: Int, seeds: Int) {
+        var statistics = Self.ample
+        statistics.evaluations[property] = 0
+        let results = tally(of: seeds, profiles: Profile.supported, .allMarks, statistics)
+        #expect(results.outcome == .empty && results.missing == ["evaluations of property \(property)"])
+        #expect(tally(of: seeds - 1, profiles: Profile.supported, .allMarks, statistics).outcome == .passed)
     }
+
+    @Test func seedWithoutActivityPasses() { #expect(Report(plan: Plan(seed: 5)).verdict == .passed) }
 
     @Test func worstOutcomeWins() {
         var tally = tally(of: 2_000, profiles: Profile.supported, Coverage())

@@ -125,6 +125,7 @@ final class ClusterChecks {
 
     func checkTurn(of replica: Replica, on node: SimulatedNode, _ world: World) {
         let log = replica.raft.log
+        world.findings.countEvaluation(of: 0)
         for broken in replica.violations() { world.violate(0, by: node.label, broken, "") }
         if world.plan.declared != nil {
             automation.checkTurn(of: replica, on: node, before: memberships.newestMemberships[node.processIndex], world)
@@ -203,6 +204,7 @@ final class ClusterChecks {
             }
             if holding.holds { return }
         }
+        world.findings.countEvaluation(of: 7)
         comparedCommits += 1
         let holding = QuorumDurability.quorumHolding(facts.commitIndex, term, by: deciding, world)
         if holding.holds { return }

@@ -103,6 +103,7 @@ struct DurabilityCheck {
         of match: LogIndex, _ held: Term, in term: Term, _ diskTerm: Term, _ diskEntry: Term?,
         _ failure: String?, _ label: String, _ findings: inout Findings
     ) {
+        findings.countEvaluation(of: 8)
         guard failure != nil || diskTerm < term || diskEntry != held else { return }
         findings.add(
             8, by: label, "acknowledges entry \(match) of term \(held) in term \(term)",
@@ -125,6 +126,7 @@ struct DurabilityCheck {
         _ findings: inout Findings
     ) {
         let ballot = Ballot(voter: voter, term: term)
+        findings.countEvaluation(of: 2)
         if let other = ballots[ballot], other != candidate {
             findings.add(
                 2, by: label, "votes for \(candidate) in term \(term)", "it had voted for \(other) in that term")
@@ -151,6 +153,7 @@ struct DurabilityCheck {
         comparedCount += 1
         let memberships = world.checks.memberships.sendingMemberships(of: node.processIndex, now: membership)
         let holding = QuorumDurability.quorumHolding(index, term, by: memberships, world)
+        world.findings.countEvaluation(of: .durableReplies)
         if holding.holds { return }
         Self.checkReply(
             at: index, term, holding.count, of: holding.of, holding.of / 2 + 1, node.label, &world.findings)

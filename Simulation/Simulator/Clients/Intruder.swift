@@ -67,6 +67,8 @@ final class Intruder: SimulatedProcess {
             (self.connection, isDialing) = (connection, false)
             var bytes: [UInt8] = []
             ClientHello(instance: Self.instance).encodeFrame(into: &bytes)
+            // The term of every node is checked after each turn. Only this message can make that check fail.
+            world.findings.countEvaluation(of: 30)
             world.send(from: processIndex, connection, bytes)
         case .dialFailed: isDialing = false
         case .received(let connection, let bytes):
@@ -194,6 +196,8 @@ extension SimulatedNode {
             RaftMessageCodec.encodeFrame(
                 RaftMessage(term: forged, body: bodies[Int(turnCount / 8) % bodies.count]),
                 PeerEnvelope(sender: sender, receiver: receiver), into: &bytes)
+            // The term of every node is checked after each turn. Only this message can make that check fail.
+            world.findings.countEvaluation(of: 30)
             world.send(from: processIndex, connection, bytes)
         }
     }

@@ -47,14 +47,17 @@ package struct FailoverFigures: Hashable, Sendable {
     /// times (48).
     func check(_ findings: inout Findings) {
         let period = fault.map { "after fault #\($0.number)" } ?? "at the start"
+        if fault != nil, holders + losses >= clients { findings.countEvaluation(of: 46) }
         if losses > 0 {
             findings.add(
                 46, by: "the clients", "lost \(losses) of \(clients) leases \(period)",
                 "a majority was running: \(summary)")
         }
+        if fault != nil, elections > 0 { findings.countEvaluation(of: 47) }
         if elections > 1 {
             findings.add(47, by: "the cluster", "elected \(elections) leaders \(period)", "one is enough: \(summary)")
         }
+        if fault != nil { findings.countEvaluation(of: 48) }
         if fault != nil, dials > Self.maxDialsPerClient * clients {
             findings.add(
                 48, by: "the clients", "dialed \(dials) times \(period)",

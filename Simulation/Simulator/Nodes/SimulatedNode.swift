@@ -387,6 +387,7 @@ package final class SimulatedNode: SimulatedProcess {
             replica.machine.rights.areRestricted
                 ? callers.first { unsafe replica.machine.rights.isBlocked($0.principal.bytes.span.bytes) } : nil
         }
+        if running.inPlace({ $0.machine.rights.areRestricted }) { world.findings.countEvaluation(of: 32) }
         guard let blocked else { return }
         world.violate(
             32, by: label, "keeps a connection of \(blocked.principal)", "it has applied the block of that principal")
@@ -397,6 +398,7 @@ package final class SimulatedNode: SimulatedProcess {
         guard !bearerTokens.isEmpty, let running else { return }
         let known = bearerTokens
         let revoked = running.inPlace { replica in known.first { replica.machine.bearerTokens[$0.token] == nil } }
+        world.findings.countEvaluation(of: .bearerTokenConnections)
         guard let revoked else { return }
         world.violate(
             32, by: label, "keeps a connection with bearer token \(revoked.token)",

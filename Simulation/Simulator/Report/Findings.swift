@@ -9,6 +9,8 @@ import LeaseholdBase
 struct Findings: Sendable {
     /// The violations in the order in which they were found.
     private(set) var violations: [Violation] = []
+    /// How often each property, or part of one, was evaluated. The index is its number.
+    private(set) var evaluations = [UInt64](repeating: 0, count: Property.counterCount)
     /// Bit set of disabled property numbers.
     private var disabled: UInt64 = 0
     /// True time of the current event.
@@ -31,6 +33,11 @@ struct Findings: Sendable {
         #endif
         return disabled & (1 << UInt64(property)) == 0
     }
+
+    /// Counts a comparison that could have found a violation. Call it after all conditions that skip the comparison.
+    mutating func countEvaluation(of property: Int) { evaluations[property] += 1 }
+
+    mutating func countEvaluation(of part: Property.Part) { evaluations[part.rawValue] += 1 }
 
     /// Reports that two facts contradict each other. The messages are only built if the property is checked.
     mutating func add(

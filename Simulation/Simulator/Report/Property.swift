@@ -28,7 +28,7 @@ package enum Property {
         (23, "terms do not grow without bound"),
         (24, "queues stay within limits"),
         (25, "waiters are granted in order"),
-        (26, "the run is not vacuous"),
+        (26, "the fleet is not vacuous"),
         (27, "clock evidence is true"),
         (28, "a leader with a wrong clock steps down"),
         (29, "commands affect only their own principal"),
@@ -52,6 +52,20 @@ package enum Property {
         (47, "one election for each failover"),
         (48, "a failover causes few dials"),
     ]
+
+    /// A comparison with its own count, because it could be skipped while the rest of its property is evaluated.
+    enum Part: Int, CaseIterable {
+        case equalSnapshots = 64
+        case durableReplies, exclusionOverHTTP, tokensAfterRestore, tokensAfterReinstall, linearizabilitySearch
+        case bearerTokenConnections, bearerTokenCommands
+    }
+
+    /// The numbers of parts follow those of all properties.
+    static let counterCount = Part.equalSnapshots.rawValue + Part.allCases.count
+
+    /// The properties and parts whose evaluations are counted.
+    package static let counters: [(number: Int, name: String)] =
+        all.map { ($0.number, "property \($0.number)") } + Part.allCases.map { ($0.rawValue, "\($0)") }
 
     /// The short name of a property.
     package static func name(of number: Int) -> String {

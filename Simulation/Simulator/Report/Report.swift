@@ -1,6 +1,6 @@
 /// The result of a run.
 package enum Verdict: String, Codable, Hashable, Sendable, CaseIterable {
-    /// All properties held, and enough happened.
+    /// All properties held.
     case passed
     /// A safety property was violated.
     case safety
@@ -8,8 +8,6 @@ package enum Verdict: String, Codable, Hashable, Sendable, CaseIterable {
     case liveness
     /// The clients' observations are not linearizable.
     case linearizability
-    /// Nothing was violated, but too little happened to prove anything (property 26).
-    case empty
 
     /// The exit status for this verdict.
     package var exitCode: Int32 {
@@ -18,7 +16,6 @@ package enum Verdict: String, Codable, Hashable, Sendable, CaseIterable {
         case .safety: 10
         case .liveness: 11
         case .linearizability: 12
-        case .empty: 16
         }
     }
 }
@@ -52,7 +49,6 @@ package struct Report: Sendable {
     /// The verdict.
     package var verdict: Verdict {
         if let first = violations.first { return first.verdict }
-        if !livenessFailures.isEmpty { return .liveness }
-        return statistics.missing(in: plan).isEmpty ? .passed : .empty
+        return livenessFailures.isEmpty ? .passed : .liveness
     }
 }

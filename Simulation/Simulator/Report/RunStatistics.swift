@@ -1,4 +1,4 @@
-/// How much happened in a run. This shows that it was not vacuous (property 26).
+/// How much happened in a run or a fleet. This shows that a fleet was not vacuous (property 26).
 package struct RunStatistics: Codable, Hashable, Sendable {
     /// Simulated time in milliseconds.
     package var simulatedMilliseconds: UInt64 = 0
@@ -89,12 +89,19 @@ package struct RunStatistics: Codable, Hashable, Sendable {
     /// Overlapping holds that a wrong clock explains.
     package var excusedOverlaps: UInt64 = 0
 
+    /// How often each of ``Property/counters`` was evaluated, by its number.
+    package var evaluations = [UInt64](repeating: 0, count: Property.counterCount)
+    /// The number of runs with such an evaluation.
+    package var evaluatingRuns = [UInt64](repeating: 0, count: Property.counterCount)
+
     /// Creates empty statistics.
     package init() {}
 
     /// Adds the statistics of another run.
     package mutating func add(_ other: RunStatistics) {
         simulatedMilliseconds += other.simulatedMilliseconds
+        evaluations = zip(evaluations, other.evaluations).map(+)
+        evaluatingRuns = zip(evaluatingRuns, other.evaluatingRuns).map(+)
         events += other.events
         packets += other.packets
         lostPackets += other.lostPackets

@@ -6,6 +6,8 @@ extension World {
     func collectStatistics() -> RunStatistics {
         var sum = statistics
         sum.simulatedMilliseconds = now / 1_000_000
+        sum.evaluations = findings.evaluations
+        sum.evaluatingRuns = findings.evaluations.map { min($0, 1) }
         sum.events = eventCount
         sum.elections = UInt64(checks.electionCount)
         sum.entries = UInt64(committedLog.entries.count)

@@ -83,6 +83,7 @@ struct RecoveryPhase {
             expect("the settings are not restored") { operating.hasRestoredSettings || lacksQuorum() }
         }
         probe([probeClient], without: lost, unless: lacksQuorum)
+        if probeClient.probe?.heldClaim != nil { world.findings.countEvaluation(of: 22) }
         if !lost.isEmpty, !hasFailed { world.reconnect(lost) }
     }
 

@@ -21,6 +21,8 @@ package struct FleetResults: Sendable {
     /// Finished seeds, passed seeds and statistics by profile, in the order of `Profile.allCases`.
     package private(set) var profiles = [(ran: Int, passed: Int, statistics: RunStatistics)](
         repeating: (0, 0, RunStatistics()), count: Profile.allCases.count)
+    /// Whether `--time` has changed how much happens in a seed.
+    private var hasCustomDuration = false
     /// The sum of all statistics.
     package private(set) var statistics = RunStatistics()
     /// All reached coverage marks.
@@ -54,13 +56,8 @@ package struct FleetResults: Sendable {
 
     /// What this number of seeds should have reached but did not.
     package var missing: [String] {
-        var missingItems: [String] = []
-        if statistics.lacksCheckedExpirations, statistics.expirations >= RunStatistics.minExpirations {
-            missingItems.append("checked expirations")
-        }
-        guard coversEveryProfile else { return missingItems }
-        return missingItems + CoverageVerdict(coverage).missing(after: seedCount)
-            + statistics.missing(overall: seedCount)
+        guard coversEveryProfile, !hasCustomDuration else { return [] }
+        return CoverageVerdict(coverage).missing(after: seedCount) + statistics.missing(after: seedCount)
     }
 
     /// The worst outcome of a seed.
@@ -71,6 +68,7 @@ package struct FleetResults: Sendable {
     /// Adds the result of a seed.
     package mutating func add(_ job: Job, _ ending: JobResult, replayFile: String? = nil) {
         seedCount += 1
+        if job.faultDuration != nil { hasCustomDuration = true }
         let index = Profile.allCases.firstIndex(of: job.profile) ?? 0
         var failure = Failure(
             seed: job.seed, profile: job.profile, outcome: .crash, headline: "", command: job.command, report: [],

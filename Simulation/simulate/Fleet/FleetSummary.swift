@@ -111,9 +111,8 @@ package struct FleetSummary: Encodable {
         lines.append(
             "speed       \(formatNumber(seedsPerHour)) seeds per hour, \(formatNumber(seedsPerCPUHour)) per CPU hour")
         lines += statistics.lines
-        if statistics.lacksCheckedExpirations {
-            lines.append("            NO EXPIRATION WAS CHECKED, so nothing shows that leases expire in time")
-        }
+        let rarest = Property.counters.map { (statistics.evaluatingRuns[$0.number], $0.name) }.sorted(by: <).prefix(5)
+        lines.append("rarest      " + rarest.map { "\($1) in \(formatCount($0, "seed"))" }.joined(separator: ", "))
         lines.append("marks       \(marks)")
         if outcome == .empty, failures.isEmpty {
             lines.append(

@@ -26,9 +26,7 @@ package struct FailureReport {
         if let first = report.violations.first {
             return "property \(first.property), \(Property.name(of: first.property)): \(first.process) \(first.fact)"
         }
-        if let first = report.livenessFailures.first { return first }
-        let missingItems = report.statistics.missing(in: report.plan)
-        return missingItems.isEmpty ? "" : "too little happened: no \(missingItems.joined(separator: ", no "))"
+        return report.livenessFailures.first ?? ""
     }
 
     /// The report.

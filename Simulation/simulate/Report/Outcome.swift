@@ -13,7 +13,6 @@ package enum Outcome: String, Codable, CaseIterable, Sendable {
         case .safety: self = .safety
         case .liveness: self = .liveness
         case .linearizability: self = .linearizability
-        case .empty: self = .empty
         }
     }
 

@@ -48,66 +48,13 @@ struct PropertyTests {
         #expect(verdict(16) == .liveness && verdict(22) == .liveness && verdict(23) == .liveness)
     }
 
-    @Test func inactiveRunIsEmpty() {
-        var plan = Plan(seed: 1)
-        plan.faultDuration = 60_000
-        plan.faults = (0..<40).map { Fault(number: $0, kind: .crash, at: 0, lasts: 1, target: .leader) }
-        var statistics = RunStatistics()
-        plan.profile = .swarm
-        #expect(statistics.missing(in: plan) == ["elections", "tenures", "retries", "compared restarts"])
-        (statistics.elections, statistics.tenures, statistics.retries, statistics.comparedStarts) = (1, 500, 1, 1)
-        #expect(statistics.missing(in: plan) == ["expirations", "rejected stale writes"])
-        (statistics.expirations, statistics.rejectedStaleWrites) = (1, 1)
-        #expect(statistics.missing(in: plan) == [])
-        statistics.retries = 0
-        plan.faults = []
-        #expect(statistics.missing(in: plan) == [])
-        (statistics.expirations, plan.faultDuration) = (0, 8_000)
-        #expect(statistics.missing(in: plan) == [])
-    }
-
-    @Test func profileDeterminesRequiredActivity() {
-        var plan = Plan(seed: 1)
-        var statistics = RunStatistics()
-        (statistics.elections, statistics.tenures) = (1, 60)
-        #expect(
-            statistics.missing(in: plan) == ["time with checked terms", "time with checked expirations"])
-        (statistics.termWatchTime, statistics.expirationWatchTime) = (30_000, 1)
-        #expect(statistics.missing(in: plan) == [])
-        func faults(_ kind: FaultKind) -> [Fault] {
-            (0..<10).map { Fault(number: $0, kind: kind, at: 0, lasts: 1, target: .leader) }
-        }
-        plan.faults = faults(.split)
-        // Every second cut only delays packets.
-        #expect(statistics.missing(in: plan) == [])
-        plan.faults = faults(.syncError) + faults(.writeError) + faults(.rate) + faults(.split) + faults(.loss)
-        #expect(statistics.missing(in: plan) == ["lost packets", "disk errors", "wrong clocks"])
-        (statistics.lostPackets, statistics.diskFailures, statistics.wrongClocks) = (1, 1, 1)
-        #expect(statistics.missing(in: plan) == [])
-    }
-
-    @Test func manyRunsMustIncludeEverything() {
-        var statistics = RunStatistics()
-        statistics.simulatedMilliseconds = 1_000
-        #expect(statistics.missing(overall: 10) == [])
-        #expect(statistics.missing(overall: RunStatistics.minSeeds).count == 10)
-        (statistics.expirationWatchTime, statistics.termWatchTime, statistics.comparedStarts, statistics.diskFailures) =
-            (
-                100, 100, 1, 1
-            )
-        (statistics.detectedDamage, statistics.excusedOverlaps, statistics.rejectedStaleWrites) = (1, 1, 1)
-        (statistics.watchEvents, statistics.watchResyncs) = (1, 1)
-        statistics.queuedGrants = 1
-        #expect(statistics.missing(overall: RunStatistics.minSeeds) == [])
-    }
-
-    @Test func uncheckedExpirationsAreReported() {
-        var statistics = RunStatistics()
-        #expect(!statistics.lacksCheckedExpirations)
-        statistics.expirations = 1
-        #expect(statistics.lacksCheckedExpirations)
-        statistics.checkedExpirations = 1
-        #expect(!statistics.lacksCheckedExpirations)
+    @Test func skippedComparisonIsNotCounted() {
+        var (check, findings) = (TermGrowthCheck(), Findings())
+        findings.now = TermGrowthCheck.settlingTime
+        for _ in 0..<2 { check.sample(healthySince: nil, newestTerm: Term(1), &findings) }
+        #expect(findings.evaluations[23] == 0)
+        for _ in 0..<2 { check.sample(healthySince: 0, newestTerm: Term(1), &findings) }
+        #expect(findings.evaluations[23] == 1)
     }
 
     /// A claim that ends while a majority is healthy is checked when its deadline passes, if a majority is healthy

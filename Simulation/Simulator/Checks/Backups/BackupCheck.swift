@@ -69,6 +69,7 @@ struct BackupCheck {
                 6, by: label, "created a backup of entry \(header.lastIndex) with digest \(digest)",
                 "another backup of that entry has digest \(known)")
         }
+        world.findings.countEvaluation(of: .tokensAfterRestore)
         guard firstRestoration.firstIndex > last else {
             return world.violate(
                 13, by: label, "a cluster restored from its backup starts at \(firstRestoration.firstIndex)",

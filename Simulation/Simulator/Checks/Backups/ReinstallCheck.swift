@@ -17,6 +17,7 @@ enum ReinstallCheck {
         var effects: [BootstrapEffect] = []
         for event in [BootstrapEvent.tick, .stored] { bootstrap?.step(event, now: now, into: &effects) }
         let first = bootstrap?.entry?.header.index ?? .zero
+        world.findings.countEvaluation(of: .tokensAfterReinstall)
         guard first <= world.checks.committedIndex else { return }
         world.violate(
             13, by: "a reinstalled cluster", "starts at \(first)",

@@ -50,6 +50,7 @@ struct BearerTokenLedger {
                 "there has never been such a token")
         }
         guard let token = tokens.first(where: { BearerTokenClient.instance(for: $0.id) == instance }) else { return }
+        findings.countEvaluation(of: .bearerTokenCommands)
         // Before that time, the leader may have created the entry without having applied the revocation.
         guard let revocation = token.revocation, entry.stampedAt > revocation.time else { return }
         findings.add(
@@ -70,6 +71,7 @@ struct BearerTokenLedger {
             return findings.add(33, by: node, "says that bearer token \(token.id) is invalid", "it was never revoked")
         }
         let needed = token?.revocation?.index ?? committed
+        if applied != nil { findings.countEvaluation(of: 33) }
         guard let applied, applied < needed else { return }
         findings.add(
             33, by: node, "says that a bearer token is invalid, and has applied entry \(applied)",

@@ -46,6 +46,7 @@ extension ClaimLedger {
                     15, by: entry.label, "renews claim \(item.claimID)",
                     end.map { $0 + seconds(entry.logTime) } ?? "that claim has ended or never existed")
             }
+            findings.countEvaluation(of: 15)
             guard isNamed else {
                 return findings.add(
                     15, by: entry.label, "renews claim \(item.claimID) of \(item.name)",
@@ -162,6 +163,7 @@ extension ClaimLedger {
         }
         guard clocksWrongUntil == 0 || tracked.renewedAt > clocksWrongUntil else { return }
         let end = tracked.earliestEnd(drift: Self.maxDriftPPM)
+        findings.countEvaluation(of: 12)
         guard entry.stampedAt < end else { return }
         let lifetime = tracked.endsAt - min(tracked.endsAt, tracked.renewedAtLogTime)
         findings.add(

@@ -25,6 +25,7 @@ extension ClaimLedger {
         healthyPeriod = time
         let open = pendingDeadlines.count
         pendingDeadlines.removeAll { $0 < findings.now }
+        if pendingDeadlines.count < open { findings.countEvaluation(of: 16) }
         checkedExpirations += UInt64(open - pendingDeadlines.count)
         for leaseIndex in leases.indices {
             for tracked in leases[leaseIndex].claims {

@@ -53,6 +53,7 @@ extension ClaimLedger {
         _ token: FencingToken, of name: String, _ highest: FencingToken, _ entry: StampedEntry,
         _ findings: inout Findings
     ) {
+        if highest.rawValue > 0 { findings.countEvaluation(of: 13) }
         if token <= highest {
             findings.add(
                 13, by: entry.label, "grants \(name) with token \(token)", "token \(highest) was granted before")
@@ -79,6 +80,7 @@ extension ClaimLedger {
         // cluster recognizes only for the retention time.
         let repeatsIDs = header.request.sequence >= .keyed || header.principal == Intruder.principal
         let owned = ReferenceModel.OwnedRequest(request: header.request, principal: header.principal)
+        findings.countEvaluation(of: 20)
         if let servedAt = servedRequests.updateValue(entry.logTime, forKey: owned),
             !repeatsIDs || servedAt >= retentionStart
         {
@@ -116,6 +118,7 @@ extension ClaimLedger {
             $0.isWaiting && $0.claim < tracked.claim && $0.endsAt > entry.logTime
                 && (!isTransfer || $0.capacity < tracked.capacity)
         }
+        if lease.claims.count(where: \.isWaiting) > 1 { findings.countEvaluation(of: 25) }
         guard let first, tracked.capacity != Limits.unlimited else { return }
         findings.add(
             25, by: entry.label, what, "claim \(first.claim) is waiting for it since \(seconds(first.renewedAt))")

@@ -11,6 +11,7 @@ extension ClaimLedger {
         let version = recordVersions[write.name] ?? 0
         // An expiration in the same entry may have deleted a key.
         let mayBeDeleted = write.version == 0 && write.name.hasPrefix("consul/") && output.events.count > 1
+        findings.countEvaluation(of: 35)
         if let expected = write.version, expected != version, !mayBeDeleted {
             findings.add(35, by: entry.label, "\(action) as version \(expected)", "it has version \(version)")
         }
@@ -76,6 +77,7 @@ extension ClaimLedger {
             guard case .ended = event.kind, let keys = keysBySession.removeValue(forKey: event.claimID) else {
                 continue
             }
+            findings.countEvaluation(of: 36)
             for key in keys {
                 guard let (lease, claimIndex) = locate(key), leases[lease].claims[claimIndex].administrativeEnd == nil
                 else {

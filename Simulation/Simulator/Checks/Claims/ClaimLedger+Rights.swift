@@ -9,6 +9,7 @@ extension ClaimLedger {
         _ action: @autoclosure () -> String,
         _ findings: inout Findings
     ) {
+        if principal != nil, rights.version > 0 { findings.countEvaluation(of: 31) }
         guard let principal, !rights.allows(principal, right, name) else { return }
         findings.add(
             31, by: entry.label, "\(action()) for '\(principal)'",

@@ -141,6 +141,7 @@ final class ClaimLedger {
         let command = try? Command(decoding: payload)
         var isOwn = command?.header.principal == name
         if case .renew(let items) = command?.operation { isOwn = items.contains { $0.principal == name } }
+        findings.countEvaluation(of: 42)
         if isOwn { findings.add(42, by: entry.label, "has a command of \(name)", "it has never had a right") }
     }
 
@@ -159,6 +160,7 @@ final class ClaimLedger {
         retentionStart = max(retentionStart, logTime - min(logTime, machine.settings.retention.rawValue.magnitude))
         let work = WorkCheck(before: machine, header.kind == .command ? payload : RawSpan(), at: header.logTime)
         defer {
+            if !isIncomplete { findings.countEvaluation(of: 41) }
             if !isIncomplete, let bound = work.exceededBound(after: machine, output) {
                 let command = (try? Command(decoding: payload)).map { "\($0)" } ?? "no command"
                 findings.add(
@@ -214,6 +216,7 @@ final class ClaimLedger {
         }
         let header = command.header
         bearerTokens.checkCommand(of: header, entry, &findings)
+        if header.request.instance == Intruder.instance { findings.countEvaluation(of: 29) }
         guard header.request.instance == Intruder.instance, header.principal != Intruder.principal else { return }
         findings.add(
             29, by: entry.label,

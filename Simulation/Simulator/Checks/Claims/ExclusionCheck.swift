@@ -111,6 +111,7 @@ struct ExclusionCheck {
         let trusted = older.filter { isReliable($0, position) }
         let capacity = trusted.reduce(newest.capacity) { min($0, $1.capacity) }
         guard capacity != .max else { return }
+        if isReliable(holding, position) { findings.countEvaluation(of: 11) }
         if older.count == trusted.count { maxConcurrentHolders = max(maxConcurrentHolders, trusted.count + 1) }
         guard older.count >= Int(older.reduce(capacity) { min($0, $1.capacity) }) else { return }
         guard trusted.count >= Int(capacity) else {

@@ -66,6 +66,7 @@ struct FencedResources {
         }
         acceptedWrites += 1
         let order = tenure ?? 0
+        if resource.newestTenure > 0 { findings.countEvaluation(of: 14) }
         if order < resource.newestTenure {
             findings.add(
                 14, by: label, "wrote to \(name) with token \(token) of tenure \(order)",

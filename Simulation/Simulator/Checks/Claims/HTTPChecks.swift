@@ -54,10 +54,12 @@ struct HTTPChecks {
     /// A program believes that it holds a lease, from now until a time.
     mutating func recordHold(of lease: Int, by label: String, until: UInt64, _ findings: inout Findings) {
         guard until > findings.now else { return }
+        findings.countEvaluation(of: .exclusionOverHTTP)
         if let other = leases[lease].holder, other.label != label, other.until > findings.now {
             let end = other.until == .max ? "it learns of a loss" : seconds(other.until)
             findings.add(11, by: label, "holds \(leases[lease].name)", "\(other.label) holds it until \(end)")
         }
+        if leases[lease].promptness != nil { findings.countEvaluation(of: 38) }
         leases[lease].holder = (label, until)
     }
 
@@ -84,6 +86,7 @@ struct HTTPChecks {
             guard let promptness = lease.promptness else { continue }
             let freeSince = max(lease.changedAt, lease.blockedUntil, lease.holder?.until ?? 0)
             let limit = isCalm(since: lease.changedAt) ? promptness : Self.maxTakeover
+            findings.countEvaluation(of: 39)
             guard freeSince < findings.now, findings.now - freeSince > limit else { continue }
             findings.add(
                 39, by: "the cluster", "has not granted \(lease.name) within \(seconds(limit))",
@@ -110,6 +113,7 @@ struct HTTPChecks {
         }
         for gateway in gateways {
             let isReady = gateway.gateway?.readinessError(now: gateway.reading(at: world.now).monotonic) == nil
+            world.findings.countEvaluation(of: 40)
             if isReady, world.now - leader.seenAt > 2_500_000_000 {
                 world.violate(40, by: gateway.label, "is ready", "there is no leader since \(seconds(leader.seenAt))")
             } else if !isReady, isCalm(since: world.now) {

@@ -7,6 +7,7 @@ enum ReadCheck {
         _ name: String, readAt index: LogIndex, committedAtRequest committed: LogIndex, by label: String,
         _ findings: inout Findings
     ) {
+        findings.countEvaluation(of: 18)
         guard index < committed else { return }
         findings.add(
             18, by: label, "read \(name) at index \(index)", "\(committed) was committed before the read")

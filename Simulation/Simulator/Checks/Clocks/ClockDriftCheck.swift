@@ -23,6 +23,7 @@ struct ClockDriftCheck {
         }
         let passed = findings.now - since.at
         longestWatch = max(longestWatch, passed)
+        findings.countEvaluation(of: 28)
         guard passed > Self.maxLeadTime else { return }
         self.since = nil
         findings.add(

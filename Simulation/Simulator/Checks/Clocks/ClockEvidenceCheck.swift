@@ -53,6 +53,7 @@ struct ClockEvidenceCheck {
             isAhead
             ? exceeds(advance.theirs + Self.rounding, slowest, advance.own, fastest)
             : exceeds(advance.own + Self.rounding, slowest, advance.theirs, fastest)
+        findings.countEvaluation(of: 27)
         guard !isTrue else { return }
         findings.add(
             27, by: label, "considers the clock of node \(node) \(proof.verdict)",

@@ -41,6 +41,7 @@ struct ReadinessCheck {
         }
         let since = min(isolation.outboundSince ?? .never, isolation.inboundSince ?? .never)
         let until = running.inPlace { $0.readyUntil }
+        world.findings.countEvaluation(of: 37)
         guard until > since + Self.limit else { return }
         world.violate(
             37, by: node.label, "is ready until \(seconds(until.rawValue)) on its clock",

@@ -16,6 +16,7 @@ enum ResourceLimits {
     }
 
     static func check(_ gauge: Gauge, of label: String, _ findings: inout Findings) {
+        findings.countEvaluation(of: 24)
         guard gauge.value > gauge.limit else { return }
         findings.add(24, by: label, "has \(gauge.value) \(gauge.name)", "the limit is \(gauge.limit)")
     }

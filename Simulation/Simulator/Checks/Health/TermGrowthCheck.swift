@@ -32,6 +32,7 @@ struct TermGrowthCheck {
         }
         let passed = findings.now - healthySince - Self.settlingTime
         let granted = 1 + passed / Self.termInterval + requestedLeaderChanges - requestedAtStart
+        findings.countEvaluation(of: 23)
         guard newestTerm.rawValue > before.rawValue + granted else { return }
         let healthy = (findings.now - healthySince) / 1_000_000
         findings.add(

@@ -57,6 +57,7 @@ struct AuditLedger {
             return
         }
         comparedCount += known.writer == node ? 0 : 1
+        if known.writer != node { findings.countEvaluation(of: 34) }
         if known.checksum != checksum {
             findings.add(
                 34, by: label, "audits entry \(index) as \(String(decoding: lines.dropLast(), as: UTF8.self))",

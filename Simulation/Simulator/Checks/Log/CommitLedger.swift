@@ -64,6 +64,7 @@ struct CommitLedger {
                 10, by: label, "commits entry \(index) of term \(held ?? .zero)",
                 "entry \(index) of term \(first) was committed before, or a different entry below it")
         }
+        if lastIndex > .zero, chainHash(at: lastIndex) != 0 { findings.countEvaluation(of: 10) }
         // The previously committed entries must be part of every longer log.
         if lastIndex > .zero, let mark = table.record(at: lastIndex, termAt(lastIndex)),
             differs(mark.chainHash, chainHash(at: lastIndex))
@@ -96,6 +97,7 @@ struct CommitLedger {
         guard let known = committedByTerm.last(where: { $0.term < term }) else { return }
         let held = termAt(known.index)
         let mark = table.record(at: known.index, held)
+        findings.countEvaluation(of: 5)
         guard held == nil || mark.map({ differs($0.chainHash, chainHash(at: known.index)) }) ?? true else { return }
         let entry = self.term(at: known.index) ?? .zero
         findings.add(
@@ -122,6 +124,7 @@ struct CommitLedger {
                 6, by: label, "has applied entry \(index) of term \(held ?? .zero)",
                 "another node applied entry \(index) of term \(first), or a different entry below it")
         }
+        if entries[position].digest != 0 { findings.countEvaluation(of: 6) }
         if entries[position].digest == 0 { entries[position].digest = digest | 1 }
         let expected = entries[position].digest
         guard expected != digest | 1 else { return }

@@ -116,6 +116,7 @@ struct LogTable {
         }
         if termEntries[row].contains(header.index) {
             let other = termEntries[row].records[Int(header.index.rawValue - termEntries[row].first.rawValue)]
+            if other.chainHash != 0, chain != 0 { findings.countEvaluation(of: 4) }
             if other.chainHash != chain, other.chainHash != 0, chain != 0 {
                 let owner = termEntries[row].lastHolder
                 findings.add(

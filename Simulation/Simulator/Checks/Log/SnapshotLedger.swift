@@ -36,6 +36,7 @@ struct SnapshotLedger {
             return firstByIndex[id.lastIndex.rawValue] = (id, label)
         }
         guard other.by != label else { return }
+        findings.countEvaluation(of: .equalSnapshots)
         comparedCount += 1
         guard other.id != id else { return }
         findings.add(6, by: label, "has a snapshot \(id)", "\(other.by) has \(other.id) for the same index")

@@ -26,6 +26,7 @@ struct AutomationCheck {
         node.declared.belongsToCluster = replica.journal.identity.cluster != .uninitialized
         guard replica.isInitialized else { return }
         let (own, after) = (replica.journal.identity.cluster, replica.raft.membership)
+        world.findings.countEvaluation(of: 43)
         if let cluster, cluster != own {
             world.violate(
                 43, by: node.label, "belongs to cluster \(own)", "its list names a node of cluster \(cluster)")
@@ -53,11 +54,13 @@ struct AutomationCheck {
                         && world.now < $0.declared.endedAt + Self.detectionTime
                 }
         }
+        world.findings.countEvaluation(of: 44)
         let live = after.voters.filter(isLive)
         if before.isQuorum(isLive), live.count <= after.voters.count / 2 {
             world.violate(44, by: node.label, "changes the voters to \(after.voters)", "only \(live) of them are alive")
         }
         for member in after.members where !after.outgoing.contains(member.id) && after.voters.contains(member.id) {
+            if before.voter(sharingAddressWith: member) != nil { world.findings.countEvaluation(of: 45) }
             guard let old = before.voter(sharingAddressWith: member), let ready = readyAt[old],
                 world.now < ready + Self.minSilence
             else { continue }

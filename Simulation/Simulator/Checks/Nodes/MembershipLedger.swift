@@ -27,6 +27,7 @@ struct MembershipLedger {
             return findings.add(
                 21, by: "the log", "contains no membership in entry \(index)", "the type of that entry says so")
         }
+        if committed != nil { findings.countEvaluation(of: 21) }
         if let before = committed, !membership.sharesQuorums(with: before) {
             findings.add(
                 21, by: "the log", "continues at entry \(index) with voters \(Self.describe(membership))",

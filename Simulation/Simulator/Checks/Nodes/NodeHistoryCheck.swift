@@ -61,6 +61,7 @@ struct NodeHistoryCheck {
                 "its vote for \(vote) in that term was durable on its disk")
         }
         let held = termAt(before.lastObservation.durableIndex)
+        if before.lastObservation.durableIndex > start { findings.countEvaluation(of: 9) }
         if before.lastObservation.durableIndex >= start, held != before.lastObservation.durableTerm {
             findings.add(
                 9, by: label,
@@ -98,6 +99,7 @@ struct NodeHistoryCheck {
         _ facts: NodeObservation, since previous: Record, _ label: String, _ findings: inout Findings
     ) {
         let before = previous.lastObservation
+        findings.countEvaluation(of: 3)
         if facts.term < before.term {
             findings.add(3, by: label, "is in term \(facts.term)", "it was in term \(before.term)")
         }

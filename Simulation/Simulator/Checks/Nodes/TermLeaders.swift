@@ -22,6 +22,7 @@ struct TermLeaders {
     /// Records that a node leads a term. Returns whether that is new.
     mutating func recordLeader(_ term: Term, _ node: NodeID, _ label: String, _ findings: inout Findings) -> Bool {
         if let other = leader(of: term) {
+            findings.countEvaluation(of: 1)
             if other != node {
                 findings.add(1, by: label, "leads term \(term)", "node \(other) leads that term, too")
             }

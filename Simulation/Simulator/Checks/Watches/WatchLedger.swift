@@ -97,6 +97,7 @@ struct WatchCheck {
                 "nothing has happened in \(scope) since")
         }
         let expected = ledger.events[nextIndex]
+        findings.countEvaluation(of: 19)
         if expected != event {
             findings.add(
                 19, by: label, "received an event of \(event.name) at \(event.position)",

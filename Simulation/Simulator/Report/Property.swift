@@ -57,7 +57,7 @@ package enum Property {
     enum Part: Int, CaseIterable {
         case equalSnapshots = 64
         case durableReplies, exclusionOverHTTP, tokensAfterRestore, tokensAfterReinstall, linearizabilitySearch
-        case bearerTokenConnections, bearerTokenCommands
+        case bearerTokenConnections, bearerTokenCommands, recordWriters
     }
 
     /// The numbers of parts follow those of all properties.

@@ -31,12 +31,20 @@ struct RecordWriteCheckTests {
         #expect(findings.violations.isEmpty)
     }
 
+    @Test mutating func writeIsCheckedBetweenTheGrantAndTheReleaseOfItsEntry() {
+        let last = RecordWrite(name: "a", content: [1], claim: .release(ClaimID(2)))
+        apply(.writeRecord(last), ClaimFixture.entry(3, 6_000))
+        #expect(findings.violations.isEmpty && findings.evaluations[Property.Part.recordWriters.rawValue] == 1)
+        ledger.checkWriter(last, ClaimFixture.makeHeader(3), ClaimFixture.entry(3, 6_000), &findings)
+        #expect(findings.violations.map(\.property) == [35])
+    }
+
     @Test mutating func grantDoesNotExcuseTheWriteOfAnotherWaiter() {
         apply(.acquire(Acquire(name: "a", holder: "z", ttl: .seconds(60), wait: .forever)), ClaimFixture.entry(3, 0))
         apply(.writeRecord(write), ClaimFixture.entry(4, 6_000))
         #expect(findings.violations.isEmpty)
         let other = RecordWrite(name: "a", content: [1], claim: .keep(ClaimID(3)))
-        ledger.checkWrite(other, ClaimFixture.makeHeader(4), ClaimFixture.entry(4, 6_000), &findings)
+        ledger.checkWriter(other, ClaimFixture.makeHeader(4), ClaimFixture.entry(4, 6_000), &findings)
         #expect(findings.violations.map(\.property) == [35])
     }
 }

@@ -15,30 +15,25 @@ extension ClaimLedger {
         if let expected = write.version, expected != version, !mayBeDeleted {
             findings.add(35, by: entry.label, "\(action) as version \(expected)", "it has version \(version)")
         }
+    }
+
+    /// Checks that the writer may change the record, at the position of the change among the events of its entry.
+    func checkWriter(_ write: RecordWrite, _ header: RequestHeader, _ entry: StampedEntry, _ findings: inout Findings) {
+        let action = "writes the record of \(write.name)"
+        findings.countEvaluation(of: .recordWriters)
         if let named = write.namedClaim {
             guard let (lease, claimIndex) = locate(named.id), leases[lease].name == named.name,
                 case let claim = leases[lease].claims[claimIndex], claim.deadline > entry.logTime,
-                !claim.isWaiting || isGranted(named.id, before: write)
+                !claim.isWaiting
             else { return findings.add(35, by: entry.label, "\(action) for claim \(named.id)", "it is not a holder") }
             return checkOwner(of: claim, header.principal, entry, "\(action) for", &findings)
         }
         guard !write.name.hasPrefix("k8s/"), !write.name.hasPrefix("consul/"),
             let holder = leases[leaseIndex(of: write.name)].claims.first(where: {
-                !$0.isWaiting && $0.deadline > entry.logTime
+                !$0.isWaiting && $0.deadline > entry.logTime && $0.claim.rawValue != entry.index.rawValue
             })
         else { return }
         findings.add(35, by: entry.label, "\(action) without a claim", "claim \(holder.claim) holds the lease")
-    }
-
-    /// Whether the entry has granted a claim before it changed the record. A write first records the expirations of its
-    /// lease, which can make a waiter the holder.
-    private func isGranted(_ claim: ClaimID, before write: RecordWrite) -> Bool {
-        let change = output.events.lastIndex {
-            if case .record = $0.kind { output.name(of: $0) == write.name } else { false }
-        }
-        return output.events[..<(change ?? output.events.endIndex)].contains {
-            $0.kind == .granted && $0.claimID == claim
-        }
     }
 
     /// Records how a write has extended claims.

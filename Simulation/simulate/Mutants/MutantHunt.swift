@@ -35,8 +35,10 @@ struct MutantSearch: Sendable {
     var ending: Ending?
     /// All unexpected failures.
     var strays: [Stray] = []
-    /// A violation that is not confirmed. The same seed must pass without the bug.
-    var suspicion: (property: Int, what: String)?
+    /// A failure that is not confirmed. The same seed must pass without the bug.
+    var suspicion: (property: Int?, what: String)?
+    /// Seeds that fail without the bug.
+    var controlFailures: [String] = []
 
     /// The last started seed and its profile.
     var last: (seed: UInt64, profile: String) {
@@ -51,24 +53,16 @@ struct MutantSearch: Sendable {
         return nil
     }
 
-    /// Handles the result of a seed with the bug.
-    mutating func take(failed property: Int?, _ what: String) {
-        if let property, bug.trial.properties.contains(property) {
-            suspicion = (property, what)
-        } else {
-            strays.append(Stray(seed: last.seed, profile: last.profile, property: property, what: what))
-        }
-    }
-
     /// Handles the result of the same seed without the bug. The bug counts as found only if the seed passes without it.
-    mutating func takeControl(failed property: Int?) {
-        guard let found = suspicion else { return }
-        suspicion = nil
-        if let property, bug.trial.properties.contains(property) {
-            let what = "also fails without the bug: \(found.what)"
-            strays.append(Stray(seed: last.seed, profile: last.profile, property: property, what: what))
+    mutating func handleControl(failure: String?) {
+        guard let (property, what) = suspicion.take() else { return }
+        if let failure {
+            let plan = bug.hasScript ? " with the plan of \(bug.rawValue)" : ""
+            controlFailures.append("\(last.profile) \(last.seed)\(plan): \(failure)")
+        } else if let property, bug.trial.properties.contains(property) {
+            ending = .found(property, what)
         } else {
-            ending = .found(found.property, found.what)
+            strays.append(Stray(seed: last.seed, profile: last.profile, property: property, what: what))
         }
     }
 
@@ -109,6 +103,8 @@ struct MutantHunt {
 
     /// The finished searches.
     var results: [MutantSearch] { searches.filter { $0.ending != nil } }
+    /// The seeds that have failed without a bug.
+    var controlFailures: [String] { searches.flatMap(\.controlFailures) }
     /// Whether all searches have finished.
     var isComplete: Bool { searches.allSatisfy { $0.ending != nil } }
 
@@ -148,9 +144,9 @@ struct MutantHunt {
         searches[index].isUnderWay = false
         let failure = Self.failure(of: ending)
         if searches[index].suspicion != nil {
-            searches[index].takeControl(failed: failure?.property)
-        } else if let failure {
-            searches[index].take(failed: failure.property, failure.what)
+            searches[index].handleControl(failure: failure?.what)
+        } else {
+            searches[index].suspicion = failure
         }
         let search = searches[index]
         if search.ending == nil, search.suspicion == nil, search.taken >= search.budget {

@@ -9,6 +9,7 @@ extension Subcommand {
         flags: [
             .value("bug", "NAME[,NAME…]", "only these bugs (default: all)"),
             .value("budget", "N", "only bugs with at most this seed limit"),
+            .value("part", "K/N", "only every Nth bug, beginning with the Kth"),
             .value("rounds", "N", "number of rounds, each with other seeds (default 5)"),
             .value("seeds", "A", "first seed of the first round (default 1)"),
             .value("most", "N", "maximum number of seeds per bug and round"),
@@ -21,8 +22,8 @@ extension Subcommand {
             The bugs exist only in a special build:
               \(recipe.joined(separator: "\n  "))
             A bug is found when one of its expected properties is violated, and the same seed passes without the
-            bug. Other failures are listed but do not count. The exit status is 0 if every bug was found in
-            every round, otherwise 10, or 130 after Ctrl-C. The first seeds of two rounds are a million apart.
+            bug. Other failures are listed but do not count. The exit status is 10 if a bug was missed in a round,
+            or if a seed fails without a bug, and 130 after Ctrl-C. The first seeds of two rounds are a million apart.
             """,
         examples: [
             "simulate mutants --list", "simulate mutants --rounds 1 --budget 100",
@@ -64,6 +65,13 @@ extension Subcommand {
         if let budget = try arguments.integer("budget", in: 1...1_000_000) {
             bugs.removeAll { $0.trial.seeds > budget }
         }
+        if let part = arguments.text("part") {
+            let numbers = part.split(separator: "/").map { Int($0) ?? 0 }
+            guard numbers.count == 2, numbers[0] >= 1, numbers[0] <= numbers[1] else {
+                throw CommandError("--part must be K/N with K from 1 to N, such as 2/4, not '\(part)'")
+            }
+            bugs = bugs.indices.filter { $0 % numbers[1] == numbers[0] - 1 }.map { bugs[$0] }
+        }
         guard !bugs.isEmpty else { throw CommandError("no bug matches; see simulate mutants --list") }
         if arguments.has("list") {
             for bug in bugs { Terminal.printLine(MutantTable.description(of: bug)) }
@@ -91,7 +99,8 @@ extension Subcommand {
         for line in table.strays { Terminal.printLine("OTHERWISE \(line)") }
         for line in table.missed { Terminal.printLine("MISSED \(line)") }
         for line in table.unreached { Terminal.printLine("NOT DONE \(line)") }
-        if !table.missed.isEmpty { return Outcome.safety.exitCode }
+        for line in hunt.controlFailures { Terminal.printLine("FAILED WITHOUT A BUG \(line)") }
+        if !table.missed.isEmpty || !hunt.controlFailures.isEmpty { return Outcome.safety.exitCode }
         return hunt.isComplete ? 0 : Outcome.interrupted.exitCode
     }
 }

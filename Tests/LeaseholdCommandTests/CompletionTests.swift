@@ -1,4 +1,5 @@
 import CommandLineToolkit
+import LeaseholdBase
 import LeaseholdCommand
 import LeaseholdSystem
 import Testing
@@ -8,7 +9,7 @@ struct CompletionTests {
     static let script = CompletionScript(commands: Subcommand.all)
 
     /// Runs bash. Returns its exit status and the words of its output.
-    static func bash(_ words: [String]) throws -> (status: LeaseholdSystem.ExitStatus, output: [String]) {
+    static func bash(_ words: [String]) throws -> (status: LeaseholdBase.ExitStatus, output: [String]) {
         let path = "/tmp/leasehold-completion-\(try SystemRandom.next())"
         defer { try? FileSystem.remove(path) }
         let file = try File(path, .append)

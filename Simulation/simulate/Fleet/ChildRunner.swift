@@ -1,5 +1,6 @@
 import CommandLineToolkit
 import Foundation
+import LeaseholdBase
 import LeaseholdSystem
 
 /// A child process that runs seeds. It reads jobs from standard input, writes results to standard output, and its last

@@ -69,9 +69,9 @@ struct Guardian: ~Copyable {
         // The lease may have expired while this process was starting.
         guard hasRunner else { return releaseClaims() }
         guard state.nextAction(now: SystemClocks.monotonic) == nil else {
-            return report(.ended(.killed(signal: Signal.kill.number), state.cause ?? .lease))
+            return report(.ended(.forciblyKilled, state.cause ?? .lease))
         }
-        do throws(SystemError) { try start() } catch { return report(.executionFailed(error.code)) }
+        do throws(SystemError) { try start() } catch { return report(.executionFailed(errno: error.code.rawValue)) }
         while try reapChildren() {
             receiveMessages()
             // One action a turn: a round of killing may take longer than the pause before the next one, and the
@@ -85,7 +85,7 @@ struct Guardian: ~Copyable {
         // The runner may have exited together with the last process.
         receiveMessages()
         guard hasRunner else { return releaseClaims() }
-        report(.ended(status ?? .killed(signal: Signal.kill.number), state.cause ?? .finished))
+        report(.ended(status ?? .forciblyKilled, state.cause ?? .finished))
     }
 
     private mutating func start() throws(SystemError) {
@@ -132,7 +132,8 @@ struct Guardian: ~Copyable {
                 case .renewed(let deadlines): state.leaseRenewed(deadlines)
                 case .leaseEnds(let end): state.leaseEnds(by: end)
                 // A process group ID can be reused once the command has ended.
-                case .signal(let signal):
+                case .signal(let number):
+                    guard let signal = Signal(number: number) else { break }
                     if command.id == 0 {
                         if earlySignals.count < 64 { earlySignals.append(signal) }
                     } else if status == nil {

@@ -1,5 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
 /// The arguments that start a guardian. They are internal to the program, and the user's command follows them.

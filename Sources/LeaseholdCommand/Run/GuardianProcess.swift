@@ -1,5 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
 /// A guardian as its runner sees it: a child process, and the channel to it.

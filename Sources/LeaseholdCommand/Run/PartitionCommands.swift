@@ -79,7 +79,7 @@ struct PartitionCommands {
 
     /// Sends a signal to all commands.
     func forward(_ signal: Signal) {
-        for command in commands { command.guardian?.channel.send(RunnerMessage.signal(signal).bytes) }
+        for command in commands { command.guardian?.channel.send(RunnerMessage.signal(number: signal.number).bytes) }
     }
 
     // MARK: Processes

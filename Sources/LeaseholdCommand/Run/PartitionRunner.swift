@@ -120,7 +120,7 @@ struct PartitionRunner: ~Copyable {
             Self.warn(
                 "the record file of \(lease.name) is not saved, because its command did not exit with 0 after TERM")
         case .leaseLost(let reason): Self.warn(Runner.lost(lease.name, lease.token, reason).message)
-        case .executionFailed(let code): fail(plan.executionError(code))
+        case .executionFailed(let code): fail(plan.executionError(Errno(rawValue: code)))
         }
         var write: RecordWrite?
         do throws(CommandError) {

@@ -68,7 +68,7 @@ extension Runner {
                     + "the limit")
         case .leaseLost(let reason): throw Self.lost(lease.name, lease.token, reason)
         case .leaseLostBeforeStart(let reason): throw CommandError.lostBeforeStart(lease.name, reason)
-        case .executionFailed(let code): throw plan.executionError(code)
+        case .executionFailed(let code): throw plan.executionError(Errno(rawValue: code))
         }
     }
 

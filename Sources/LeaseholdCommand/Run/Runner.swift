@@ -191,8 +191,8 @@ struct Runner: ~Copyable {
             case .continue: resume(over: channel)
             case .interrupt, .terminate, .hangUp, .quit:
                 hasTerminationSignal = true
-                channel.send(RunnerMessage.signal(signal).bytes)
-            default: channel.send(RunnerMessage.signal(signal).bytes)
+                channel.send(RunnerMessage.signal(number: signal.number).bytes)
+            default: channel.send(RunnerMessage.signal(number: signal.number).bytes)
             }
         }
     }

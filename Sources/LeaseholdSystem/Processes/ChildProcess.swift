@@ -1,20 +1,5 @@
 internal import CLeaseholdSystem
-internal import LeaseholdBase
-
-package enum ExitStatus: Hashable, Sendable, CustomStringConvertible {
-    /// The process exited with a code.
-    case exited(Int32)
-    /// A signal killed the process.
-    case killed(signal: Int32)
-
-    /// `exited with code 1`, `killed by signal 9`.
-    package var description: String {
-        switch self {
-        case .exited(let code): "exited with code \(code)"
-        case .killed(let signal): "killed by signal \(signal)"
-        }
-    }
-}
+package import LeaseholdBase
 
 package struct ChildProcess: Hashable, Sendable {
     package let id: Int32

@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+package import LeaseholdBase
 
 /// All descendants of this process, for a supervisor that must end them.
 ///

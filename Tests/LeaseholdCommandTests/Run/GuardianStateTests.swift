@@ -1,5 +1,5 @@
 import LeaseholdBase
-import LeaseholdCommand
+import LeaseholdClientCore
 import Testing
 
 /// The guardian's decisions, in virtual time.

@@ -1,4 +1,5 @@
 import LeaseholdBase
+import LeaseholdClientCore
 import LeaseholdCommand
 import LeaseholdSystem
 import Testing
@@ -118,7 +119,7 @@ struct GuardianTests {
     /// The guardian process takes longer to start than a message needs to arrive.
     @Test func earlySignalsReachTheCommand() throws {
         let guardian = try Started("sleep 1000")
-        guardian.channel.send(RunnerMessage.signal(.terminate).bytes)
+        guardian.channel.send(RunnerMessage.signal(number: Signal.terminate.number).bytes)
         try guardian.started()
         #expect(guardian.next() == .ended(.killed(signal: 15), .finished))
         #expect(try guardian.process.wait() == .exited(0))
@@ -127,7 +128,7 @@ struct GuardianTests {
     @Test func signalsAreForwardedToTheCommand() throws {
         let guardian = try Started("trap 'exit 9' USR1; echo ready > ready; while :; do sleep 0.01; done")
         _ = try guardian.word("ready")
-        guardian.channel.send(RunnerMessage.signal(.user1).bytes)
+        guardian.channel.send(RunnerMessage.signal(number: Signal.user1.number).bytes)
         try guardian.started()
         #expect(guardian.next() == .ended(.exited(9), .finished))
         #expect(try guardian.process.wait() == .exited(0))

@@ -97,10 +97,10 @@ struct RunnerStateTests {
         #expect(run.outcome == .ended(.killed(signal: 9)))
         // A guardian that has reported the end may exit.
         run = self.run
-        run.handleMessage(.executionFailed(.notFound))
+        run.handleMessage(.executionFailed(errno: Errno.notFound.rawValue))
         run.handleGuardianExit()
         #expect(!run.hasLostGuardian)
-        #expect(run.outcome == .executionFailed(.notFound))
+        #expect(run.outcome == .executionFailed(errno: Errno.notFound.rawValue))
     }
 
     @Test func earliestOfSeveralLeasesSetsTheDeadlines() {
@@ -142,12 +142,13 @@ struct RunnerStateTests {
 
     @Test func messagesSurviveARoundTrip() {
         let orders: [RunnerMessage] = [
-            .renewed(GuardianStateTests.deadlines(1, 2)), .leaseEnds(by: .zero), .signal(.window), .resume,
+            .renewed(GuardianStateTests.deadlines(1, 2)), .leaseEnds(by: .zero), .signal(number: Signal.window.number),
+            .resume,
             .stop(GuardianStateTests.deadlines(3, 4)),
         ]
         for order in orders { #expect(RunnerMessage(order.bytes) == order) }
         let message: [GuardianMessage] = [
-            .started(4711), .executionFailed(.notFound), .stopped, .ended(.exited(255), .finished),
+            .started(4711), .executionFailed(errno: Errno.notFound.rawValue), .stopped, .ended(.exited(255), .finished),
             .ended(.exited(0), .lease),
             .ended(.killed(signal: 9), .runner),
         ]

@@ -1,6 +1,4 @@
 package import LeaseholdBase
-package import LeaseholdClientCore
-package import LeaseholdSystem
 
 /// The runner's decisions, without processes, clocks or waiting: what to send to the guardian, when to kill everything
 /// itself, and how the run ended.
@@ -16,7 +14,7 @@ package struct RunnerState: Sendable {
         /// The lease was lost before the command was started.
         case leaseLostBeforeStart(LossReason)
         /// The command could not be executed.
-        case executionFailed(Errno)
+        case executionFailed(errno: Int32)
 
         /// Whether the command's record is saved. After any other end, its file may be incomplete.
         package var savesRecord: Bool { self == .ended(.exited(0)) || self == .stopped(.exited(0)) }
@@ -106,7 +104,7 @@ package struct RunnerState: Sendable {
     package mutating func handleMessage(_ message: GuardianMessage) {
         switch message {
         case .started(let id): commandID = id
-        case .executionFailed(let code): finish(.executionFailed(code))
+        case .executionFailed(let code): finish(.executionFailed(errno: code))
         case .stopped: break
         case .ended(let status, .finished): finish(.ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
@@ -142,10 +140,9 @@ package struct RunnerState: Sendable {
 
     /// All processes of the command are gone.
     package mutating func handleAllExited() {
-        let killed = ExitStatus.killed(signal: Signal.kill.number)
-        if loss == nil, missedDeadline == stopDeadline { return finish(.stopped(killed)) }
+        if loss == nil, missedDeadline == stopDeadline { return finish(.stopped(.forciblyKilled)) }
         if loss != nil || missedDeadline != nil { return finish(.leaseLost(loss?.reason)) }
-        finish(.ended(status ?? killed))
+        finish(.ended(status ?? .forciblyKilled))
     }
 
     private mutating func finish(_ outcome: Outcome) {

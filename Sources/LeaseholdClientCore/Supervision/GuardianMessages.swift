@@ -1,5 +1,4 @@
 package import LeaseholdBase
-package import LeaseholdSystem
 
 /// A message from the runner to its guardian.
 package enum RunnerMessage: Hashable, Sendable {
@@ -8,7 +7,7 @@ package enum RunnerMessage: Hashable, Sendable {
     /// The lease ends at that time and is not renewed again. A time in the past means now.
     case leaseEnds(by: MonotonicTime)
     /// Send this signal to the command's process group.
-    case signal(Signal)
+    case signal(number: Int32)
     /// The runner was stopped and continues, so the command may too.
     case resume
     /// End the command at these times, although the lease is renewed.
@@ -19,7 +18,7 @@ package enum RunnerMessage: Hashable, Sendable {
         switch self {
         case .renewed(let deadlines): encode(1, deadlines.terminateAt.rawValue, deadlines.killAt.rawValue)
         case .leaseEnds(let end): encode(2, end.rawValue)
-        case .signal(let signal): encode(3, UInt64(signal.number))
+        case .signal(let number): encode(3, UInt64(number))
         case .resume: encode(4)
         case .stop(let deadlines): encode(5, deadlines.terminateAt.rawValue, deadlines.killAt.rawValue)
         }
@@ -31,9 +30,7 @@ package enum RunnerMessage: Hashable, Sendable {
         switch kind {
         case 1: self = .renewed(CommandDeadlines(terminateAt: MonotonicTime(first), killAt: MonotonicTime(second)))
         case 2: self = .leaseEnds(by: MonotonicTime(first))
-        case 3:
-            guard let signal = Signal(number: Int32(truncatingIfNeeded: first)) else { return nil }
-            self = .signal(signal)
+        case 3: self = .signal(number: Int32(truncatingIfNeeded: first))
         case 4: self = .resume
         case 5: self = .stop(CommandDeadlines(terminateAt: MonotonicTime(first), killAt: MonotonicTime(second)))
         default: return nil
@@ -46,7 +43,7 @@ package enum GuardianMessage: Hashable, Sendable {
     /// The command is running with this process ID.
     case started(Int32)
     /// The command could not be executed.
-    case executionFailed(Errno)
+    case executionFailed(errno: Int32)
     /// The command was stopped at the terminal, and the runner must stop too.
     case stopped
     /// The command and all of its descendants have ended. The status is the command's own.
@@ -56,7 +53,7 @@ package enum GuardianMessage: Hashable, Sendable {
     package var bytes: [UInt8] {
         switch self {
         case .started(let id): encode(1, UInt64(id))
-        case .executionFailed(let code): encode(2, UInt64(code.rawValue))
+        case .executionFailed(let code): encode(2, UInt64(code))
         case .stopped: encode(3)
         case .ended(.exited(let code), let cause): encode(4, UInt64(UInt32(bitPattern: code)), UInt64(cause.rawValue))
         case .ended(.killed(let signal), let cause): encode(5, UInt64(signal), UInt64(cause.rawValue))
@@ -70,7 +67,7 @@ package enum GuardianMessage: Hashable, Sendable {
         let cause = GuardianState.Cause(rawValue: UInt8(truncatingIfNeeded: second))
         switch (kind, cause) {
         case (1, _): self = .started(number)
-        case (2, _): self = .executionFailed(Errno(rawValue: number))
+        case (2, _): self = .executionFailed(errno: number)
         case (3, _): self = .stopped
         case (4, let cause?): self = .ended(.exited(number), cause)
         case (5, let cause?): self = .ended(.killed(signal: number), cause)

@@ -233,6 +233,7 @@ final class ClusterChecks {
             unsafe claims.apply(
                 entry.header, entry.payload.span.bytes, stampedAt: entry.mark.createdAt, &world.findings)
             if world.plan.watching != nil { watchLedger.recordEvents(claims.output, of: entry.header, &world.findings) }
+            for runner in world.runners { runner.command?.checkExclusion(world) }
             for revoked in claims.revokedNow {
                 world.exclusion.recordRevocation(of: revoked.token, leaseName: revoked.name)
             }

@@ -164,6 +164,7 @@ extension World {
         case _ where process === probeClient: name = "admin/probe"
         case let client as SimulatedClient: return identities.principal(ofClient: client.number)
         case let gateway as SimulatedGateway: return gateway.node.map { principal(of: $0) } ?? .anonymous
+        case is SimulatedRunner: name = "admin/runner"
         case is LibraryClient: name = "admin/library"
         case is HTTPProcess: name = "admin/http"
         case is BearerTokenClient: name = BearerTokenClient.certificate

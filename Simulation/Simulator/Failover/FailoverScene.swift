@@ -45,7 +45,7 @@ final class FailoverScene {
 
     /// Adds a client, and schedules the next. All share one machine, because each pair of machines has a path.
     private func addClient(to world: World) {
-        let client = HoldingClient(processIndex: world.processes.count, in: self, world)
+        let client = HoldingClient(in: self, world)
         world.addAndStart(client, beside: clients.first)
         clients.append(client)
         guard clients.count < plan.clients else { return }

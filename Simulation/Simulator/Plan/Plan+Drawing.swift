@@ -42,6 +42,7 @@ extension Plan {
         if choices.below(4, .plan, 120) > 0 { clocks.wallError = [0, 1, 3_600][Int(choices.below(3, .plan, 121))] }
         guard profile != .quiet else { return }
         drawConditions(&random)
+        drawRunners()
         drawSnapshots()
         if profile != .http, profile != .declared { drawFeatures() }
         rules = drawRules(&random)

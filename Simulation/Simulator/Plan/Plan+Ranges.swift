@@ -60,9 +60,11 @@ extension Plan {
             RangeCheck("work.names", work.names, 1...1_000), RangeCheck("upgrade", upgrade ?? 1, 1...1_000),
         ] + snapshotRangeChecks + (work.contention?.rangeChecks ?? []) + (watching?.rangeChecks ?? [])
             + (access?.rangeChecks ?? []) + (identities?.rangeChecks ?? []) + (records?.rangeChecks ?? [])
-            + (partitionGroup?.rangeChecks ?? [])
+            + workerRangeChecks
             + (http?.rangeChecks ?? []) + (flood?.rangeChecks ?? []) + processorRangeChecks
     }
+
+    private var workerRangeChecks: [RangeCheck] { (partitionGroup?.rangeChecks ?? []) + (runners?.rangeChecks ?? []) }
 
     private var processorRangeChecks: [RangeCheck] { (processor?.rangeChecks ?? []) + (failover?.rangeChecks ?? []) }
 

@@ -53,6 +53,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var partitionGroup: PartitionPlan?
     /// Gateways and their clients. Nil means none.
     package var http: HTTPPlan?
+    /// Commands under `leasehold run`. Nil means none.
+    package var runners: RunnerPlan?
     /// A principal that floods the nodes. Nil means none.
     package var flood: FloodPlan?
     /// Many clients that hold one lease each. Nil means none.

@@ -51,6 +51,7 @@ package enum Property {
         (46, "no lease is lost at a failover"),
         (47, "one election for each failover"),
         (48, "a failover causes few dials"),
+        (49, "a command is dead before the next grant"),
     ]
 
     /// A comparison with its own count, because it could be skipped while the rest of its property is evaluated.

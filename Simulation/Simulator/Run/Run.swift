@@ -57,7 +57,9 @@ package struct Run {
         world.addBearerTokenClient()
         world.addHTTP()
         world.addFlooder()
+        if let runners = plan.runners { for _ in 0..<2 { world.addRunner(runners) } }
         world.run(for: .milliseconds(Int64(plan.faultDuration)))
+        if world.violations.isEmpty { world.stopRunners() }
         world.http?.stop()
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil
         var recovery = RecoveryPhase(world: world)

@@ -47,6 +47,8 @@ package final class World {
     var http: HTTPScene?
     /// The client that floods the nodes, if the plan has one.
     var flooder: Flooder?
+    /// The machines with `leasehold run`, while they run.
+    var runners: [SimulatedRunner] = []
     /// The many clients of a plan with failovers.
     let failover: FailoverScene?
     var faultEngine: FaultEngine

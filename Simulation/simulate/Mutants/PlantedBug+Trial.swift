@@ -414,6 +414,12 @@ extension PlantedBug {
             Trial([16, 46, 47, 48], "failover", seeds: 20, "every client dials a new leader at once")
         case .dialTimeoutFixed:
             Trial([48], "failover", seeds: 50, "the dial timeout and the hedge delay never grow")
+        case .graceAfterDeadline:
+            Trial([49], "swarm", seeds: 500, "the grace period of a command begins when it should end")
+        case .runnerTrustsGuardian:
+            Trial([49], "swarm", seeds: 500, "a runner does not kill the command when its guardian is stopped")
+        case .releaseBeforeCommandEnds:
+            Trial([49], "swarm", seeds: 300, "a runner that loses its guardian releases the lease at once")
         case .assignmentIgnoresOwners:
             Trial([18], "swarm", seeds: 200, "the assignment moves partitions that could stay with their owners")
         case .partitionCountUnchecked:

@@ -204,6 +204,11 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case everyClientDialsLeader = "every-client-dials-leader"
     case dialTimeoutFixed = "dial-timeout-fixed"
 
+    // MARK: Commands under a lease
+    case graceAfterDeadline = "grace-after-deadline"
+    case runnerTrustsGuardian = "runner-trusts-guardian"
+    case releaseBeforeCommandEnds = "release-before-command-ends"
+
     // MARK: Partitions
     case assignmentIgnoresOwners = "assignment-ignores-owners"
     case partitionCountUnchecked = "partition-count-unchecked"

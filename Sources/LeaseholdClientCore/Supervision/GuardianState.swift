@@ -65,8 +65,23 @@ package struct GuardianState: Hashable, Sendable {
         self.sendsTerminateFirst = sendsTerminateFirst
     }
 
+    /// The runner has sent a message. The caller handles `signal` and `resume`.
+    package mutating func handleMessage(_ message: RunnerMessage) {
+        switch message {
+        case .renewed(let deadlines): leaseRenewed(deadlines)
+        case .leaseEnds(let end): leaseEnds(by: end)
+        case .stop(let deadlines): requestStop(deadlines)
+        case .signal, .resume: break
+        }
+    }
+
     /// The lease was renewed. That does not save a command that got TERM, which may have aborted its work.
     package mutating func leaseRenewed(_ deadlines: CommandDeadlines) {
+        #if PLANTED_BUGS
+        if planted(.graceAfterDeadline) {
+            return self.deadlines = CommandDeadlines(terminateAt: deadlines.killAt, killAt: deadlines.killAt + grace)
+        }
+        #endif
         if !isFinal { self.deadlines = deadlines }
     }
 

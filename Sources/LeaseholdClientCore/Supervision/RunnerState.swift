@@ -53,7 +53,10 @@ package struct RunnerState: Sendable {
 
     /// When the runner kills everything itself, because the guardian has not done so in time.
     package var killDeadline: MonotonicTime {
-        min(Self.midpoint(deadlines.killAt, heldUntil), lossDeadline, stopDeadline)
+        #if PLANTED_BUGS
+        if planted(.runnerTrustsGuardian) { return .never }
+        #endif
+        return min(Self.midpoint(deadlines.killAt, heldUntil), lossDeadline, stopDeadline)
     }
 
     /// Halfway between the guardian's deadline and the end of the lease.
@@ -116,6 +119,9 @@ package struct RunnerState: Sendable {
 
     /// The guardian has exited, and sends no more messages.
     package mutating func handleGuardianExit() {
+        #if PLANTED_BUGS
+        if planted(.releaseBeforeCommandEnds) { handleAllExited() }
+        #endif
         if outcome == nil { hasLostGuardian = true }
     }
 

@@ -129,8 +129,6 @@ struct Guardian: ~Copyable {
                 state.runnerExited(now: SystemClocks.monotonic)
             case .message(let bytes):
                 switch RunnerMessage(bytes) {
-                case .renewed(let deadlines): state.leaseRenewed(deadlines)
-                case .leaseEnds(let end): state.leaseEnds(by: end)
                 // A process group ID can be reused once the command has ended.
                 case .signal(let number):
                     guard let signal = Signal(number: number) else { break }
@@ -139,8 +137,8 @@ struct Guardian: ~Copyable {
                     } else if status == nil {
                         command.send(signal)
                     }
-                case .stop(let deadlines): state.requestStop(deadlines)
                 case .resume: jobControl.resume(command)
+                case let message?: state.handleMessage(message)
                 case nil: break
                 }
             }

@@ -126,6 +126,11 @@ final class ClaimLedger {
         leases.flatMap { lease in lease.claims.map { (lease.name, $0) } }
     }
 
+    /// The token of the latest grant of a lease, or zero.
+    func highestToken(of name: String) -> FencingToken {
+        leaseIndices[name].map { leases[$0].highestToken } ?? FencingToken(0)
+    }
+
     /// Claims that wait for a lease, in order.
     func waiters(for name: String) -> [ClaimID] {
         leaseIndices[name].map { leaseIndex in leases[leaseIndex].claims.filter(\.isWaiting).map(\.claim) } ?? []

@@ -1,0 +1,172 @@
+import DiskSimulator
+import LeaseModel
+import LeaseholdBase
+import LeaseholdClientCore
+
+/// `leasehold run --wait forever`, restarted whenever it exits. It drives the production client core and ``RunnerState``
+/// like the program's `Runner.runCommand()`.
+final class SimulatedRunner: CoreProcess {
+    private enum Phase: Equatable {
+        case acquireDue(at: MonotonicTime)
+        case acquiring, running, releaseDue
+        case releasing(RequestHandle)
+        case exiting
+    }
+
+    static let leaseName = "commands/exclusive"
+
+    let ttl: Nanoseconds
+    let guardian: SimulatedGuardian
+    /// The latest command, dead or alive.
+    private(set) var command: SimulatedCommand?
+    /// Unread messages of the guardian.
+    var messages: [GuardianMessage] = []
+    var random: RandomSource
+    /// Whether runner and guardian are paused and killed at random, and administrators end the lease.
+    var hasFaults = true
+    private var phase = Phase.acquireDue(at: .zero)
+    private var state = RunnerState(heldUntil: [], ttl: .zero, grace: .zero)
+    private var claim = ClaimReference(id: ClaimID(0))
+    private var token = FencingToken(0)
+    /// Requests of an administrator, who shares this client.
+    private var operations: [Command.Operation] = []
+
+    init(_ plan: RunnerPlan, _ world: World) {
+        let (index, number) = (world.processes.count, world.runners.count + 1)
+        ttl = .milliseconds(Int64(plan.ttl))
+        random = world.choices.randomSource(.work, index << 8 | 0xFE)
+        guardian = SimulatedGuardian(
+            processIndex: index + 1, label: "guardian \(number)", clock: world.clock(of: index))
+        super.init(label: "runner \(number)", world)
+    }
+
+    override var deadline: MonotonicTime {
+        switch phase {
+        case .acquireDue(let time): min(core.deadline, time)
+        case .running where !state.isKilling: min(core.deadline, state.killDeadline)
+        case .releaseDue: .zero
+        default: core.deadline
+        }
+    }
+
+    override func beginTurn(_ world: World) {
+        super.beginTurn(world)
+        let now = reading(at: world.now).monotonic
+        if phase == .running { supervise(now, world) }
+        guard phase == .exiting else { return }
+        phase = .acquireDue(at: now + random.duration(in: .zero...ttl))
+        restart(world)
+    }
+
+    override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
+        for operation in exchange(&operations, with: []) { _ = try core.submit(operation, now: now) }
+        if phase == .releaseDue { phase = .releasing(try core.release(claim, timeout: ttl, now: now)) }
+        guard case .acquireDue(let time) = phase, time <= now else { return }
+        let acquire = Acquire(name: Self.leaseName, holder: label, ttl: ttl, wait: .forever)
+        _ = try core.acquire(acquire, isManaged: true, now: now)
+        phase = .acquiring
+    }
+
+    override func handleEffect(_ effect: ClientEffect, _ now: MonotonicTime, _ world: World) {
+        switch (phase, effect) {
+        case (.acquiring, .completed(_, let result)):
+            if case .done(.acquired(let acquired)) = result,
+                case .held(_, let lease) = AcquireOutcome(acquired, in: core)
+            {
+                startGuardian(for: lease, now, world)
+            } else {
+                phase = .acquireDue(at: now + random.duration(in: .milliseconds(100)...(.seconds(1))))
+            }
+        case (.running, .leaseChanged(_, let change)):
+            if let message = state.handleLeaseState(change, now: now) { guardian.send(message, world) }
+        case (.releasing(let release), .completed(let request, _)) where request == release: phase = .exiting
+        default: break
+        }
+    }
+
+    private func startGuardian(for lease: HeldLease, _ now: MonotonicTime, _ world: World) {
+        let grace = random.duration(in: .zero...CommandDeadlines.maxGrace(ttl: ttl))
+        (phase, messages) = (.running, [])
+        (claim, token) = (ClaimReference(id: lease.claim, name: lease.name), lease.token)
+        state = RunnerState(heldUntil: [lease.heldUntil], ttl: ttl, grace: grace)
+        let initial = GuardianState(state.deadlines, grace: grace, sendsTerminateFirst: random.chance(3, in: 4))
+        guardian.start(initial, under: self, world)
+        if random.chance(1, in: 4) {
+            let maxHold = random.duration(in: .zero...(ttl * 2))
+            guardian.send(state.requestStop(at: now + maxHold, grace: grace), world)
+        }
+        // Some faults come before the start of the command.
+        scheduleFault(after: random.chance(1, in: 8) ? .zero : random.duration(in: .zero...(ttl * 2)), world)
+    }
+
+    private func supervise(_ now: MonotonicTime, _ world: World) {
+        for message in exchange(&messages, with: []) { state.handleMessage(message) }
+        if !guardian.isUp { state.handleGuardianExit() }
+        if state.mustKillAll(now: now) {
+            guardian.terminate(world)
+            if let command, command.isAlive { command.kill(world) } else { state.handleAllExited() }
+        }
+        if state.outcome != nil { phase = .releaseDue }
+    }
+
+    // MARK: Calls of the guardian
+
+    func startCommand(_ world: World) -> SimulatedCommand? {
+        command = SimulatedCommand(token: token, under: self, world)
+        return command
+    }
+
+    /// The guardian of a killed runner releases the lease with a new client.
+    func releaseForGuardian(_ world: World) {
+        phase = .releaseDue
+        restart(world)
+    }
+
+    // MARK: Faults
+
+    /// Runner and guardian protect against each other's failure, so only one of them fails at a time.
+    private func scheduleFault(after delay: Nanoseconds, _ world: World) {
+        world.schedule(after: delay) { [unowned self, unowned world, token] in
+            guard hasFaults, isUp, guardian.isUp, token == self.token else { return }
+            if random.chance(1, in: 3) {
+                let grace = random.duration(in: .zero...ttl)
+                let mode: ForcedEndMode = random.chance(1, in: 2) ? .revoked : .broken(grace: grace)
+                operations.append(.forceEnd(ForcedEnd(claim: claim, mode: mode, by: "operator")))
+                world.scheduleTurn(self)
+            }
+            let time = random.duration(in: .zero...(ttl * 2))
+            switch random.below(8) {
+            case 0: return guardian.terminate(world)
+            case 1:
+                terminate(world)
+                return world.scheduleTurn(guardian)
+            case 2, 3: world.pause(self, for: time)
+            case 4, 5: world.pause(guardian, for: time)
+            default: break
+            }
+            scheduleFault(after: time + random.duration(in: .milliseconds(20)...ttl), world)
+        }
+    }
+}
+
+extension World {
+    /// Adds and starts a runner. It shares the machine of a client, and thus its network faults.
+    @discardableResult
+    func addRunner(_ plan: RunnerPlan) -> SimulatedRunner {
+        let runner = SimulatedRunner(plan, self)
+        addAndStart(runner, beside: clients.isEmpty ? nil : clients[runners.count % clients.count])
+        add(runner.guardian, beside: runner)
+        runners.append(runner)
+        // Traces number these processes like clients.
+        for process in [runner, runner.guardian] { record(.log, process.processIndex) { "is \(process.label)" } }
+        return runner
+    }
+
+    /// Ends all runners with their guardians and commands. Their claims must expire.
+    func stopRunners() {
+        for runner in exchange(&runners, with: []) {
+            runner.terminate(self)
+            runner.guardian.terminate(self)
+        }
+    }
+}

@@ -75,6 +75,18 @@ final class ClusterChecks {
         logClocks = LogClockCheck(nodeCount: plan.nodes, heartbeat: .milliseconds(Int64(plan.process.heartbeat)))
     }
 
+    /// Begins with the snapshot of a restored cluster instead of an empty log.
+    func begin(
+        at header: SnapshotHeader, _ machine: StateMachine, after former: ClusterChecks, _ findings: inout Findings
+    ) {
+        audit = former.audit
+        claims.begin(with: machine, after: former.claims)
+        logTable.begin(at: header.lastIndex, header.lastTerm, logTime: header.logTime, now: findings.now)
+        commitLedger.begin(at: header.lastIndex, header.lastTerm, digest: claims.digest)
+        let membership = header.membership
+        unsafe memberships.recordCommitted(membership.span.bytes, at: header.lastIndex, &findings)
+    }
+
     /// The highest index that any node knows to be committed.
     var committedIndex: LogIndex { commitLedger.lastIndex }
     /// Number of terms with a leader.
@@ -91,7 +103,7 @@ final class ClusterChecks {
 
     /// A node was started and has recovered its disk.
     func recordStart(of node: SimulatedNode, _ world: World) {
-        guard let replica = node.replica else { return }
+        guard !node.isOfFormerCluster, let replica = node.replica else { return }
         let log = replica.raft.log
         nodeHistories.checkStart(
             NodeObservation(of: node, replica), node.label, start: log.compactedPosition.index,
@@ -119,7 +131,7 @@ final class ClusterChecks {
     }
 
     func checkTurn(of node: SimulatedNode, _ world: World) {
-        if let running = node.running { running.inPlace { checkTurn(of: $0, on: node, world) } }
+        if !node.isOfFormerCluster { node.running?.inPlace { checkTurn(of: $0, on: node, world) } }
         if world.now >= lastSampleAt + Self.samplePeriod { sample(world) }
     }
 

@@ -22,9 +22,8 @@ package struct CoverageException: Hashable, Sendable {
             ["replica.stoppedAsTooOld", "replica.oldProgramRefused"],
             "programs are not rolled back after a raise of the level, and old ones never join")
         + unreachable(
-            ["machine.restored", "machine.renewalOfRestored", "machine.quarantined", "machine.quarantineEnded"],
-            "backups are not restored during a run")
-        + unreachable(["client.otherClusterSeen", "client.clusterChanged"], "there is only one cluster")
+            ["machine.renewalOfRestored", "machine.quarantineEnded"],
+            "after a restore, clients renew no old claims, and operators let the quarantine pass")
         + unreachable(["replica.readsDeferred"], "no turn reads that much data")
         + unreachable(
             ["raft.snapshotKeptLogSuffix", "raft.snapshotObsolete"], "a node first asks whether it needs the data"

@@ -46,6 +46,8 @@ package final class SimulatedNode: SimulatedProcess {
     /// The node's own address, and the `--cluster` list. A node that will join later lists only itself.
     var listing: ListedNode
     var clusterList: [ListedNode]
+    /// Whether its data belongs to ``World/formerCluster``.
+    var isOfFormerCluster = false
     /// Number of address changes.
     var relocationCount = 0
     /// Received bytes that are not consumed, by connection.
@@ -144,6 +146,7 @@ package final class SimulatedNode: SimulatedProcess {
             }
             id = replica.configuration.id
             if world.plan.declared != nil { world.recordDeclaredStart(of: self, replica) }
+            updateCluster(world)
             world.checks.recordStart(of: self, world)
             if let damage {
                 world.violate(
@@ -268,7 +271,7 @@ package final class SimulatedNode: SimulatedProcess {
         sendPackets(world)
         checkCallers(world)
         checkBearerTokens(world)
-        disturbMembers(world)
+        if world.formerCluster == nil { disturbMembers(world) }
         isInTurn = false
         guard exitReason != nil else { return }
         let configuration = running?.inPlace { $0.configuration }
@@ -348,7 +351,7 @@ package final class SimulatedNode: SimulatedProcess {
             // An array made of the whole range would share its memory, which the replica could then not reuse.
             var bytes: [UInt8] = []
             running?.inPlace { bytes.append(contentsOf: $0.outgoing[range]) }
-            world.durability.checkSentBytes(bytes, from: self, world)
+            if !isOfFormerCluster { world.durability.checkSentBytes(bytes, from: self, world) }
             // The slot of a connection that has ended may have a packet for its successor.
             if unread.contains(connection) { driver.enqueue(bytes, for: connection) }
         case .close(let connection):

@@ -43,6 +43,7 @@ extension Plan {
         guard profile != .quiet else { return }
         drawConditions(&random)
         drawRunners()
+        if profile == .declared, choices.below(2, .plan, 401) == 0 { restores = true }
         drawSnapshots()
         if profile != .http, profile != .declared { drawFeatures() }
         rules = drawRules(&random)

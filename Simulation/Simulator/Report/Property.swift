@@ -58,7 +58,7 @@ package enum Property {
     enum Part: Int, CaseIterable {
         case equalSnapshots = 64
         case durableReplies, exclusionOverHTTP, tokensAfterRestore, tokensAfterReinstall, linearizabilitySearch
-        case bearerTokenConnections, bearerTokenCommands, recordWriters
+        case bearerTokenConnections, bearerTokenCommands, recordWriters, progressAfterRestore
     }
 
     /// The numbers of parts follow those of all properties.

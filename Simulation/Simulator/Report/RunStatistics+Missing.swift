@@ -3,10 +3,13 @@ extension RunStatistics {
     /// From this number of seeds on, everything that is not rare is required.
     package static let minSeeds = 150
     /// From this number of seeds on, everything is required.
-    package static let minSeedsForRareEvents = 2_000
+    package static let minSeedsForRareEvents = 1_000
 
-    /// ``minSeeds`` seeds miss these evaluations with a probability above one in a million.
-    private static let rareEvaluations: Set = [27, 28, 30, 38, 39, 44, 45]
+    /// ``minSeeds`` seeds may miss these evaluations with a probability above one in a million.
+    private static let rareEvaluations = [28, 33, 38, 39, 42, 45] + rareParts.map(\.rawValue)
+    private static let rareParts: [Property.Part] = [
+        .bearerTokenConnections, .bearerTokenCommands, .progressAfterRestore,
+    ]
 
     /// Descriptions of what this number of seeds should have included, but did not.
     package func missing(after seeds: Int) -> [String] {

@@ -2,7 +2,7 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdReplica
 
-/// Runs a plan: first the fault phase, then recovery, then the final checks.
+/// Runs a plan: first the fault phase, then recovery, then the final checks, and perhaps a restore.
 package struct Run {
     /// The plan.
     package let plan: Plan
@@ -69,7 +69,8 @@ package struct Run {
         if world.violations.isEmpty { ReinstallCheck.checkAtEnd(of: world) }
         if backup != nil { world.statistics.backups += 1 }
         if world.violations.isEmpty { world.checkHistory() }
-        return recovery.livenessFailures
+        guard !recovery.hasFailed, var restore = RestorePhase(world) else { return recovery.livenessFailures }
+        return restore.run()
     }
 
     private func report(of world: World, stuck: [String]) -> Report {

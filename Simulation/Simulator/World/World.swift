@@ -84,6 +84,8 @@ package final class World {
     var fencedResources = FencedResources()
     /// The last contents of the directories that declared nodes have lost or set aside.
     var retiredImages: [NodeID: DurableImage] = [:]
+    /// The cluster that a restored one has replaced.
+    var formerCluster: ClusterID?
     /// Where the run ends early, or nil.
     var abort: Run.Abort?
     /// Coverage marks of processes that have ended.

@@ -420,6 +420,8 @@ extension PlantedBug {
             Trial([49], "swarm", seeds: 500, "a runner does not kill the command when its guardian is stopped")
         case .releaseBeforeCommandEnds:
             Trial([49], "swarm", seeds: 300, "a runner that loses its guardian releases the lease at once")
+        case .quarantineSkipped:
+            Trial([49], "declared", seeds: 300, "a restored cluster grants leases at once")
         case .assignmentIgnoresOwners:
             Trial([18], "swarm", seeds: 200, "the assignment moves partitions that could stay with their owners")
         case .partitionCountUnchecked:

@@ -64,6 +64,9 @@ extension StateMachine {
         claimStore.budgetStore.markAllChanged()
         _ = updatePendingGrants()
         quarantineUntil = quarantine > .zero ? logTime + min(quarantine, Limits.ttl.upperBound) : .zero
+        #if PLANTED_BUGS
+        if planted(.quarantineSkipped) { quarantineUntil = .zero }
+        #endif
         jobStore.endPeriods()
         marks.hit(.restored)
         return base

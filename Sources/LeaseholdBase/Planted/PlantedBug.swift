@@ -209,6 +209,9 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case runnerTrustsGuardian = "runner-trusts-guardian"
     case releaseBeforeCommandEnds = "release-before-command-ends"
 
+    // MARK: Restores
+    case quarantineSkipped = "quarantine-skipped"
+
     // MARK: Partitions
     case assignmentIgnoresOwners = "assignment-ignores-owners"
     case partitionCountUnchecked = "partition-count-unchecked"

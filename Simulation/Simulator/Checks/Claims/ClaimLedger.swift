@@ -74,6 +74,8 @@ final class ClaimLedger {
     var revokedNow: [LeaseToken] = []
     /// True time until which some node's clock was wrong. Claims from before that may end at any time.
     var clocksWrongUntil: UInt64 = 0
+    /// Claims up to this ID come from a backup. They are not tracked, so they may end but must not be renewed.
+    private var restoredThrough: UInt64 = 0
     /// Log time of the last entry.
     private(set) var logTime: UInt64 = 0
     /// Tenures that ended because their time was over.
@@ -94,6 +96,16 @@ final class ClaimLedger {
     static let maxDriftPPM: UInt64 = 10_000
 
     init() {}
+
+    /// Begins with a restored state. Tokens must continue above those of the former cluster.
+    func begin(with restored: StateMachine, after former: ClaimLedger) {
+        (machine, rights) = (restored, RightsModel(restored.rights))
+        (logTime, restoredThrough) = (restored.logTime.rawValue, restored.appliedIndex.rawValue)
+        for lease in former.leases {
+            let index = leaseIndex(of: lease.name)
+            leases[index].highestToken = lease.highestToken
+        }
+    }
 
     /// Number of claims that have not ended.
     var activeClaimCount: Int { leaseIndexByClaim.count }
@@ -249,6 +261,7 @@ final class ClaimLedger {
                 recordVersions[output.name(of: event)] = change == .deleted ? nil : entry.index.rawValue
             case .queued: checkQueued(event.claimID, output.name(of: event), entry, command, &findings)
             case .granted: checkGrant(event.claimID, event.token, output.name(of: event), entry, command, &findings)
+            case .ended where event.claimID.rawValue <= restoredThrough: break
             case .ended(let reason): checkEnd(event.claimID, reason, entry, command, &findings)
             case .updated:
                 checkRight(

@@ -31,6 +31,11 @@ struct CommitLedger {
     /// A node's log begins after this index. The first log with a commit decides.
     mutating func recordBase(_ index: LogIndex) { if entries.isEmpty { baseIndex = index } }
 
+    /// Begins with the last entry of a restored snapshot.
+    mutating func begin(at index: LogIndex, _ term: Term, digest: UInt64) {
+        (baseIndex, entries) = (index.previous, [Entry(chainHash: 1, term: term, digest: digest | 1)])
+    }
+
     /// Term of a committed entry; zero for index zero.
     func term(at index: LogIndex) -> Term? {
         if index == .zero { return .zero }

@@ -54,6 +54,13 @@ struct LogTable {
 
     init(nodeCount: Int) { cursors = [LogCursor](repeating: LogCursor(), count: nodeCount) }
 
+    /// Begins with the last entry of a restored snapshot.
+    mutating func begin(at index: LogIndex, _ term: Term, logTime: LogTime, now: UInt64) {
+        let record = EntryRecord(chainHash: 1, createdAt: now, logTime: logTime.rawValue)
+        termIndices = [term.rawValue: 0]
+        termEntries = [TermEntries(first: index, records: [record], lastHolder: "the backup", takenCount: 1)]
+    }
+
     private mutating func entriesIndex(of term: Term) -> Int? {
         if lastLookup.term == term { return lastLookup.row }
         guard let found = termIndices[term.rawValue] else { return nil }

@@ -22,7 +22,7 @@ package struct CommittedLog: Sendable {
     private var payloads: [UInt8] = []
 
     /// Creates an empty log.
-    package init() {}
+    package init(after baseIndex: LogIndex = .zero) { self.baseIndex = baseIndex }
 
     /// The highest index that any node has applied.
     package var lastIndex: LogIndex { baseIndex + UInt64(appliedTimes.count) }

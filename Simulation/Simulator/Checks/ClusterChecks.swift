@@ -29,6 +29,7 @@ final class ClusterChecks {
     private var leadershipTransfers: LeadershipTransferCheck
     private(set) var clockEvidence: ClockEvidenceCheck
     private(set) var clockDrift = ClockDriftCheck()
+    private var lowDisk = LowDiskCheck()
     private var termGrowth = TermGrowthCheck()
     private var healthyPeriodStart: HealthyPeriodStart?
     private var electionTimes = ElectionTimes(samplePeriod: ClusterChecks.samplePeriod)
@@ -117,6 +118,7 @@ final class ClusterChecks {
     /// A fault affected these processes, or their connections with the others.
     func recordDisturbance(of processIndices: [Int], from others: [Int]? = nil, at now: UInt64) {
         health.recordDisturbance(of: processIndices, from: others, at: now)
+        if processIndices.contains(where: { $0 < nodeCount }) { lowDisk = LowDiskCheck() }
         clockDrift.recordDisturbance(of: processIndices, nodeCount: nodeCount)
     }
 
@@ -291,6 +293,8 @@ final class ClusterChecks {
             at: world.now, healthyNodes: clusterHealth.healthyNodes, reachableNodes: clusterHealth.reachableNodes,
             leader: clusterHealth.leader, voterGroups: clusterHealth.voterGroups)
         clockDrift.sample(world.driftingLeader, &world.findings)
+        let catchUpTime = world.plan.transferTime(snapshotBytes: snapshots.largestByteCount)
+        lowDisk.sample(world.termOfLeaderWithLowDisk(clusterHealth), catchUpTime: catchUpTime, &world.findings)
         termGrowth.sample(healthySince: health.healthySince, newestTerm: clusterHealth.newestTerm, &world.findings)
         let passed = min(world.now - lastHealthSampleAt, MajorityHealth.maxSampleGap)
         lastHealthSampleAt = world.now

@@ -17,7 +17,7 @@ extension PlantedBug {
         case .readerJoinsWriter, .writerJoinsReaders, .readerOvertakesWriter, .transferIgnoresHolders,
             .transferOvertakesWriter, .lockDelayForgetsCapacity:
             Self.readersAndWriters(plan)
-        case .fullLeaderRefuses: Self.smallJournal(plan)
+        case .fullLeaderRefuses: Self.fullDiskOfLeader(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
             .watchDeniedByOldRules:
@@ -234,10 +234,11 @@ extension PlantedBug {
         return plan
     }
 
-    /// Journals reach their size limit, each at another time. Few random plans have such a small limit.
-    private static func smallJournal(_ plan: Plan) -> Plan {
-        var plan = plan
-        plan.disk.journalBytes = 512 << 10
+    /// The leader cannot allocate another segment, and its last one lasts for a while.
+    private static func fullDiskOfLeader(_ plan: Plan) -> Plan {
+        var plan = plain(plan, nodes: 3)
+        (plan.faultDuration, plan.disk.segmentBytes, plan.snapshots) = (180_000, 256 << 10, nil)
+        plan.faults.append(fault(plan, .fullDisk, at: 5_000, lasts: 175_000, .leader))
         return plan
     }
 

@@ -43,7 +43,7 @@ extension PlantedBug {
         case .noPreVote:
             Trial([23], "swarm", seeds: 100, "a node starts an election without a pre-vote")
         case .noQuorumCheck:
-            Trial([16, 22], "swarm", seeds: 300, "a leader keeps leading although nobody answers")
+            Trial([16, 22, 37], "swarm", seeds: 300, "a leader keeps leading although nobody answers")
         // A leader transfers leadership to the most up-to-date node that it heard from last, and repeats the request
         // with every heartbeat. The transfer fails only if that node is lost at this moment, and the leader must not
         // step down because of its disk. This needs a special plan, and another bug that also removes the choice of the
@@ -130,7 +130,7 @@ extension PlantedBug {
             Trial([22], "disks", seeds: 300, "a disk that was full once counts as full forever")
         case .fullLeaderRefuses:
             Trial(
-                [16, 22], "disks", "swarm", seeds: 1000,
+                [50], "disks", seeds: 100,
                 "a leader with a full disk refuses new leases but keeps leading")
         case .halfRecordAfterFullDisk:
             Trial([7, 8, 9], "disks", seeds: 1000, "a partial write on a full disk counts as complete")

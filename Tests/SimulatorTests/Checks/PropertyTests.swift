@@ -48,6 +48,14 @@ struct PropertyTests {
         #expect(verdict(16) == .liveness && verdict(22) == .liveness && verdict(23) == .liveness)
     }
 
+    @Test(arguments: [2, 3] as [UInt64]) func leaderWithALowDiskMustNotStay(laterTerm: UInt64) {
+        var (check, findings) = (LowDiskCheck(), Findings())
+        check.sample(Term(2), catchUpTime: .zero, &findings)
+        findings.now = LowDiskCheck.maxLeadTime + 1
+        check.sample(Term(laterTerm), catchUpTime: .zero, &findings)
+        #expect(findings.violations.map(\.property) == (laterTerm == 2 ? [50] : []))
+    }
+
     @Test func skippedComparisonIsNotCounted() {
         var (check, findings) = (TermGrowthCheck(), Findings())
         findings.now = TermGrowthCheck.settlingTime

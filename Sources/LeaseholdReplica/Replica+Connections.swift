@@ -130,7 +130,7 @@ extension Replica {
         switch session.role {
         case .newClient, .client: output.channels.remove(connection)
         case .newPeer, .discovery: break
-        case .discoveryLink: automation?.value.discovery.recordLoss(of: connection)
+        case .discoveryLink: automation?.value.handleLoss(of: connection)
         case .peer(let identity):
             // The node may have opened another connection since.
             if !sessions.isConnected(from: identity) { reportLostConnection(to: identity.node, now: now) }
@@ -167,11 +167,11 @@ extension Replica {
             case (.link(let node), .connectionError):
                 let refusal = try ConnectionErrorMessage(decoding: body)
                 handlePeerRefusal(refusal, from: node, session.connection, now: now.monotonic)
-            case (.newPeer, .nodeReport), (.discovery, .nodeReport): try handleReportRequest(body, session, now: now)
-            case (.discoveryLink, .nodeReport): try handleReportResponse(body, on: session.connection, now: now)
+            case (.newPeer, .nodeReport), (.discovery, .nodeReport), (.discoveryLink, .nodeReport):
+                try handleNodeReport(body, session, now: now)
             case (.discoveryLink, .connectionError):
                 let refusal = try ConnectionErrorMessage(decoding: body)
-                automation?.value.discovery.recordLoss(
+                automation?.value.handleLoss(
                     of: session.connection, refusal: "refuses this node: \(refusal.message)")
                 closeConnection(session.connection)
             case (_, .connectionError): closeConnection(session.connection)
@@ -200,7 +200,7 @@ extension Replica {
         output.append(.close(connection))
         // The driver does not report the end of a connection that was closed here.
         if case .peer = session?.role { forgetPeers(on: connection) }
-        if case .discoveryLink = session?.role { automation?.value.discovery.recordLoss(of: connection) }
+        if case .discoveryLink = session?.role { automation?.value.handleLoss(of: connection) }
     }
 
     /// Closes the connections whose handshake, frame or responses have taken too long.

@@ -1,23 +1,34 @@
 internal import LeaseholdBase
+internal import LeaseholdJournal
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// The state of a node that was started with `--nodes`.
+/// Makes a node that was started with `--nodes` a member, and makes the members match its list.
+///
+/// It collects reports with ``Discovery``, and carries out the decisions of ``Enrollment``, ``MembershipPlanner`` and
+/// ``StopWait``.
 struct Automation: Sendable {
-    var declaration: Declaration
+    /// Who requests automatic membership changes, in the log and the audit log.
+    static var principal: String { "automation" }
+    static var idleMessage: String { "the voters are the declared nodes" }
+
+    private(set) var declaration: Declaration
     /// See ``NodeReport/process``.
     let process: Incarnation
+    let reportLifetime: Nanoseconds
+    let hasSmallTokens: Bool
     /// The sequence number of the last report.
     var sequence: UInt64 = 0
     var discovery: Discovery
     var timers = MemberTimers()
     /// The cluster that this node asks to add it.
-    var application: ClusterID?
-    var mayBootstrap = false
+    private(set) var application: ClusterID?
+    private(set) var mayBootstrap = false
+    private let expectedCluster: ClusterID?
     /// The first entry of the cluster that this node founds, until it is durable.
     var firstEntry: BootstrapEntry?
-    var stopWait: StopWait?
+    private(set) var stopWait: StopWait?
     /// When decisions are made next.
     var nextCheck: MonotonicTime
 
@@ -25,10 +36,13 @@ struct Automation: Sendable {
     private(set) var message = "looking for the declared nodes"
     private var nextLog = MonotonicTime.never
 
-    init(_ declaration: Declaration, process: Incarnation, electionTimeout: Nanoseconds, now: MonotonicTime) {
+    init(_ declaration: Declaration, _ configuration: ReplicaConfiguration, process: Incarnation, now: MonotonicTime) {
         self.declaration = declaration
         self.process = process
-        discovery = Discovery(electionTimeout: electionTimeout)
+        reportLifetime = AutomationTimes.reportLifetime(electionTimeout: configuration.electionTimeout)
+        hasSmallTokens = configuration.hasSmallTokens
+        expectedCluster = configuration.expectedCluster
+        discovery = Discovery(electionTimeout: configuration.electionTimeout)
         nextCheck = now
     }
 
@@ -48,5 +62,132 @@ struct Automation: Sendable {
         } else {
             output.log(.warning, "automation_waiting", message)
         }
+    }
+
+    // MARK: The list
+
+    /// Prepares the links to the declared nodes. Call it once, before the first turn.
+    mutating func start(_ sessions: inout SessionTable, _ output: inout TurnOutput) {
+        updateLinks(&sessions, &output)
+        for hint in declaration.hints { discovery.learnAddress(hint.address, of: hint.name) }
+    }
+
+    mutating func declare(
+        _ list: NodeList, now: MonotonicTime, _ peers: inout Peers, _ sessions: inout SessionTable,
+        _ output: inout TurnOutput
+    ) {
+        guard list != declaration.list else { return }
+        output.log(.info, "nodes_declared", "the declared nodes are now \(list.names.joined(separator: ", "))")
+        (declaration.list, peers.declaredNames, nextCheck) = (list, list.names, now)
+        // The answer was given for the old list.
+        mayBootstrap = false
+        updateLinks(&sessions, &output)
+    }
+
+    private mutating func updateLinks(_ sessions: inout SessionTable, _ output: inout TurnOutput) {
+        let others = declaration.list.names.filter { $0 != declaration.own.peerAddress }
+        discovery.setLinks(to: others, &sessions, &output)
+    }
+
+    // MARK: Decisions
+
+    func enrollment(_ context: AutomationContext) -> Enrollment {
+        Enrollment(
+            declaration: declaration, expectedCluster: expectedCluster, own: ownReport(context),
+            leaderless: context.leaderless, discovery: discovery, now: context.now)
+    }
+
+    /// Decides this node's own membership, and in a leader that of the others.
+    mutating func decide(
+        _ context: AutomationContext, _ raft: inout RaftNode, _ random: inout RandomSource, _ output: inout TurnOutput
+    ) -> AutomationAction? {
+        nextCheck = context.now + AutomationTimes.checkInterval
+        guard firstEntry == nil else { return nil }
+        let (enrollment, previousApplication) = (enrollment(context), application.take())
+        mayBootstrap = enrollment.mayBootstrap
+        switch enrollment.decision {
+        case .stay where raft.isLeader: return planMembership(enrollment.own, &raft, context, &output)
+        case .stay: reportAsFollower(enrollment.own, context, &output)
+        case .bootstrap: return createFirstEntry(seed: random.next(), context, &output).map { adopt($0, &output) }
+        case .found(let entry): return adopt(entry, &output)
+        case .wait(let reason): report(.waiting, reason, now: context.now, &output)
+        case .apply(let cluster):
+            application = cluster
+            let subject = context.cluster == cluster ? "this node was removed, and joins" : "this node joins"
+            let name = declaration.own.peerAddress
+            let message = "\(subject) cluster \(cluster) once its leader declares \(name) and adds it"
+            report(.waiting, message, now: context.now, &output)
+            if previousApplication != cluster { requestReports(olderThan: .zero, context, &output) }
+        case .startOver(let next): if stopWait == nil { return startOver(with: next, context, &output) }
+        }
+        return nil
+    }
+
+    /// The leader's report has the details.
+    private mutating func reportAsFollower(_ own: NodeReport, _ context: AutomationContext, _ output: inout TurnOutput)
+    {
+        guard own.hasLeader else {
+            let isLasting = context.leaderless >= AutomationTimes.promotionDelay
+            let message = "this node has no leader, and waits for a majority; \(Enrollment.restoreAdvice)"
+            return report(.waiting, message, isLogged: isLasting, now: context.now, &output)
+        }
+        let (members, list) = (context.membership.members, declaration.list)
+        let isAsDeclared =
+            context.membership.voters.count == members.count && members.count == list.names.count
+            && members.allSatisfy { list.contains($0.peerAddress) }
+        let state: AutomationStatus.State = context.isPaused ? .paused : isAsDeclared ? .idle : .working
+        let message = isAsDeclared ? Self.idleMessage : "the members differ from this node's list; the leader decides"
+        report(state, message, isLogged: false, now: context.now, &output)
+    }
+
+    private func startOver(
+        with next: NextDirectory, _ context: AutomationContext, _ output: inout TurnOutput
+    ) -> AutomationAction {
+        let role =
+            next.cluster == .uninitialized
+            ? "the changed list makes this founder node \(next.identity.node)"
+            : "cluster \(next.cluster) has added this node as learner \(next.identity.node)"
+        let owner = "node \(context.identity.node) of cluster \(context.cluster)"
+        let old = next.keepsCurrent ? "; the data of \(owner) moves to \(DirectoryReplacement.previous)/" : ""
+        output.hit(next.keepsCurrent ? .directorySetAside : .emptyDirectoryReplaced)
+        output.log(.info, "starting_over", "\(role), so it restarts with a new data directory\(old)")
+        return .startOver(next)
+    }
+
+    // MARK: Stopping
+
+    /// Begins to wait until this node's exit is safe.
+    /// - Returns: False if the node stops at once.
+    mutating func beginStopWait(_ context: AutomationContext, _ output: inout TurnOutput) -> Bool {
+        guard declaration.stopWait > .zero, context.isInitialized, context.membership.isVoter(context.identity.node)
+        else { return false }
+        guard stopWait == nil else { return true }
+        stopWait = StopWait(lastRunningSequence: sequence, limit: declaration.stopWait, now: context.now)
+        requestReports(olderThan: .zero, context, &output)
+        return true
+    }
+
+    /// - Returns: Whether a node that waits for a safe exit stops now.
+    mutating func checkStopWait(_ context: AutomationContext, _ output: inout TurnOutput) -> Bool {
+        guard var wait = stopWait else { return false }
+        defer { stopWait = wait }
+        let verdict = wait.check(
+            own: ownReport(context), membership: context.membership, leader: context.leader, discovery,
+            timeout: reportLifetime, now: context.now)
+        switch verdict {
+        case .keepServing:
+            guard context.now - wait.startedAt >= .seconds(1), !exchange(&wait.isLogged, with: true) else { break }
+            output.log(
+                .warning, "stop_waiting",
+                "the live majority needs this node, so it keeps serving for up to \(declaration.stopWait); a second "
+                    + "signal exits at once")
+        case .safe: output.hit(.stopWaitEnded)
+        case .noMajority: output.hit(.stopWaitWithoutMajority)
+        case .expired:
+            output.hit(.stopWaitExpired)
+            output.log(
+                .warning, "stop_unsafe", "--stop-wait is over; without this node, the cluster may have no majority")
+        }
+        return verdict != .keepServing
     }
 }

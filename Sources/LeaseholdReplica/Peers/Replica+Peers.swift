@@ -20,7 +20,9 @@ extension Replica {
         _ target: DialTarget, _ connection: ConnectionID, at address: String? = nil, now: TimeReading
     ) {
         switch target {
-        case .declared(let name): beginDiscovery(of: name, on: connection, now: now.monotonic)
+        case .declared(let name):
+            let context = automationContext(at: now)
+            automation?.value.handleDial(of: name, connection, context, &sessions, &output)
         case .member(let node):
             peers.beginHandshake(
                 with: node, on: connection, at: address, peerContext, &sessions, now: now.monotonic, &output)
@@ -30,7 +32,7 @@ extension Replica {
     /// Reports that a dial failed: it was refused, timed out, or the host is unreachable.
     package mutating func dialFailed(_ target: DialTarget, now: TimeReading) {
         switch target {
-        case .declared(let name): _ = automation?.value.discovery.recordDial(of: name, nil)
+        case .declared(let name): automation?.value.handleDialFailure(of: name)
         case .member(let node):
             guard let index = peers.index(of: node), peers[index].recordDialFailure(now: now.monotonic, random: &random)
             else { return }

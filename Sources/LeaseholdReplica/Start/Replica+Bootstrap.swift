@@ -71,7 +71,11 @@ extension Replica {
         bootstrap.persist = nil
         // A node that is stopping takes no further part. Its next start finds the entry.
         guard stopState == .running else { return }
-        if automation == nil { stepBootstrap(.stored, now: now) } else { handleFirstEntryStored(now: now) }
+        guard let entry = automation?.value.finishFounding() else { return stepBootstrap(.stored, now: now) }
+        startConsensus(with: entry, now: now)
+        // The requests pass the entry on to the other founders.
+        let context = automationContext(at: now)
+        automation?.value.requestReports(olderThan: .zero, context, &output)
     }
 
     private mutating func stepBootstrap(_ event: BootstrapEvent, now: TimeReading) {

@@ -137,10 +137,8 @@ extension Replica {
         var process: Bootstrap?
         let isEmpty = recovered.recovery.log.lastIndex == .zero && !isJoining
         if let declaration = configuration.declaration {
-            automation = Boxed(
-                Automation(
-                    declaration, process: Incarnation(max(1, self.random.next())),
-                    electionTimeout: configuration.electionTimeout, now: now.monotonic))
+            let process = Incarnation(max(1, self.random.next()))
+            automation = Boxed(Automation(declaration, configuration, process: process, now: now.monotonic))
         } else if isEmpty {
             process = Bootstrap(
                 configuration: BootstrapConfiguration(
@@ -164,10 +162,7 @@ extension Replica {
         audit = recovered.audit
         audit?.finishRecovery(applied: applied.index, lastIndex: raft.log.lastIndex)
         updateLinks()
-        updateDiscoveryLinks()
-        for hint in configuration.declaration?.hints ?? [] {
-            automation?.value.discovery.learnAddress(hint.address, of: hint.name)
-        }
+        automation?.value.start(&sessions, &output)
     }
 }
 

@@ -10,7 +10,8 @@ extension Replica {
         #if PLANTED_BUGS
         if planted(.stopIgnored) { return }
         #endif
-        if !beginStopWait(now: now) { beginStop(now: now) }
+        let context = automationContext(at: now)
+        if automation?.value.beginStopWait(context, &output) != true { beginStop(now: now) }
     }
 
     /// Whether the driver should accept connections. False once a stop has begun.

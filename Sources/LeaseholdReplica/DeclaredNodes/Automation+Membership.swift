@@ -1,0 +1,91 @@
+internal import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// The membership changes of a leader.
+extension Automation {
+    mutating func planMembership(
+        _ own: NodeReport, _ raft: inout RaftNode, _ context: AutomationContext, _ output: inout TurnOutput
+    ) -> AutomationAction? {
+        timers.sample(raft.peers, in: raft.term, now: context.now)
+        // The setting and the level are current only once an entry of this term is applied.
+        guard !context.isLevelChanging else { return nil }
+        guard !context.isMembershipChanging else {
+            report(.working, "a membership change is in progress", now: context.now, &output)
+            return nil
+        }
+        let planner = MembershipPlanner(
+            list: declaration.list, own: own, membership: context.membership, timers: timers, discovery: discovery,
+            maxSilence: reportLifetime, now: context.now)
+        // Also while the automation is paused.
+        if planner.isPredecessorAlive, let old = context.membership.predecessor {
+            guard case .appended = raft.proposeForgettingPredecessor(now: context.time) else { return nil }
+            output.log(
+                .error, "restore_conflict",
+                "cluster \(old) still works, although this cluster was restored from its backup. Its nodes will not join "
+                    + "this one, and both may grant leases: stop the wrong cluster, and empty its data directories")
+            return nil
+        }
+        let steps = planner.steps
+        for case .change in steps where !context.isPaused { return .changeMembership(steps) }
+        propose(steps, to: &raft, context, &output)
+        return nil
+    }
+
+    /// Proposes the first change that consensus accepts. Without one, reports what the steps wait for.
+    mutating func propose(
+        _ steps: [MembershipPlanner.Step], to raft: inout RaftNode, _ context: AutomationContext,
+        _ output: inout TurnOutput
+    ) {
+        var (state, notes) = (steps.isEmpty ? AutomationStatus.State.idle : .working, [String]())
+        for step in steps {
+            switch step {
+            case .later(let note): notes.append(note)
+            case .blocked(let note): (state, notes) = (.waiting, notes + [note])
+            case .change(let change, _) where context.isPaused: notes.append("next is \(change.summary)")
+            case .change(let change, let reason):
+                guard let refusal = append(change, because: reason, to: &raft, now: context.time, &output) else {
+                    return report(.working, change.summary, now: context.now, &output)
+                }
+                (state, notes) = (.waiting, notes + ["\(change.summary) is refused: \(refusal)"])
+            }
+        }
+        if context.isPaused { (state, notes) = (.paused, ["the setting automation is 0"] + notes) }
+        let message = notes.isEmpty ? Self.idleMessage : notes.joined(separator: "; ")
+        report(state, message, isLogged: !steps.isEmpty, now: context.now, &output)
+    }
+
+    /// - Returns: Why consensus refuses the change. Nil if it was appended.
+    private func append(
+        _ change: MembershipChange, because reason: String, to raft: inout RaftNode, now: TimeReading,
+        _ output: inout TurnOutput
+    ) -> String? {
+        #if PLANTED_BUGS
+        let isForced = planted(.removalWithoutMajority)
+        #else
+        let isForced = false
+        #endif
+        switch raft.proposeMembershipChange(change, isForced: isForced, requestedBy: Self.principal, now: now)
+        {
+        case .refused(let refusal):
+            let message = Refusal(refusal, retryAfter: .zero).message
+            return message.isEmpty ? "the leader is changing" : message
+        case .appended:
+            output.hit(change.automationMark)
+            output.log(.info, "membership_change", "\(change.summary): \(reason)")
+            return nil
+        }
+    }
+}
+
+extension MembershipChange {
+    fileprivate var automationMark: ReplicaMark {
+        switch self {
+        case .addLearner, .setAddresses: .declaredNodeAdded
+        case .reconfigure(_, []): .declaredNodePromoted
+        case .reconfigure([], _): .undeclaredNodeRemoved
+        case .reconfigure: .declaredNodeReplaced
+        }
+    }
+}

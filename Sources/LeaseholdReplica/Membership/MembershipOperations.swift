@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdWire
 
 /// A membership change that operators wait for.
 struct PendingMembershipChange: Sendable {
@@ -34,6 +35,16 @@ struct PendingTransfer: Sendable {
     let requester: Requester
     /// When the outcome is reported as unknown.
     let expiresAt: MonotonicTime
+}
+
+/// The response to a membership change or a leadership transfer.
+enum OperationResult: Sendable {
+    /// The change is complete. The response contains the committed members.
+    case completed
+    case transferred
+    case refused(Refusal)
+    case notLeader
+    case outcomeUnknown
 }
 
 /// What operators have asked this leader to do with the cluster, one operation of each kind at a time.
@@ -104,6 +115,11 @@ struct MembershipOperations: Sendable {
     mutating func shouldLogRemoval(isRemoved: Bool) -> Bool {
         defer { isRemovalLogged = isRemoved }
         return isRemoved && !isRemovalLogged
+    }
+
+    /// When an operation has to be checked, even if nothing happens.
+    func deadline(electionTimeout: Nanoseconds) -> MonotonicTime {
+        min(transfer?.expiresAt ?? .never, change?.deadline(electionTimeout: electionTimeout) ?? .never)
     }
 
     /// The invariants that do not hold. O(1).

@@ -64,23 +64,6 @@ extension Replica {
         guard health.hasLevelChanged(to: level) else { return }
         log(.info, "level", "commands have level \(level) from entry \(appliedIndex) on")
     }
-
-    // MARK: Old versions
-
-    /// Why the level forbids a membership change, if so.
-    func levelRefusal(for request: MembershipChangeRequest) -> Refusal? {
-        let reason: String?
-        switch request.change {
-        case .addLearner(let member): reason = levels.conflict(with: request.supportedLevel, of: member.id)
-        case .reconfigure(let promoted, _):
-            let reasons = promoted.compactMap { node in
-                peers[node]?.knownLevel.flatMap { levels.conflict(with: $0, of: node) }
-            }
-            reason = reasons.first
-        case .setAddresses: reason = nil
-        }
-        return reason.map { Refusal(.levelUnsupported, message: $0) }
-    }
 }
 
 extension CommandLevels {

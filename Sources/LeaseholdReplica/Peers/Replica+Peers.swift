@@ -122,7 +122,9 @@ extension Replica {
             enforceCredentials()
         }
         // A commit changes no link, but it decides whether this node was removed.
-        if operations.recordCommittedMembership(raft.membershipChangeInProgress == nil) || hasChanged { logRemoval() }
+        if operations.recordCommittedMembership(raft.membershipChangeInProgress == nil) || hasChanged {
+            operations.logRemoval(of: configuration.id, isDeclared: automation != nil, raft, &output)
+        }
     }
 
     /// Forgets the unknown nodes of a connection that has ended.

@@ -1,0 +1,63 @@
+internal import LeaseholdBase
+internal import LeaseholdWire
+internal import Raft
+
+private func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ", ") }
+
+extension MembershipChange {
+    /// A short description for people.
+    var summary: String {
+        switch self {
+        case .addLearner(let member): return "adding node \(member.id) at \(member.peerAddress)"
+        case .reconfigure(let promoted, []): return "promoting \(list(promoted))"
+        case .reconfigure([], let removed): return "removing \(list(removed))"
+        case .reconfigure(let promoted, let removed):
+            return "promoting \(list(promoted)), removing \(list(removed))"
+        case .setAddresses(let node, let peer, _): return "moving node \(node) to \(peer)"
+        }
+    }
+}
+
+extension Refusal {
+    /// The refusal of a membership change by consensus, for operators.
+    init(_ refusal: MembershipRefusal, retryAfter: Nanoseconds) {
+        switch refusal {
+        case .notLeader, .transferring, .nothingCommittedInTerm: self.init(.notReady, retryAfter: retryAfter)
+        case .changeInProgress(let index):
+            self.init(
+                .changeInProgress, retryAfter: retryAfter, message: "the change of entry \(index) is not over yet")
+        case .unchanged: self.init(.memberRefused, message: "that changes nothing")
+        case .alreadyMember(let node): self.init(.memberRefused, message: "there is a node \(node) already")
+        case .unknownMember(let node): self.init(.memberUnknown, message: "there is no node \(node)")
+        case .alreadyVoter(let node): self.init(.memberRefused, message: "node \(node) votes already")
+        case .namedTwice(let node): self.init(.malformed, message: "node \(node) is named twice")
+        case .invalidMember(let node):
+            self.init(.memberRefused, message: "node \(node) has no id or no directory of its own")
+        case .idUsed(let highest):
+            self.init(
+                .memberRefused,
+                message: "an id is used once only: that of a new node is greater than \(highest), say "
+                    + "\(highest.rawValue + 1)")
+        case .idTooHigh(let highest):
+            self.init(
+                .memberRefused,
+                message:
+                    "that id is far above \(highest), the greatest so far, and all between would be used up: take one "
+                    + "up to \(highest.rawValue + Membership.idStepLimit)")
+        case .invalidAddress: self.init(.memberRefused, message: "an address is empty or too long")
+        case .addressTaken(let node): self.init(.memberRefused, message: "node \(node) has that address")
+        case .tooManyMembers: self.init(.memberRefused, message: "there are as many members as there can be")
+        case .noVoters: self.init(.losesQuorum, message: "no voter would be left")
+        case .notCaughtUp(let node, let behind):
+            self.init(
+                .notCaughtUp, retryAfter: retryAfter,
+                message: "node \(node) does not keep up yet: it is \(behind) entries behind")
+        case .unresponsive(let node):
+            self.init(.notCaughtUp, retryAfter: retryAfter, message: "node \(node) does not answer")
+        case .losesQuorum(let silent):
+            self.init(
+                .losesQuorum,
+                message: "nothing is heard of \(list(silent)), and without them the voters would be no quorum")
+        }
+    }
+}

@@ -1,0 +1,114 @@
+internal import LeaseholdBase
+internal import LeaseholdWire
+internal import Raft
+
+/// Membership changes that operators request.
+extension MembershipOperations {
+    /// Decides a leader's response to a request.
+    ///
+    /// The response follows when the change is complete: its entry is committed, and a joint membership that it began
+    /// has ended. If the membership already reflects the change, the response follows at once.
+    /// - Returns: Nil if the operator waits.
+    mutating func handleChangeRequest(
+        _ request: MembershipChangeRequest, _ requester: Requester, as principal: Principal, levels: CommandLevels,
+        isLevelChanging: Bool, _ raft: borrowing RaftNode, _ peers: Peers, now: MonotonicTime,
+        _ output: inout TurnOutput
+    ) -> OperationResult? {
+        switch join(request.change, requester) {
+        case .joined: return nil
+        case .tooManyRequesters: return .retryLater(.overloaded, "too many wait for this change")
+        case .notInProgress: break
+        }
+        if raft.membershipChangeInProgress == nil, raft.hasCommittedInTerm, raft.membership.reflects(request.change) {
+            return .completed
+        }
+        if case .addLearner = request.change, isLevelChanging {
+            return .retryLater(.changeInProgress, "the level of commands may be about to be raised")
+        }
+        if let refusal = levelRefusal(for: request, levels, peers) {
+            output.hit(.oldProgramRefused)
+            return .refused(refusal)
+        }
+        if let pending = change {
+            return .retryLater(.changeInProgress, "another change is under way: \(pending.change.summary)")
+        }
+        begin(request.change, isForced: request.isForced, requester, as: principal, now: now)
+        return nil
+    }
+
+    /// Why the level forbids a membership change, if so.
+    private func levelRefusal(for request: MembershipChangeRequest, _ levels: CommandLevels, _ peers: Peers) -> Refusal?
+    {
+        let reason: String?
+        switch request.change {
+        case .addLearner(let member): reason = levels.conflict(with: request.supportedLevel, of: member.id)
+        case .reconfigure(let promoted, _):
+            let reasons = promoted.compactMap { node in
+                peers[node]?.knownLevel.flatMap { levels.conflict(with: $0, of: node) }
+            }
+            reason = reasons.first
+        case .setAddresses: reason = nil
+        }
+        return reason.map { Refusal(.levelUnsupported, message: $0) }
+    }
+
+    /// The change that is not in the log yet, once the rights of its principal are known.
+    func changeToPropose(_ raft: borrowing RaftNode, applied: LogIndex) -> PendingMembershipChange? {
+        guard let pending = change, !pending.isProposed else { return nil }
+        // A new leader may not have applied the block of an administrator yet, which an earlier one has acknowledged.
+        if raft.isLeader, pending.principal != .anonymous, raft.log.term(at: applied) != raft.term { return nil }
+        return pending
+    }
+
+    /// Proposes the requested change, unless the new voters still have time to respond.
+    /// - Returns: The result, if the change has failed.
+    mutating func propose(
+        _ pending: PendingMembershipChange, isBlocked: Bool, to raft: inout RaftNode, electionTimeout: Nanoseconds,
+        now: TimeReading, _ output: inout TurnOutput
+    ) -> OperationResult? {
+        guard !isBlocked else { return .refused(Refusal(.denied, message: "\(pending.principal) is blocked")) }
+        let result = raft.proposeMembershipChange(
+            pending.change, isForced: pending.isForced, heardSince: pending.requestedAt,
+            requestedBy: pending.principal.description, now: now)
+        switch result {
+        case .appended:
+            changeProposed()
+            output.log(.info, "membership_change", pending.change.summary)
+        case .refused(.losesQuorum) where now.monotonic < pending.requestedAt + electionTimeout:
+            output.hit(.membershipChangeAwaitsVoters)
+        case .refused(.notLeader), .refused(.transferring): return .notLeader
+        case .refused(let refusal): return .refused(Refusal(refusal, retryAfter: ReplicaLimits.retryDelay))
+        }
+        return nil
+    }
+
+    /// The result of a proposed change that is complete or has expired.
+    func checkChange(_ raft: borrowing RaftNode, now: MonotonicTime, _ output: inout TurnOutput) -> OperationResult? {
+        guard let pending = change, pending.isProposed else { return nil }
+        guard raft.isLeader else { return .outcomeUnknown }
+        guard raft.membershipChangeInProgress == nil else { return now >= pending.expiresAt ? .outcomeUnknown : nil }
+        output.hit(.membershipChangeCompleted)
+        return .completed
+    }
+
+    /// Logs once that this node was removed from the cluster. Only when that is committed, because until then it may be
+    /// undone.
+    mutating func logRemoval(of id: NodeID, isDeclared: Bool, _ raft: RaftNode, _ output: inout TurnOutput) {
+        let isRemoved =
+            raft.membershipRole == .nonMember && id <= raft.membership.highestID
+            && raft.membershipChangeInProgress == nil
+        guard shouldLogRemoval(isRemoved: isRemoved) else { return }
+        output.hit(.removalDetected)
+        let advice =
+            !isDeclared
+            ? "stop it, and delete its data directory if it is no longer needed"
+            : "it joins again as a new member if the leader declares it; otherwise stop it"
+        output.log(.warning, "removed", "this node was removed from the cluster; \(advice)")
+    }
+}
+
+extension OperationResult {
+    static func retryLater(_ code: RefusalCode, _ message: String) -> OperationResult {
+        .refused(Refusal(code, retryAfter: ReplicaLimits.retryDelay, message: message))
+    }
+}

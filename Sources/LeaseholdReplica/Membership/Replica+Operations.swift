@@ -1,0 +1,74 @@
+internal import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// Connects ``MembershipOperations`` with clients and consensus.
+extension Replica {
+    mutating func handleMembershipChange(
+        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) {
+        guard let request = try? MembershipChangeRequest(decoding: body) else {
+            return refuseRequest(requester, with: .unreadable)
+        }
+        guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
+        let result = operations.handleChangeRequest(
+            request, requester, as: Principal(principal) ?? .anonymous, levels: levels,
+            isLevelChanging: isLevelChanging, raft, peers, now: now.monotonic, &output)
+        if let result { respond(to: requester, with: result) } else { advanceMembershipChange(now: now) }
+    }
+
+    /// Proposes the requested change, and responds once it has a result.
+    mutating func advanceMembershipChange(now: TimeReading) {
+        var failure: OperationResult?
+        if let pending = operations.changeToPropose(raft, applied: appliedIndex) {
+            // Renewals that arrived earlier precede it in the log.
+            proposeRenewalBatch(now: now)
+            failure = operations.propose(
+                pending, isBlocked: isBlocked(pending.principal), to: &raft,
+                electionTimeout: configuration.electionTimeout, now: now, &output)
+        }
+        guard let result = failure ?? operations.checkChange(raft, now: now.monotonic, &output) else { return }
+        for requester in operations.finishChange() { respond(to: requester, with: result) }
+    }
+
+    mutating func handleTransferRequest(_ body: RawSpan, _ requester: Requester, now: TimeReading) {
+        guard let request = try? TransferRequest(decoding: body) else {
+            return refuseRequest(requester, with: .unreadable)
+        }
+        guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
+        let result = operations.handleTransferRequest(request, requester, raft, configuration, now: now.monotonic)
+        if let result { respond(to: requester, with: result) } else { startTransfer(to: request.target, now: now) }
+    }
+
+    /// Starts to transfer leadership. The collected renewals are proposed first, because a leader that transfers its
+    /// leadership accepts no proposals.
+    mutating func startTransfer(to target: NodeID?, now: TimeReading) {
+        proposeRenewalBatch(now: now)
+        raft.step(.transferLeadership(to: target), now: now, into: &turn.raftEffects)
+    }
+
+    mutating func respond(to requester: Requester, with result: OperationResult) {
+        switch result {
+        case .completed: respondMembers(to: requester)
+        case .transferred:
+            let (header, hint) = (responseHeader(for: requester, .transferred), leaderHint)
+            output.send(to: requester.connection) { hint.encodeTransferredFrame(header, into: &$0) }
+        case .refused(let refusal): refuseRequest(requester, with: refusal)
+        case .notLeader: respondNotLeader(to: requester)
+        case .outcomeUnknown: respondOutcomeUnknown(to: requester)
+        }
+    }
+
+    /// Responds with the committed membership. An uncommitted one may be rolled back. A joining node that saw itself in
+    /// it would stop asking, and stay outside.
+    mutating func respondMembers(to requester: Requester) {
+        #if PLANTED_BUGS
+        let membership = planted(.uncommittedMembersReported) ? raft.membership : raft.committedMembership
+        #else
+        let membership = raft.committedMembership
+        #endif
+        let (header, list) = (responseHeader(for: requester, .members), MemberList(membership))
+        output.send(to: requester.connection) { list.encodeFrame(header, into: &$0) }
+    }
+}

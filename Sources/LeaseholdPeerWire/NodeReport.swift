@@ -5,7 +5,7 @@ package import Raft
 /// What a declared node says about itself. Nodes exchange it by name, whatever their IDs and clusters are.
 ///
 ///     | protocols | peer address | client address | process u64 | sequence u64 | identity | cluster | levels |
-///     | count u8 | declared addresses | application | 3 flags | stop stage u8 | newest membership u64 |
+///     | count u8 | declared addresses | application | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry | optional fields |
 package struct NodeReport: Hashable, Sendable {
     /// How far a node is in stopping.
@@ -38,6 +38,8 @@ package struct NodeReport: Hashable, Sendable {
     package var declared: [String] = []
     /// The cluster that the sender asks to add it as a new member, or uninitialized.
     package var application = ClusterID.uninitialized
+    /// A cluster that the sender has seen while its directory was empty, or uninitialized.
+    package var seenCluster = ClusterID.uninitialized
     /// Whether the sender's directory is empty, and it agrees to found a cluster.
     package var mayBootstrap = false
     /// Whether the sender leads, or has just heard from a leader.
@@ -73,6 +75,7 @@ package struct NodeReport: Hashable, Sendable {
         bytes.append(UInt8(names.count))
         for name in names { bytes.append(shortText: name) }
         bytes.append(cluster: application)
+        bytes.append(cluster: seenCluster)
         for flag in [mayBootstrap, hasLeader, isReady] { bytes.append(flag: flag) }
         bytes.append(stopStage.rawValue)
         bytes.append(uint64: newestMembershipIndex.rawValue)
@@ -100,6 +103,7 @@ package struct NodeReport: Hashable, Sendable {
         guard count <= Self.maxDeclaredNodes, process != .unknown else { throw .invalid }
         for _ in 0..<count { declared.append(try reader.shortText(upTo: WireLimits.addressBytes)) }
         application = try reader.cluster()
+        seenCluster = try reader.cluster()
         (mayBootstrap, hasLeader, isReady) = (try reader.flag(), try reader.flag(), try reader.flag())
         guard let stopStage = StopStage(rawValue: try reader.byte()) else { throw .unsupported }
         self.stopStage = stopStage

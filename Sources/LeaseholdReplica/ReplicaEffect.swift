@@ -20,6 +20,8 @@ package enum ReplicaEffect: Sendable {
     case dial(DialTarget, address: String)
     /// Read or write the journal's files. Send what is queued for peers before a sync that blocks.
     case disk(DiskEffect)
+    /// Call `SeenCluster.record(_:on:)`, and stop the node if that fails. Happens once in an empty data directory.
+    case recordSeenCluster(ClusterID)
     /// Write a line to the operator's log.
     case log(LogLine)
     /// Perform the effects before this one, then end the process.

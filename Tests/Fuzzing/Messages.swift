@@ -63,6 +63,16 @@ private func response(_ write: (ResponseHeader, inout [UInt8]) -> Void) -> [UInt
 extension MessageKind {
     static let all = handshakes + requests + responses + pushes + peers
 
+    static let ticket = InitializeRequest.Ticket(process: Incarnation(3), issuedAt: MonotonicTime(5))
+
+    static var initializeResponses: [InitializeResponse] {
+        let id = ClusterID(high: 1, low: 2)
+        return [
+            .exists(id, isReady: true), .founding(id), .confirm(ticket), .redirect(clientAddress: "a:7401"),
+            .wait("b:7501 does not answer"), .seen(id, by: "b:7501"),
+        ]
+    }
+
     static var nodeReport: NodeReport {
         let identity = NodeIdentity(node: member.id, incarnation: member.incarnation)
         var report = NodeReport(
@@ -427,6 +437,20 @@ extension MessageKind {
             if case .piece(_, let range) = try SnapshotMessageCodec.decode($0.span.bytes).content {
                 require(range.upperBound <= $0.count, "a piece is part of its message")
             }
+        },
+        MessageKind([InitializeRequest(), InitializeRequest(ticket: ticket)]) { request in
+            var bytes: [UInt8] = []
+            request.encode(into: &bytes)
+            return bytes
+        } decode: {
+            try InitializeRequest(decoding: $0.span.bytes)
+        },
+        MessageKind(initializeResponses) { response in
+            var bytes: [UInt8] = []
+            response.encode(into: &bytes)
+            return bytes
+        } decode: {
+            try InitializeResponse(decoding: $0.span.bytes)
         },
         MessageKind([nodeReport]) { report in
             body { report.encodeFrame(into: &$0) }

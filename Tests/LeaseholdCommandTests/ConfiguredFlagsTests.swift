@@ -79,7 +79,7 @@ struct ConfiguredFlagsTests {
     @Test func variablesOfServersHaveNoOtherMeaning() {
         let others = ["NAME", "TOKEN", "CLAIM", "HOLDER", "RECORD", "TTL_MS", "OPENSSL", "BEARER_TOKEN_FILE"]
         let servers = CommandGroup.all.flatMap(\.commands).filter { $0.flags.contains { $0.name == "config" } }
-        #expect(servers.count == 3)
+        #expect(servers.count == 4)
         for flag in servers.flatMap(\.flags) {
             #expect(!others.contains { "LEASE_" + $0 == flag.variable })
         }

@@ -115,7 +115,7 @@ struct FrameTests {
         #expect(Set(ConnectionErrorCode.allCases.map(\.name)).count == ConnectionErrorCode.allCases.count)
         #expect(RefusalCode.allCases.map(\.rawValue) == Array(1...20))
         #expect(Set(RefusalCode.allCases.map(\.name)).count == RefusalCode.allCases.count)
-        #expect(ResponseKind.allCases.map(\.rawValue) == Array(1...25))
-        #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...22))
+        #expect(ResponseKind.allCases.map(\.rawValue) == Array(1...26))
+        #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...23))
     }
 }

@@ -1,5 +1,6 @@
 import LeaseholdBase
 import LeaseholdReplica
+import LeaseholdWire
 import Raft
 import Testing
 
@@ -41,11 +42,39 @@ struct DeclaredNodeTests {
         #expect(world.violations == [])
     }
 
-    @Test func secondClusterIsAViolation() {
+    /// Runs `leasehold init` at the first node, whatever the consequences are. Returns the last response.
+    private func initialize(_ world: World) -> InitializeResponse? {
+        let node = world.nodes[0]
+        let first = node.running?.replica.initialize(InitializeRequest(), now: node.reading(at: world.now))
+        guard case .confirm(let ticket) = first else { return first }
+        world.run(for: .seconds(1))
+        return node.running?.replica.initialize(InitializeRequest(ticket: ticket), now: node.reading(at: world.now))
+    }
+
+    @Test func onlyInitFoundsASecondClusterAfterAllDisksAreLost() {
         let world = running()
         for node in world.nodes { world.loseDisk(of: node) }
         world.startAll()
-        world.run(for: .seconds(5))
+        world.run(for: .seconds(20))
+        #expect(world.nodes.allSatisfy { $0.replica?.automationStatus?.message.contains("leasehold init") == true })
+        #expect(world.violations == [])
+        _ = initialize(world)
+        world.run(for: .seconds(1))
         #expect(world.violations.first?.property == 43)
+    }
+
+    @Test func seenClusterSurvivesAPowerLoss() throws {
+        let world = running()
+        world.loseDisk(of: world.nodes[0])
+        world.loseDisk(of: world.nodes[1])
+        world.start(world.nodes[1])
+        world.run(for: .seconds(2))
+        world.loseDisk(of: world.nodes[2])
+        world.crash(world.nodes[1], losingPower: true)
+        world.run(for: .seconds(1))
+        world.startAll()
+        world.run(for: .seconds(5))
+        let cluster = try #require(world.checks.automation.cluster)
+        #expect(initialize(world) == .seen(cluster, by: "node2:7501"))
     }
 }

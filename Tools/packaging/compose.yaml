@@ -1,4 +1,5 @@
 # Three nodes with TLS on one machine, for trials. Tools/manual/deploy/containers.md has the commands.
+# The nodes are healthy only after `docker compose run --rm admin init`. Run that once, by hand.
 name: leasehold
 
 x-node: &node

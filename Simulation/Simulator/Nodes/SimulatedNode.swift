@@ -220,11 +220,13 @@ package final class SimulatedNode: SimulatedProcess {
         #if PLANTED_BUGS
         if planted(.stampFromFirstReading), let first = firstReading {
             for input in inputs { handleInput(input, first, world) }
+            world.clusterOperator?.deliverRequests(to: self, now: first)
             deliverCompletions(first)
             return endTurn(first, world)
         }
         #endif
         for input in inputs { handleInput(input, now, world) }
+        world.clusterOperator?.deliverRequests(to: self, now: now)
         // Results of disk threads come last in a turn.
         deliverCompletions(now)
         endTurn(now, world)
@@ -375,6 +377,7 @@ package final class SimulatedNode: SimulatedProcess {
         case .raiseOutputLimit, .logRefusal: break
         case .dial(let node, let address): world.dial(from: self, tag: declared.tag(of: node), address: address)
         case .disk(let effect): submit(effect, world)
+        case .recordSeenCluster(let cluster): world.recordSeenCluster(cluster, on: self)
         case .log(let line): world.recordLogLine(self, line)
         case .stop(let reason):
             exitReason = exitReason ?? "\(reason)"

@@ -13,6 +13,8 @@ struct DeclaredProcess {
     var incarnation = Incarnation.unknown
     /// Whether that directory still exists and has a cluster. Otherwise the node's ID means nothing.
     var belongsToCluster = false
+    /// Since when its disk has durably had the data of a cluster, or the record of one.
+    var knowsClusterSince: UInt64?
     /// The directory that the node has asked for, until its process has ended.
     var nextDirectory: NextDirectory?
     /// When its process ended last.
@@ -46,11 +48,12 @@ struct DeclaredProcess {
 extension World {
     func schedule(_ plan: DeclaredPlan) {
         for node in nodes { node.declared.list = plan.lists[node.processIndex] }
+        clusterOperator = SimulatedOperator(self)
         for change in plan.changes {
             schedule(after: .milliseconds(Int64(change.at))) { [unowned self] in
-                // Before the bootstrap, lists without a node with data could found two clusters.
-                let isHarmless = change.at < 5_000 || areFoundersInitialized
-                if !faultEngine.hasStopped, isHarmless { declare(change.list, on: nodes[change.node]) }
+                // A founder that gets another list before the first entry may give up the directory that the entry names.
+                let isFounding = nodes.contains(where: \.declared.belongsToCluster) && !areFoundersInitialized
+                if !faultEngine.hasStopped, !isFounding { declare(change.list, on: nodes[change.node]) }
             }
         }
         for loss in plan.diskLosses {
@@ -68,10 +71,22 @@ extension World {
 
     /// Changes the list in a node's configuration file.
     package func declare(_ list: [Int], on node: SimulatedNode) {
+        if checks.automation.cluster == nil { clusterOperator?.cancelCommand() }
         node.declared.list = list
         record(.log, node.processIndex) { "\(node.label) gets the list \(list.map { $0 + 1 })" }
         guard node.isUp else { return }
         deliver(.listChanged, to: node)
+    }
+
+    /// Gives all nodes a list. An empty node joins only through a node of its own list. So while the list names no
+    /// member, its nodes list all machines, as the manual advises.
+    func declareEverywhere(_ list: [Int]) {
+        let lacksMember = checks.automation.cluster != nil && !list.contains { isMember(nodes[$0]) }
+        for node in nodes {
+            let own = lacksMember && list.contains(node.processIndex) ? Array(nodes.indices) : list
+            if node.declared.list != own { declare(own, on: node) }
+        }
+        if !hasVoters(list) { schedule(after: .seconds(5)) { [unowned self] in declareEverywhere(list) } }
     }
 
     func declaration(of node: SimulatedNode) -> Declaration? {
@@ -100,6 +115,8 @@ extension World {
     /// that it has just heard from, so two losses at once can end any cluster.
     private func mayLoseDisk(_ victim: SimulatedNode) -> Bool {
         guard let committed = checks.memberships.committed else { return false }
+        // A cluster that was founded with a list of one name tolerates no loss until it has grown.
+        guard committed.voters.count >= 3, !committed.isJoint || committed.outgoing.count >= 3 else { return false }
         let memberships = [committed] + checks.memberships.newestMemberships
         return memberships.flatMap(\.members).allSatisfy { member in
             let wasRemoved = member.id <= committed.highestID && committed.member(member.id) == nil
@@ -113,7 +130,7 @@ extension World {
         crash(node, losingPower: true)
         retireDirectory(of: node)
         node.disk.wipe()
-        node.declared.hints = []
+        (node.declared.hints, node.declared.knowsClusterSince) = ([], nil)
         checks.recordDisturbance(of: [node.processIndex], at: now)
     }
 
@@ -121,6 +138,15 @@ extension World {
         guard node.declared.belongsToCluster else { return }
         retiredImages[node.id] = DurableImage(of: node, plan)
         node.declared.belongsToCluster = false
+    }
+
+    /// Writes the record as the server does. The node ends if its disk fails.
+    func recordSeenCluster(_ cluster: ClusterID, on node: SimulatedNode) {
+        do throws(JournalError) { try SeenCluster.record(cluster, on: &node.disk) } catch {
+            crash(node, losingPower: node.disk.isPowerLossDue)
+            return node.scheduleRestart(self)
+        }
+        node.declared.knowsClusterSince = node.declared.knowsClusterSince ?? now
     }
 
     /// Does what the server does when a node starts over. The disk may fail at each step.
@@ -142,7 +168,7 @@ extension World {
         if incarnation != node.declared.incarnation { checks.recordWipe(of: node) }
         node.declared.incarnation = incarnation
         node.declared.belongsToCluster = replica.isInitialized
-        node.declared.sourceHosts = [:]
+        (node.declared.sourceHosts, node.declared.nextDirectory) = ([:], nil)
         guard let cache = plan.declared?.dnsCache, cache > 0 else { return }
         let host = "10.\(node.processIndex).0.\(node.startCount)"
         if let old = node.declared.host {

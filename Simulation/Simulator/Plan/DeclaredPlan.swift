@@ -26,6 +26,8 @@ package struct DeclaredPlan: Codable, Hashable, Sendable {
     package var finalList: [Int]
     /// Whether the healed nodes first keep their lists for a while, under changing leaders.
     package var keepsLists = false
+    /// Whether `leasehold init` is interrupted, and repeated although the cluster exists.
+    package var repeatsInit = false
     /// The value of `--stop-wait`.
     package var stopWait = 0
     /// A restarted node has a new IP address, and its name resolves to the old one for this long.
@@ -49,26 +51,22 @@ package struct DeclaredPlan: Codable, Hashable, Sendable {
 extension Plan {
     /// Five machines, of which three to five are declared at a time.
     ///
-    /// One node is in every list and keeps its disk, so that each list names a node with data. All nodes agree on the
-    /// first list within four seconds.
+    /// The nodes of the first list agree on it within four seconds.
     mutating func drawDeclared() {
         var random = choices.randomSource(.plan, 130)
         (nodes, core, clients) = (5, Array(0..<5), 2)
         work.restAtMost = max(work.restAtMost, 1_500)
-        let anchor = random.integer(in: 0...4)
         func drawList() -> [Int] {
             var list = Array(0..<5)
             for _ in 0..<[0, 1, 2, 2][random.integer(in: 0...3)] {
-                let others = list.filter { $0 != anchor }
-                let dropped = others[random.integer(in: 0...others.count - 1)]
-                list.removeAll { $0 == dropped }
+                list.remove(at: random.integer(in: 0...list.count - 1))
             }
             return list
         }
         let first = drawList()
         var plan = DeclaredPlan(list: first, nodes: nodes)
         plan.finalList = drawList()
-        for node in 0..<nodes where node != anchor && random.chance(1, in: 4) {
+        for node in 0..<nodes where random.chance(1, in: 4) {
             plan.lists[node] = drawList()
             if first.contains(node) {
                 plan.changes.append(.init(at: random.integer(in: 0...4_000), node: node, list: first))
@@ -84,7 +82,7 @@ extension Plan {
             }
         }
         for _ in 0..<random.integer(in: 0...4) {
-            let node = (anchor + random.integer(in: 1...4)) % nodes
+            let node = random.integer(in: 0...nodes - 1)
             let at = random.integer(in: 5_000...faultDuration)
             plan.diskLosses.append(.init(at: at, node: node, lasts: random.integer(in: 1...10_000)))
             // The successor loses its disk too.
@@ -93,7 +91,28 @@ extension Plan {
         plan.keepsLists = random.chance(1, in: 4)
         if random.chance(1, in: 2) { plan.stopWait = random.integer(in: 1_000...20_000) }
         if random.chance(1, in: 3) { plan.dnsCache = random.integer(in: 1_000...30_000) }
+        plan.repeatsInit = random.chance(3, in: 4)
         declared = plan
+    }
+
+    /// Adds a careless move to half of the clusters of three: one member loses its disk, and gets a list without the
+    /// other members. These are silent for a while, and the new nodes may restart.
+    mutating func drawCarelessMove() -> [Fault] {
+        var random = choices.randomSource(.plan, 133)
+        guard faultDuration >= 30_000, let old = declared?.lists.last, old.count == 3, nodes == 5,
+            random.chance(1, in: 2)
+        else { return [] }
+        let (moved, at) = (old[random.integer(in: 0...2)], random.integer(in: 8_000...20_000))
+        let added = random.chance(1, in: 3) ? [] : (0..<nodes).filter { !old.contains($0) }
+        let list = added + [moved]
+        declared?.changes += list.map { .init(at: at, node: $0, list: list) }
+        declared?.diskLosses.append(.init(at: at, node: moved, lasts: random.integer(in: 1...2_000)))
+        let silence = Fault(
+            number: 0, kind: .split, at: at, lasts: random.integer(in: 2_000...20_000), target: .processIndices(list),
+            others: (0..<nodes).filter { !list.contains($0) })
+        guard !added.isEmpty, random.chance(2, in: 3) else { return [silence] }
+        let lasts = random.integer(in: 1...8_000)
+        return [silence, Fault(number: 0, kind: .powerLoss, at: at, lasts: lasts, target: .processIndices(added))]
     }
 
     /// Failures that outlast the automation's delays, and requests to stop that reach several nodes at once.

@@ -48,6 +48,8 @@ extension Plan {
         if profile != .http, profile != .declared { drawFeatures() }
         rules = drawRules(&random)
         faults = rules.flatMap { schedule($0) } + drawLastingRates() + drawLeaderCuts() + drawLongOutages()
+        let move = drawCarelessMove()
+        faults += move
         faults.sort { ($0.at, $0.kind.rawValue) < ($1.at, $1.kind.rawValue) }
         for position in faults.indices { faults[position].number = position + 1 }
         if profile == .http { drawHTTP() }

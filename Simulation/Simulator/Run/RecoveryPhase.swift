@@ -161,7 +161,7 @@ struct RecoveryPhase {
         if !world.isBootstrapped, world.nodes.contains(where: \.declared.belongsToCluster) {
             world.run(for: Self.timeLimit) { [world] in world.areFoundersInitialized }
         }
-        for node in world.nodes { world.declare(declared.finalList, on: node) }
+        world.declareEverywhere(declared.finalList)
         expect("the declared nodes are not the voters") { [world] in world.hasVoters(declared.finalList) }
     }
 

@@ -49,6 +49,8 @@ package final class World {
     var flooder: Flooder?
     /// The machines with `leasehold run`, while they run.
     var runners: [SimulatedRunner] = []
+    /// Founds the cluster, if the nodes are declared by name.
+    var clusterOperator: SimulatedOperator?
     /// The many clients of a plan with failovers.
     let failover: FailoverScene?
     var faultEngine: FaultEngine

@@ -430,6 +430,10 @@ extension PlantedBug {
             Trial([22], "swarm", seeds: 300, "a worker keeps partitions that are assigned to another")
         case .bootstrapWithoutUnreachable:
             Trial([43], "declared", seeds: 200, "a bootstrap does not wait for declared nodes that do not answer")
+        case .clusterFoundedWithoutInit:
+            Trial([43], "declared", seeds: 200, "empty declared nodes found a cluster by themselves")
+        case .seenClusterForgotten:
+            Trial([43], "declared", seeds: 400, "a restarted empty node forgets the cluster that it has seen")
         case .liveMemberReplaced:
             Trial([45], "declared", seeds: 300, "a learner replaces the voter of its name without waiting for silence")
         case .removalByOwnList:

@@ -219,6 +219,8 @@ public enum PlantedBug: String, CaseIterable, Sendable {
 
     // MARK: Declared nodes
     case bootstrapWithoutUnreachable = "bootstrap-without-unreachable"
+    case clusterFoundedWithoutInit = "cluster-founded-without-init"
+    case seenClusterForgotten = "seen-cluster-forgotten"
     case liveMemberReplaced = "live-member-replaced"
     case removalByOwnList = "removal-by-own-list"
     case removalWithoutMajority = "removal-without-majority"

@@ -15,7 +15,8 @@ extension CommandGroup {
         CommandGroup(
             "Operate a cluster",
             [
-                .serve, .gateway, .health, .memberList, .memberAdd, .memberPromote, .memberRemove, .memberReplace,
+                .serve, .initialize, .gateway, .health, .memberList, .memberAdd, .memberPromote, .memberRemove,
+                .memberReplace,
                 .transferLeader, .levelRaise,
             ]),
         CommandGroup(

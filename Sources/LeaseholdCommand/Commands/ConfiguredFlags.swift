@@ -104,15 +104,16 @@ package struct ConfiguredFlags: Sendable {
 extension ConfiguredFlags {
     /// Reads the environment of this process, and the file.
     init(of command: Subcommand, given: Arguments) throws(CommandError) {
-        // A restore for a declared node reads the settings of that node.
-        let isRestore = command.name == Subcommand.snapshotRestore.name
+        // These commands read the settings of a declared node.
+        let readsNode = [Subcommand.snapshotRestore.name, Subcommand.initialize.name].contains(command.name)
         try self.init(
-            isRestore ? Subcommand.serve.flags : command.flags, given: given, environment: CurrentProcess.environment,
+            readsNode ? Subcommand.serve.flags : command.flags, given: given, environment: CurrentProcess.environment,
             readFile: Self.text(at:))
-        guard isRestore else { return }
+        guard readsNode else { return }
         let shared =
             given.text("id") == nil ? [Flag.nodes.name, Flag.nodeName.name, "data", "tls", "expect-cluster"] : []
-        settings.removeAll { !shared.contains($0.flag.name) }
+        let accepted = command.flags.map(\.name).filter { shared.contains($0) }
+        settings.removeAll { !accepted.contains($0.flag.name) }
     }
 
     /// The value that a configuration file has for a flag now.

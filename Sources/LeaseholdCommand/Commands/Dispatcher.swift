@@ -57,7 +57,7 @@ package struct Dispatcher: Sendable {
     private static func perform(_ command: Subcommand, _ arguments: Arguments) throws(CommandError) -> Int32 {
         do throws(CommandError) { return try command.action(arguments) } catch {
             guard error.code == .unreachable, command.flags.contains(where: { $0.name == "endpoints" }),
-                arguments.namedEndpoints == nil
+                arguments.namedEndpoints == nil, arguments.text(Flag.nodes.name) == nil
             else { throw error }
             let advice = "if you do not use leasehold dev, name your nodes with --endpoints or LEASE_ENDPOINTS"
             throw CommandError(error.code, "\(error.message); \(advice)", details: error.details)

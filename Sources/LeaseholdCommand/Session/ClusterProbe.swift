@@ -25,12 +25,13 @@ package struct ClusterProbe: ~Copyable {
         }
     }
 
-    enum Question {
+    enum Question: Equatable {
         /// The cluster's ID, which is part of the handshake.
         case cluster
         case status
         /// The status, also of members that a node reports.
         case statusOfMembers
+        case initialize(InitializeRequest)
     }
 
     private struct Target {
@@ -48,6 +49,8 @@ package struct ClusterProbe: ~Copyable {
     private(set) var nodes: [FoundNode] = []
     /// The clusters of the nodes that completed the handshake, for ``Question/cluster``.
     private(set) var clusters: [(endpoint: Endpoint, cluster: ClusterID)] = []
+    /// The responses to ``Question/initialize(_:)``.
+    private(set) var initializeResponses: [InitializeResponse] = []
     /// Nodes that are running but report no status: their cluster is not bootstrapped, or they are stopping.
     private(set) var refusals: [Endpoint] = []
     /// Nodes that closed the connection: they accept no more clients, or are stopping.
@@ -91,9 +94,17 @@ package struct ClusterProbe: ~Copyable {
     static func ask(
         _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds
     ) throws(SystemError) -> ClusterProbe {
+        try ask(question, at: endpoints, within: timeout, credentials: try .required(), bearerToken: try .required())
+    }
+
+    /// Like ``ask(_:at:within:)``, with another identity than that of this process.
+    static func ask(
+        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds, credentials: DialCredentials?,
+        bearerToken: BearerTokenFile? = nil
+    ) throws(SystemError) -> ClusterProbe {
         var probe = ClusterProbe(
             question, deadline: SystemClocks.monotonic + timeout, instance: ClientInstance(try SystemRandom.next()),
-            credentials: try .required(), bearerToken: try .required(),
+            credentials: credentials, bearerToken: bearerToken,
             loop: try ConnectionLoop(maxConnections: maxTargets))
         for endpoint in endpoints { probe.dial(endpoint, isNamed: true) }
         while let end = probe.waitEnd, SystemClocks.monotonic < end {
@@ -172,7 +183,8 @@ extension ClusterProbe {
         case hello(ClusterID, byteCount: Int)
         case leaderNotice(byteCount: Int)
         case status(NodeStatus)
-        case refusal
+        case initialization(InitializeResponse)
+        case refusal(Refusal)
         case connectionError(ConnectionErrorMessage)
         case invalid
 
@@ -195,7 +207,8 @@ extension ClusterProbe {
                 let response = try ClientResponseView(decoding: body)
                 switch response.header.kind {
                 case .status: self = .status(try NodeStatus(decoding: response.body))
-                case .refused: self = .refusal
+                case .initialization: self = .initialization(try InitializeResponse(decoding: response.body))
+                case .refused: self = .refusal(try Refusal(decoding: response.body))
                 default: self = .invalid
                 }
             case .connectionError: self = .connectionError(try ConnectionErrorMessage(decoding: body))
@@ -210,12 +223,16 @@ extension ClusterProbe {
             case .incomplete: return
             case .hello(let cluster, let byteCount):
                 loop.consume(byteCount, of: connection)
-                if question == .cluster { recordCluster(cluster, index) } else { requestStatus(connection) }
+                if question == .cluster { recordCluster(cluster, index) } else { sendRequest(connection) }
             case .leaderNotice(let byteCount): loop.consume(byteCount, of: connection)
             case .status(let status):
                 finish(index)
                 record(status, from: targets[index])
-            case .refusal:
+            case .initialization(let response):
+                initializeResponses.append(response)
+                finish(index)
+            case .refusal(let refusal):
+                if refusal.code == .denied { identityError = CommandError(.denied, refusal.message) }
                 refusals.append(targets[index].endpoint)
                 finish(index)
             case .connectionError(let error):
@@ -243,11 +260,15 @@ extension ClusterProbe {
         for other in targets.indices { targets[other].answerDeadline = end }
     }
 
-    private mutating func requestStatus(_ connection: ConnectionID) {
+    private mutating func sendRequest(_ connection: ConnectionID) {
         let remaining = max(deadline - SystemClocks.monotonic, .milliseconds(1))
-        let header = ClientRequestHeader(correlation: CorrelationID(1), timeout: remaining, operation: .status)
-        var request: [UInt8] = []
-        guard header.encodeFrame(body: RawSpan(), into: &request) else { return }
+        var header = ClientRequestHeader(correlation: CorrelationID(1), timeout: remaining, operation: .status)
+        var (body, request) = ([UInt8](), [UInt8]())
+        if case .initialize(let initialize) = question {
+            header.operation = .initialize
+            initialize.encode(into: &body)
+        }
+        guard unsafe header.encodeFrame(body: body.span.bytes, into: &request) else { return }
         loop.send(request, to: connection)
     }
 

@@ -90,7 +90,8 @@ extension CommandError {
             .unreachable,
             "the cluster is not bootstrapped: empty nodes are running at \(list(running))"
                 + (silent.isEmpty ? "" : ", and none answers at \(list(silent))")
-                + ". All of its nodes must have started; the log of each says what it waits for")
+                + ". A new cluster needs all its nodes, and then leasehold init. The log of each says what it waits for"
+        )
     }
 
     /// Nodes answer, but no majority follows a leader.

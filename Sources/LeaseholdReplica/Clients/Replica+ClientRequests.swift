@@ -74,7 +74,7 @@ extension Replica {
     ) throws(ByteDecodingError) {
         let request = try ClientRequestView(decoding: body)
         let requester = Requester(connection: session.connection, correlation: request.correlation)
-        guard isInitialized, stopState != .stopped else {
+        guard isInitialized || request.operation == .initialize, stopState != .stopped else {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
         if let refusal = refusal(ofBearerToken: session.bearerToken) { return refuseRequest(requester, with: refusal) }
@@ -104,6 +104,7 @@ extension Replica {
             respondStatus(to: requester, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
         case .changeMembers: handleMembershipChange(body, requester, as: principal, now: now)
+        case .initialize: handleInitializeRequest(body, requester, as: principal, now: now)
         case .snapshot: handleSnapshotRequest(body, requester, now: now)
         case .watch: handleWatchRequest(body, requester, as: principal, now: now)
         case .cancelWatch: handleCancelWatchRequest(body, requester)

@@ -14,6 +14,8 @@ extension Replica {
         if principal.byteCount == 0, machine.rights.rules.isEmpty { return nil }
         switch operation {
         case .command, .status, .members, .settings, .cancelWatch, .readIndex, .followClaims: return nil
+        // An empty node has no rules, and checks the certificate. Any other node only names its cluster.
+        case .initialize: return nil
         case .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
         case .checkCaller:
             guard case .certificate? = try? CallerCheckRequest(decoding: body).caller else { return nil }

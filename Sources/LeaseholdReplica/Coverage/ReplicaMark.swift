@@ -23,6 +23,10 @@ package enum ReplicaMark: UInt8, CoverageMark {
 
     /// A declared node stored the first entry of a new cluster.
     case declaredClusterFounded
+    /// An empty node recorded that it has seen a cluster.
+    case seenClusterRecorded
+    /// Such a record prevented a new cluster.
+    case foundingRefused
     /// A leader added a declared node as a learner.
     case declaredNodeAdded
     /// A leader promoted a declared learner.

@@ -70,13 +70,16 @@ extension Automation {
         var report = NodeReport(
             peerAddress: declaration.own.peerAddress, clientAddress: declaration.own.clientAddress, process: process,
             identity: context.identity)
-        (report.cluster, report.levels, report.declared) = (context.cluster, context.levels, declaration.list.names)
+        (report.levels, report.declared) = (context.levels, declaration.list.names)
+        report.seenCluster = seenCluster ?? .uninitialized
         report.stopStage = !context.isRunning ? .exiting : stopWait == nil ? .running : .waiting
         if report.stopStage == .running {
             report.application = application ?? .uninitialized
             report.mayBootstrap = mayBootstrap && context.cluster == .uninitialized
         }
+        // A power loss can undo a first entry that is not durable. Nodes that had seen its cluster would refuse another.
         guard context.isInitialized else { return report }
+        report.cluster = context.cluster
         report.hasLeader = context.leader != nil && context.leaderless <= reportLifetime
         (report.isReady, report.newestMembershipIndex) = (context.isReady, context.membershipIndex)
         if !context.committedMembership.members.isEmpty { report.membership = context.committedMembership }
@@ -119,6 +122,7 @@ extension Automation {
     mutating func handleReportRequest(
         _ report: NodeReport, _ session: Session, _ context: AutomationContext, _ output: inout TurnOutput
     ) {
+        recordCluster(of: report, context, &output)
         let name = report.peerAddress
         // A node that was removed may be compromised. It can read the answer, and keep an empty node from a bootstrap.
         if !context.isInitialized || declaration.list.contains(name)
@@ -133,13 +137,15 @@ extension Automation {
     /// Handles the response of a declared node.
     /// - Returns: False if the connection must be closed.
     mutating func handleReportResponse(
-        _ report: NodeReport, on connection: ConnectionID, isBlocked: Bool, _ context: AutomationContext
+        _ report: NodeReport, on connection: ConnectionID, isBlocked: Bool, _ context: AutomationContext,
+        _ output: inout TurnOutput
     ) -> Bool {
         guard !isBlocked, discovery.recordResponse(report, on: connection, now: context.now) else {
             let refusal = isBlocked ? "is blocked; see leasehold rights" : "calls itself \(report.peerAddress)"
             handleLoss(of: connection, refusal: refusal)
             return false
         }
+        recordCluster(of: report, context, &output)
         if awaitsReports(context) { nextCheck = context.now }
         return true
     }

@@ -25,6 +25,8 @@ struct Automation: Sendable {
     /// The cluster that this node asks to add it.
     private(set) var application: ClusterID?
     private(set) var mayBootstrap = false
+    /// The first cluster that this node has seen while its directory was empty.
+    var seenCluster: ClusterID?
     private let expectedCluster: ClusterID?
     /// The first entry of the cluster that this node founds, until it is durable.
     var firstEntry: BootstrapEntry?
@@ -108,7 +110,13 @@ struct Automation: Sendable {
         switch enrollment.decision {
         case .stay where raft.isLeader: return planMembership(enrollment.own, &raft, context, &output)
         case .stay: reportAsFollower(enrollment.own, context, &output)
-        case .bootstrap: return createFirstEntry(seed: random.next(), context, &output).map { adopt($0, &output) }
+        case .awaitInitialization:
+            #if PLANTED_BUGS
+            if planted(.clusterFoundedWithoutInit), enrollment.isFoundingConfirmed(since: .zero) {
+                return (try? createFirstEntry(seed: random.next(), context)).map { adopt($0, &output) }
+            }
+            #endif
+            report(.waiting, Self.initializationAdvice, now: context.now, &output)
         case .found(let entry): return adopt(entry, &output)
         case .wait(let reason): report(.waiting, reason, now: context.now, &output)
         case .apply(let cluster):

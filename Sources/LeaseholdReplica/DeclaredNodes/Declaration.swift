@@ -89,6 +89,8 @@ package enum AutomationTimes {
     package static let replacementDelay = Nanoseconds.seconds(30)
     /// How long a member has to be without a leader before it follows a restore.
     package static let restoreDelay = Nanoseconds.seconds(30)
+    /// How long a ticket of `leasehold init` is valid.
+    package static let ticketLifetime = Nanoseconds.seconds(10)
     /// How often a node makes its decisions, and asks the others while it waits for them.
     static let checkInterval = Nanoseconds.milliseconds(200)
     /// How often it asks them otherwise.

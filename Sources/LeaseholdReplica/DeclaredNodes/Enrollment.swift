@@ -12,8 +12,8 @@ struct Enrollment {
     enum Decision: Hashable {
         /// The node stays what it is.
         case stay
-        /// All declared nodes are empty and agree. The first one creates the first entry.
-        case bootstrap
+        /// All declared nodes are empty and agree. Only `leasehold init` founds their cluster.
+        case awaitInitialization
         /// This node is a founder, and stores the first entry.
         case found(BootstrapEntry)
         /// It asks the leader of this cluster to add it.
@@ -54,10 +54,17 @@ struct Enrollment {
     /// Any node with data that has this one in its list. It can only prevent a bootstrap.
     private var nodeWithData: NodeReport? { discovery.contacts.map(\.report).first { $0.cluster != .uninitialized } }
 
+    /// A declared node whose empty directory has seen a cluster.
+    private var witness: NodeReport? {
+        ([own] + declaration.list.names.compactMap { discovery.contact(named: $0)?.report }).first {
+            $0.seenCluster != .uninitialized
+        }
+    }
+
     /// Whether this node may take part in a bootstrap.
     var mayBootstrap: Bool {
         own.cluster == .uninitialized && expectedCluster == nil && declaration.list.contains(own.peerAddress)
-            && nodeWithData == nil
+            && nodeWithData == nil && own.seenCluster == .uninitialized
     }
 
     // MARK: Empty directories
@@ -94,6 +101,11 @@ struct Enrollment {
             return .wait(
                 "\(other.peerAddress) declares this node for cluster \(other.cluster); add it to this node's list")
         }
+        if let witness {
+            return .wait(
+                "this node is empty, and waits for a node of cluster \(witness.seenCluster), which \(witness.peerAddress) "
+                    + "has seen; start one, or add one to the list; \(Self.restoreAdvice)")
+        }
         return decideBootstrap()
     }
 
@@ -102,9 +114,8 @@ struct Enrollment {
             return .wait("\(own.peerAddress) is not in this node's list, and no cluster has declared it")
         }
         var obstacles: [String] = []
-        var isConfirmed = true
         for name in declaration.list.names where name != own.peerAddress {
-            guard let contact = discovery.contact(named: name), let answered = contact.answered else {
+            guard let contact = discovery.contact(named: name), contact.answered != nil else {
                 #if PLANTED_BUGS
                 if planted(.bootstrapWithoutUnreachable) { continue }
                 #endif
@@ -113,23 +124,54 @@ struct Enrollment {
             }
             if contact.report.declared != declaration.list.names {
                 obstacles.append("\(name) has another list")
-            } else if !contact.report.mayBootstrap {
-                obstacles.append("\(name) knows or expects an existing cluster")
-            } else if contact.report.identity.node != declaration.list.founderID(of: name)
-                || now - answered.sentAt > Self.maxConfirmationAge
-            {
-                isConfirmed = false
             }
         }
         guard obstacles.isEmpty else {
-            return .wait("a new cluster needs every declared node empty: \(obstacles.joined(separator: ", "))")
+            return .wait("leasehold init needs every declared node empty: \(obstacles.joined(separator: ", "))")
         }
         // The list has changed since the directory was created.
         guard id == own.identity.node else {
             let identity = NodeIdentity(node: id, incarnation: own.process)
             return .startOver(NextDirectory(identity: identity, cluster: .uninitialized, keepsCurrent: false))
         }
-        return isConfirmed ? .bootstrap : .wait("a new cluster begins once all declared nodes have confirmed it")
+        return .awaitInitialization
+    }
+
+    // MARK: Founding
+
+    /// The response to `leasehold init` at an empty node. Nil if this node founds the cluster now.
+    ///
+    /// Only the first node of the list does that, so concurrent commands cannot create two first entries.
+    func response(to request: InitializeRequest) -> InitializeResponse? {
+        if let report = clusterReports.first(where: \.isReady) ?? clusterReports.first {
+            return .exists(report.cluster, isReady: report.isReady)
+        }
+        if let witness { return .seen(witness.seenCluster, by: witness.peerAddress) }
+        let (decision, first) = (decision, declaration.list.nodes[0])
+        if case .wait(let reason) = decision { return .wait(reason) }
+        guard first.peerAddress == own.peerAddress else { return .redirect(clientAddress: first.clientAddress) }
+        guard decision == .awaitInitialization, own.stopStage == .running else {
+            return .wait("\(own.peerAddress) is stopping or restarting")
+        }
+        guard let ticket = request.ticket, ticket.process == own.process, ticket.issuedAt <= now,
+            now - ticket.issuedAt <= AutomationTimes.ticketLifetime
+        else { return .confirm(InitializeRequest.Ticket(process: own.process, issuedAt: now)) }
+        return isFoundingConfirmed(since: ticket.issuedAt) ? nil : .confirm(ticket)
+    }
+
+    /// Whether all other declared nodes have agreed, in responses to requests that were sent at this time or later.
+    func isFoundingConfirmed(since start: MonotonicTime) -> Bool {
+        declaration.list.names.allSatisfy { name in
+            if name == own.peerAddress { return true }
+            guard let contact = discovery.contact(named: name), let answered = contact.answered else {
+                #if PLANTED_BUGS
+                if planted(.bootstrapWithoutUnreachable) { return true }
+                #endif
+                return false
+            }
+            return contact.report.mayBootstrap && contact.report.identity.node == declaration.list.founderID(of: name)
+                && answered.sentAt >= start && now - answered.sentAt <= Self.maxConfirmationAge
+        }
     }
 
     // MARK: Directories with data

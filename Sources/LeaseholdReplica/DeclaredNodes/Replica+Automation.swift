@@ -3,7 +3,7 @@ internal import LeaseStateMachine
 package import LeaseholdBase
 package import LeaseholdJournal
 internal import LeaseholdPeerWire
-internal import LeaseholdWire
+package import LeaseholdWire
 internal import Raft
 
 /// Connects ``Automation`` with the driver and the other components.
@@ -75,9 +75,9 @@ extension Replica {
         if case .discoveryLink = session.role {
             // Blocks are otherwise checked only for accepted connections.
             let isBlocked = Principal(nodeAt: report.peerAddress).map(isBlocked) ?? false
-            if automation?.value.handleReportResponse(report, on: connection, isBlocked: isBlocked, context) != true {
-                closeConnection(connection)
-            }
+            let isAccepted = automation?.value.handleReportResponse(
+                report, on: connection, isBlocked: isBlocked, context, &output)
+            if isAccepted != true { closeConnection(connection) }
         } else if session.principal.mayBeNode(at: report.peerAddress) {
             sessions.update(connection) { $0.role = .discovery }
             automation?.value.handleReportRequest(report, session, context, &output)
@@ -85,5 +85,33 @@ extension Replica {
             let reason = "the certificate is that of \(session.principal), and not of the node at \(report.peerAddress)"
             refuseIdentity(connection, .authentication, reason)
         }
+    }
+
+    // MARK: Founding a cluster
+
+    mutating func handleInitializeRequest(
+        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+    ) {
+        guard let request = try? InitializeRequest(decoding: body) else {
+            return refuseRequest(requester, with: .unreadable)
+        }
+        let (caller, usesTLS) = (Principal(principal) ?? .anonymous, protection.certificateEnds != nil)
+        if !isInitialized, automation?.value.allowsInitialization(by: caller, usesTLS: usesTLS) == false {
+            let message = "founding a cluster needs the certificate of an administrator, or --config of a declared node"
+            return refuseRequest(requester, with: Refusal(.denied, message: message))
+        }
+        let (header, response) = (responseHeader(for: requester, .initialization), initialize(request, now: now))
+        output.send(to: requester.connection) { response.encodeFrame(header, into: &$0) }
+    }
+
+    /// Handles one request of `leasehold init`, whose caller is authorized.
+    package mutating func initialize(_ request: InitializeRequest, now: TimeReading) -> InitializeResponse {
+        let context = automationContext(at: now)
+        if isInitialized, cluster != .uninitialized { return .exists(cluster, isReady: context.isReady) }
+        guard let result = automation?.value.handleInitializeRequest(request, context, &random, &output) else {
+            return .wait("node \(configuration.id) was started without --nodes")
+        }
+        if case .storeFirstEntry(let entry) = result.action { storeBootstrapEntry(entry) }
+        return result.response
     }
 }

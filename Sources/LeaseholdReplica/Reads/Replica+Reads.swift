@@ -114,7 +114,7 @@ extension Replica {
             return (.bearerTokens(after: after), false)
         case .readIndex: return (.readIndex, false)
         case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller, .followClaims,
-            .assignment:
+            .assignment, .initialize:
             throw .malformed
         }
     }

@@ -58,6 +58,9 @@ extension Replica {
         if let failure = visitor.failure { throw .rejected(index: visitor.recovery.log.lastIndex, reason: failure) }
         var replica = Replica(configuration, journal: journal, recovered: visitor, random: random, now: now)
         try replica.checkCluster()
+        if replica.automation != nil, !replica.isInitialized, let seen = try SeenCluster.read(on: &disk) {
+            replica.automation?.value.restoreSeenCluster(seen)
+        }
         if wasReplaced { replica.log(.info, "directory_adopted", "this node begins with a new data directory") }
         replica.logStart()
         return replica

@@ -54,6 +54,15 @@ extension Server {
         try restart()
     }
 
+    /// Blocks the loop, which serves no client yet.
+    mutating func recordSeenCluster(_ cluster: ClusterID) {
+        guard let path = declared?.directory else { return }
+        var disk = DataDirectory(path)
+        do throws(JournalError) { try SeenCluster.record(cluster, on: &disk) } catch {
+            stopReason = stopReason ?? .diskFailed(error.description)
+        }
+    }
+
     /// Stages the next data directory, and restarts the program.
     func startOver(with next: NextDirectory) throws(ServerError) {
         guard let path = declared?.directory else { throw .internalError("only a declared node starts over") }

@@ -45,6 +45,8 @@ package import LeaseholdBase
     case jobs = 21
     /// Reads the assignment of a partition group, or waits for its change: ``AssignmentRequest``.
     case assignment = 22
+    /// Founds a cluster of empty nodes: ``InitializeRequest``.
+    case initialize = 23
 
     /// Whether a follower may forward the operation to the leader.
     ///
@@ -54,7 +56,7 @@ package import LeaseholdBase
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
             .bearerTokens, .readIndex, .checkCaller, .records, .jobs, .assignment:
             true
-        case .status, .snapshot, .watch, .cancelWatch, .followClaims: false
+        case .status, .snapshot, .watch, .cancelWatch, .followClaims, .initialize: false
         }
     }
 }

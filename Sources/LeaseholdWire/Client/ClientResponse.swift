@@ -54,6 +54,8 @@ package import LeaseholdBase
     case jobs = 24
     /// An ``AssignmentResponse``. A second one may follow, with the same correlation ID.
     case assignment = 25
+    /// An ``InitializeResponse``.
+    case initialization = 26
 }
 
 /// The header of every response.

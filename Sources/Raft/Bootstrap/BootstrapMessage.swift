@@ -88,7 +88,7 @@ public struct BootstrapEntry: Hashable, Sendable {
 }
 
 /// Why a node cannot take the first index of a new cluster from its wall clock.
-public enum BootstrapClockError: Hashable, Sendable {
+public enum BootstrapClockError: Error, Hashable, Sendable {
     /// The clock shows a time before 2020.
     case unset
     /// The index would be above 2⁵².

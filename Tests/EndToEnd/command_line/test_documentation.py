@@ -27,6 +27,7 @@ ARGUMENTS = {
     "cancel": "{name} --request 00000000000000aa-1",
     "rights check": "client/worker hold {name}",
     "version": "",
+    "init": "",
     "status": "",
     "member list": "",
     "bench": "--workload read --seconds 1",

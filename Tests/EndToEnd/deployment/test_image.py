@@ -76,6 +76,8 @@ def test_services_of_the_compose_file_form_a_cluster_with_tls(stage, lan, contai
         for name in machines:
             identifier, command = container(name)
             nodes[identifier] = start(stage, name, command)
+
+    def wait_until_healthy():
         for name, identifier in zip(machines, nodes):
             probe = [*machines[name].prefix, *containers.runc, "exec", identifier, *services[name]["healthcheck"]["test"][1:]]
             wait_for(lambda: processes.run(probe, 60)[0] == 0, 60, f"the health of {name}", 0.2)
@@ -84,8 +86,10 @@ def test_services_of_the_compose_file_form_a_cluster_with_tls(stage, lan, contai
         match line.split("#")[0].split():
             case ["docker", "compose", "run", "--rm", name, *arguments]:
                 succeed(container(name, arguments)[1])
-            case ["docker", "compose", "up", "--wait"]:
+            case ["docker", "compose", "up", "--detach"]:
                 up()
+            case ["docker", "compose", "up", "--wait"]:
+                wait_until_healthy()
             case words:
                 succeed([word for word in words if word != "sudo"], cwd=stage.directory)
 

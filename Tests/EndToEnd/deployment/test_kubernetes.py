@@ -90,7 +90,7 @@ def lose_volumes(release, numbers):
     wait_for(lambda: [pod["status"]["phase"] for pod in release.pods().values()] == ["Running"] * 3, TIMEOUT, "new pods", 2)
 
 
-def test_install_is_the_only_command(prepared):
+def test_install_and_init_are_the_only_commands(prepared):
     prepared.install()
     assert prepared.status()["voters"] == 3
     assert "Succeeded" in prepared.follow("helm test")
@@ -106,6 +106,7 @@ def test_manifests_install_a_cluster(prepared):
     (file,) = prepared.folder.glob("*-manifests.yaml")
     file.write_text(file.read_text().replace("leasehold-system", prepared.namespace))
     prepared.follow("-manifests.yaml", {"|registry.example.com/leasehold|": f":[0-9.]*|localhost/leasehold:{prepared.tag}|"})
+    prepared.follow("leasehold init")
     assert len(prepared.ready_pods()) == 3
     prepared.wait_until_settled(3)
 
@@ -248,6 +249,6 @@ def test_reinstallation_finds_the_cluster_in_the_volumes(release):
     before = release.status()
     release.shell("helm uninstall leasehold")
     wait_for(lambda: not release.pods(), TIMEOUT, "the end of the pods", 5)
-    release.install()
+    release.install(founds=False)
     after = release.wait_until_settled(3)
     assert (after["cluster"], identities(after)) == (before["cluster"], identities(before))

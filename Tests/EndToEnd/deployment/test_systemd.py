@@ -144,6 +144,7 @@ def machines(boot, deb, operator):
         configure(machine, block(PAGE, "nodes ="))
         # This returns on the first machine, although the others have not started yet.
         machine.shell(block(PAGE, "systemctl enable"))
+    assert "founded cluster" in machines[1].shell(block(PAGE, "leasehold init"))
     for machine in machines:
         wait_until_ready(machine)
     operator.shell(block(PAGE, "status --check"))

@@ -56,6 +56,7 @@ class DeclaredCluster(Cluster):
         status, _, error = processes.run([self.binary, "cert", "create", self.certificates, "--nodes", self.endpoints], 60)
         assert status == 0, error
         self.identity = f"{self.certificates}/admin-admin"
+        self.is_founded = False
         self.declare(1, 2, 3)
 
     def declare(self, *numbers):
@@ -66,11 +67,18 @@ class DeclaredCluster(Cluster):
         endpoints = ",".join(node.client_address for node in self.declared)
         self.line = CommandLine(self.binary, endpoints, LEASE_TLS=self.identity)
 
+    def init(self):
+        """Runs `leasehold init`, and returns its result."""
+        self.is_founded = True
+        return self.line.value(None, "init", seconds=60)
+
     def start(self, **other):
-        """Starts the declared nodes that are stopped, and waits until they are the voters."""
+        """Starts the declared nodes that are stopped, founds the cluster once, and waits until they are the voters."""
         for node in self.declared:
             if not node.is_running:
                 node.start(**other)
+        if not self.is_founded:
+            self.init()
         return self.settle()
 
     def report(self):

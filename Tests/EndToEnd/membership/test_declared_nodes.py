@@ -20,7 +20,7 @@ def ids(report):
     return [node["id"] for node in report["nodes"]]
 
 
-def test_bootstrap_waits_for_all_nodes_and_equal_lists(declared):
+def test_init_needs_all_nodes_and_equal_lists(declared):
     first, second, third = declared.declared
     first.start()
     second.start()
@@ -29,8 +29,13 @@ def test_bootstrap_waits_for_all_nodes_and_equal_lists(declared):
     third.declare(2, 3, 4)
     third.start()
     first.await_log(f"{third.peer_address} has another list")
+    refusal = declared.line.failure(69, "not_ready", "init", "--endpoints", first.client_address, "--timeout", "2s")
+    assert f"{third.peer_address} has another list" in refusal["message"]
     assert not any(" bootstrapped " in node.said() for node in declared.running)
     third.declare(1, 2, 3)
+    # The command that has failed is not stored.
+    first.await_log("run leasehold init once")
+    assert declared.init()["founded"]
     assert ids(declared.settle()) == [1, 2, 3]
     assert "3 nodes declared, 3 voters; tolerates 1 failure\nautomation idle" in declared.line.table("status")
 
@@ -216,6 +221,6 @@ def test_name_and_ports_have_defaults(stage):
     with open(node.log, "wb") as log:
         process = processes.start([stage.binary, "serve", "--nodes", node.client_address, "--data", node.data], stderr=log)
     node.process = process
-    node.await_log(" bootstrapped ")
+    assert processes.run([stage.binary, "init", "--nodes", node.client_address], 60)[0] == 0
     status, output, _ = processes.run(["curl", "-sf", f"http://{node.http_address}/livez"], 30)
     assert status == 0, output

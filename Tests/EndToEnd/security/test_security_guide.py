@@ -43,7 +43,7 @@ def block(command):
 
 def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
     """A folder stands for each machine."""
-    create, copy, serve = (line.split("#")[0].strip() for line in block("cert create").splitlines())
+    create, copy, serve, init = (line.split("#")[0].strip() for line in block("cert create").splitlines())
     cluster = DeclaredCluster(stage, machines=3)
     hosts = {f"{letter}.example": node.host for letter, node in zip("abc", cluster.declared)}
     shell(stage, create.replace(",".join(hosts), ",".join(hosts.values())))
@@ -56,6 +56,7 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
         found = re.fullmatch(rf"leasehold serve --nodes {','.join(hosts)} --tls (\S+)", serve)
         assert found, f"unexpected command that starts a node: {serve}"
         node.start(tls=machine + found[1])
+    shell(stage, init.replace(",".join(hosts), cluster.endpoints))
     cluster.ready()
     script = "".join(block(command) for command in ("export LEASE_TLS", "rights set", "token create", "--bearer-token-file"))
     shell(stage, script, LEASE_ENDPOINTS=cluster.endpoints)

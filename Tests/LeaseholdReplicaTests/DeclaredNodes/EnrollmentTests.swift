@@ -34,14 +34,14 @@ struct EnrollmentTests {
 
     @Test func bootstrapNeedsEveryNodeEmptyWithTheSameList() {
         let scene = DeclaredScene(list: "abc")
-        #expect(decide(scene) == .bootstrap)
-        var (silent, different, expecting) = (scene, scene, scene)
+        #expect(decide(scene) == .awaitInitialization)
+        var (silent, different, witness) = (scene, scene, scene)
         silent["c"] = nil
         different["c"]?.declared = ["a", "c", "d"]
-        expecting["c"]?.mayBootstrap = false
+        witness["c"]?.seenCluster = DeclaredScene.cluster
         #expect(waits(decide(silent), for: "c does not answer"))
         #expect(waits(decide(different), for: "c has another list"))
-        #expect(waits(decide(expecting), for: "existing cluster"))
+        #expect(waits(decide(witness), for: "which c has seen"))
         #expect(waits(decide(scene, expecting: DeclaredScene.cluster), for: "--expect-cluster"))
         #expect(waits(decide(DeclaredScene(list: "bcd")), for: "not in this node's list"))
     }

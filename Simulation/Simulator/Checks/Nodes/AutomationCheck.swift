@@ -5,7 +5,7 @@ import Raft
 
 /// Checks what declared nodes do by themselves (properties 43 to 45), by what really happens to their machines.
 struct AutomationCheck {
-    private var cluster: ClusterID?
+    private(set) var cluster: ClusterID?
     /// The index of the node that has created the first entry.
     private(set) var creator = 0
     /// When each directory was last a ready voter. Never iterated.
@@ -29,10 +29,11 @@ struct AutomationCheck {
         world.findings.countEvaluation(of: 43)
         if let cluster, cluster != own {
             world.violate(
-                43, by: node.label, "belongs to cluster \(own)", "its list names a node of cluster \(cluster)")
+                43, by: node.label, "belongs to cluster \(own)", "cluster \(cluster) was founded before")
         }
         if cluster == nil { creator = node.processIndex }
         cluster = own
+        node.declared.knowsClusterSince = node.declared.knowsClusterSince ?? world.now
         if node.reading(at: world.now).monotonic < replica.readyUntil { readyAt[node.id] = world.now }
         if replica.isLeader, before != .none, before != after { checkChange(from: before, to: after, by: node, world) }
         if replica.marks.contains(.stopWaitEnded), safeExits[node.processIndex] != node.startCount {

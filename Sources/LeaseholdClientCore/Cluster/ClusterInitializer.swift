@@ -1,0 +1,73 @@
+package import LeaseholdBase
+package import LeaseholdWire
+
+/// The decisions of one run of `leasehold init`.
+///
+/// The driver works in rounds. It sends ``request`` to all ``endpoints``, and reports the responses together.
+package struct ClusterInitializer: Sendable {
+    package enum Outcome: Hashable, Sendable {
+        /// This run has founded the cluster, and it has a leader.
+        case founded(ClusterID)
+        case exists(ClusterID, isReady: Bool)
+        /// A node has seen a cluster, of which no declared node answers.
+        case seen(ClusterID, by: String)
+        /// The endpoints belong to several clusters, or would found several.
+        case ambiguous
+        /// No cluster was founded, for this reason. Nil if no node has answered.
+        case notFounded(String?)
+        /// A cluster may have been founded. Another run finds it, or founds it.
+        case unknown
+    }
+
+    /// The time between two rounds.
+    package static var retryInterval: Nanoseconds { .milliseconds(50) }
+    /// How long a round waits for responses. A ticket is valid for several rounds.
+    package static var roundTimeout: Nanoseconds { .seconds(3) }
+    private static var maxEndpoints: Int { 32 }
+
+    package private(set) var endpoints: [String]
+    package private(set) var request = InitializeRequest()
+    private var founded: ClusterID?
+    /// Whether a request with a ticket has had no clear response.
+    private var mayHaveFounded = false
+    private var obstacle: String?
+
+    package init(endpoints: [String]) { self.endpoints = endpoints }
+
+    /// The outcome if the driver gives up now.
+    package var outcomeAtTimeout: Outcome { mayHaveFounded ? .unknown : .notFounded(obstacle) }
+
+    /// Records the responses of a round.
+    /// - Returns: Nil if another round follows.
+    package mutating func record(_ responses: [InitializeResponse]) -> Outcome? {
+        let sent = request.ticket.take()
+        var (clusters, tickets) = ([ClusterID](), [InitializeRequest.Ticket]())
+        var (isReady, refusal, reason) = (false, Outcome?.none, String?.none)
+        for response in responses {
+            switch response {
+            case .exists(let cluster, let isNodeReady):
+                clusters.append(cluster)
+                isReady = isReady || isNodeReady
+            case .founding(let cluster): (founded, mayHaveFounded) = (cluster, true)
+            case .confirm(let ticket): tickets.append(ticket)
+            case .redirect(let address):
+                if !endpoints.contains(address), endpoints.count < Self.maxEndpoints { endpoints.append(address) }
+                obstacle = "the first declared node does not answer at \(address); run the command on its machine"
+            case .wait(let text): reason = text
+            case .seen(let cluster, let name): refusal = .seen(cluster, by: name)
+            }
+        }
+        if sent != nil, responses.count < endpoints.count { mayHaveFounded = true }
+        obstacle = reason ?? (tickets.isEmpty ? obstacle : "not all declared nodes have confirmed that they are empty")
+        if let cluster = founded ?? clusters.first {
+            guard clusters.allSatisfy({ $0 == cluster }) else { return .ambiguous }
+            guard founded != nil else { return .exists(cluster, isReady: isReady) }
+            // One run acts once, even if a crash undoes the first entry.
+            return isReady ? .founded(cluster) : nil
+        }
+        if let refusal { return refusal }
+        guard tickets.allSatisfy({ $0.process == tickets[0].process }) else { return .ambiguous }
+        request.ticket = tickets.first
+        return nil
+    }
+}

@@ -1,0 +1,111 @@
+internal import CommandLineToolkit
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReplica
+internal import LeaseholdSystem
+
+extension Subcommand {
+    static let initialize = Subcommand(
+        name: "init",
+        flags: [
+            .value("endpoints", "A,B,C", "client addresses of the nodes (default: --nodes, or LEASE_ENDPOINTS)"),
+            .value("config", "FILE", "on a node: take nodes and tls from its file (default LEASE_CONFIG)"),
+            .value("nodes", "A,B,C", "the names of the nodes, as for leasehold serve"),
+            .value("timeout", "TIME", "give up after this long (default 30s)"), .tls,
+        ],
+        summary: "Found a new cluster, once its empty nodes run.",
+        details: """
+            Run this once, by hand. All declared nodes must answer, be empty and have the same list. The command waits for
+            that, and then for the first leader. Nodes that you add later join by themselves.
+
+            Never run it from a service, a hook or a provisioning script. If all volumes are lost or not mounted, it founds
+            a second cluster, which grants leases that old holders still have. Restore a backup instead.
+
+            With TLS, use the certificate of an administrator, or run the command on a node with that node's --config.
+
+            If the cluster exists, the command changes nothing and exits with 0. So you can repeat an interrupted one. It
+            exits with 78 if an empty node has seen a cluster that does not answer now.
+            """,
+        prerequisite: "while the nodes run",
+        example: "leasehold init --endpoints 127.0.0.1:7401"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let endpoints =
+            if arguments.text("endpoints") == nil, let nodes = arguments.text("nodes") {
+                try NodeName.parseList(nodes).list.nodes.compactMap { Endpoint($0.clientAddress) }
+            } else { try arguments.endpoints() }
+        let credentials: DialCredentials?
+        do throws(TLSError) { credentials = try .ofEnvironment() } catch { throw CommandError(error) }
+        let result = try initializeCluster(
+            at: endpoints, credentials: credentials, within: try arguments.duration("timeout") ?? .seconds(30))
+        try arguments.output.write(result.json, done: result.isNew ? result.summary : "") { result.summary + "\n" }
+        return 0
+    }
+}
+
+/// The cluster that `leasehold init` has founded or found.
+struct InitializedCluster {
+    let id: ClusterID
+    let isNew: Bool
+    let isReady: Bool
+
+    var json: JSON {
+        .object([("cluster", .string(id.description)), ("founded", .bool(isNew)), ("ready", .bool(isReady))])
+    }
+
+    var summary: String {
+        guard !isNew else { return "founded cluster \(id)" }
+        let advice = isReady ? "" : ". No node that answered is ready: see leasehold status"
+        return "cluster \(id) already exists; nothing was changed\(advice)"
+    }
+}
+
+/// Founds a cluster of the empty nodes behind these endpoints, unless it exists. Waits for nodes that are starting.
+/// - Parameter credentials: Those of an administrator or of a declared node. Nil: no TLS.
+func initializeCluster(
+    at endpoints: [Endpoint], credentials: DialCredentials?, within timeout: Nanoseconds
+) throws(CommandError) -> InitializedCluster {
+    var initializer = ClusterInitializer(endpoints: endpoints.map(\.description))
+    switch try initializer.run(credentials: credentials, until: SystemClocks.monotonic + timeout) {
+    case .founded(let id): return InitializedCluster(id: id, isNew: true, isReady: true)
+    case .exists(let id, let isReady): return InitializedCluster(id: id, isNew: false, isReady: isReady)
+    case .seen(let id, let name):
+        throw CommandError(
+            .wrongIdentity,
+            "no cluster was founded: \(name) has seen cluster \(id), which may still grant leases. Start its nodes and "
+                + "add one of them to the list, or restore a backup. To start afresh, stop all its nodes and holders, "
+                + "empty the data directories of all nodes, start them, and repeat this command")
+    case .ambiguous:
+        throw CommandError(
+            .wrongIdentity, "the endpoints belong to different clusters or lists of nodes; give those of one cluster")
+    case .notFounded(let reason?):
+        throw CommandError(.notReady, "no cluster was founded: \(reason). Correct that, and repeat this command")
+    case .notFounded(nil):
+        let list = initializer.endpoints.joined(separator: ", ")
+        throw CommandError(.unreachable, "no cluster was founded: no node answers at \(list); start the nodes first")
+    case .unknown:
+        throw CommandError(
+            .outcomeUnknown,
+            "the cluster may have been founded, but no node is ready after \(formatDuration(timeout)); check that all "
+                + "nodes run, and repeat this command")
+    }
+}
+
+extension ClusterInitializer {
+    fileprivate mutating func run(
+        credentials: DialCredentials?, until deadline: MonotonicTime
+    ) throws(CommandError) -> Outcome {
+        while SystemClocks.monotonic < deadline {
+            var identityError: CommandError?
+            do throws(SystemError) {
+                let probe = try ClusterProbe.ask(
+                    .initialize(request), at: endpoints.compactMap { Endpoint($0) },
+                    within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), credentials: credentials)
+                if let outcome = record(probe.initializeResponses) { return outcome }
+                identityError = probe.identityError
+            } catch { throw CommandError(error) }
+            if let identityError, outcomeAtTimeout != .unknown { throw identityError }
+            SystemClocks.sleep(Self.retryInterval)
+        }
+        return outcomeAtTimeout
+    }
+}

@@ -1,0 +1,96 @@
+import LeaseholdBase
+import LeaseholdPeerWire
+import LeaseholdWire
+import Testing
+
+@testable import LeaseholdReplica
+
+/// What a node answers to `leasehold init`.
+struct InitializationTests {
+    private static let own = DeclaredNode(peerAddress: "a", clientAddress: "client-a")
+    private let scene = DeclaredScene(list: "abc")
+
+    private func ticket(at offset: Nanoseconds = .zero) -> InitializeRequest.Ticket {
+        InitializeRequest.Ticket(process: scene.own.process, issuedAt: DeclaredScene.now + offset)
+    }
+
+    /// Nil if the node founds the cluster.
+    private func respond(
+        _ scene: DeclaredScene, _ ticket: InitializeRequest.Ticket?, after delay: Nanoseconds = .zero
+    ) -> InitializeResponse? {
+        Enrollment(
+            declaration: Declaration(own: Self.own, list: scene.list), expectedCluster: nil, own: scene.own,
+            leaderless: .zero, discovery: scene.discovery, now: DeclaredScene.now + delay
+        ).response(to: InitializeRequest(ticket: ticket))
+    }
+
+    @Test func foundingNeedsACurrentTicketOfThisProcess() {
+        #expect(respond(scene, ticket()) == nil)
+        var foreign = ticket()
+        foreign.process = Incarnation(5)
+        for invalid in [nil, foreign, ticket(at: .seconds(-11)), ticket(at: .seconds(1))] {
+            #expect(respond(scene, invalid) == .confirm(ticket()))
+        }
+    }
+
+    @Test func foundingNeedsRecentAgreementAfterTheTicket() {
+        let later = ticket(at: .milliseconds(1))
+        #expect(respond(scene, later, after: .seconds(1)) == .confirm(later))
+        #expect(respond(scene, ticket(), after: .seconds(3)) == .confirm(ticket()))
+        var stopping = scene
+        stopping["c"]?.mayBootstrap = false
+        #expect(respond(stopping, ticket()) == .confirm(ticket()))
+    }
+
+    @Test func ticketOverridesNoCondition() {
+        var (silent, witness, member) = (scene, scene, scene)
+        silent["c"] = nil
+        witness["c"]?.seenCluster = DeclaredScene.cluster
+        member["c"] = DeclaredScene(list: "abc", voters: "abc")["c"]
+        #expect(respond(silent, ticket()) == .wait("leasehold init needs every declared node empty: c does not answer"))
+        #expect(respond(witness, ticket()) == .seen(DeclaredScene.cluster, by: "c"))
+        #expect(respond(member, ticket()) == .exists(DeclaredScene.cluster, isReady: true))
+        #expect(respond(DeclaredScene(list: "0ab"), ticket()) == .redirect(clientAddress: "client-0"))
+    }
+
+    @Test(arguments: [
+        ("admin/ana", true), ("node", true), ("node/b.example", true), ("node/d.example", false), ("node/1", false),
+        ("client/worker", false), ("", false),
+    ])
+    func withTLSOnlyAdministratorsAndDeclaredNodesFound(name: String, isAllowed: Bool) throws {
+        let nodes = ["a", "b"].map { DeclaredNode(peerAddress: "\($0).example:7501", clientAddress: $0) }
+        let declaration = Declaration(own: nodes[0], list: try #require(NodeList(nodes)))
+        let automation = Automation(declaration, ReplicaConfiguration(declaration), process: Incarnation(1), now: .zero)
+        #expect(automation.allowsInitialization(by: Principal(name) ?? .anonymous, usesTLS: true) == isAllowed)
+    }
+
+    private func confirm(at node: inout SingleNode) -> InitializeResponse {
+        let response = node.replica.initialize(InitializeRequest(), now: node.now)
+        guard case .confirm(let ticket) = response else { return response }
+        defer { node.runTurn() }
+        return node.replica.initialize(InitializeRequest(ticket: ticket), now: node.now)
+    }
+
+    @Test func interruptedFoundingIsNotReportedAndCanBeRepeated() throws {
+        let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
+        var node = try SingleNode { $0.declaration = declaration }
+        node.isDiskWorking = false
+        let response = confirm(at: &node)
+        #expect(response == .founding(node.replica.cluster))
+        let report = try #require(node.replica.automation).value.ownReport(node.replica.automationContext(at: node.now))
+        #expect(report.cluster == .uninitialized && !report.mayBootstrap)
+
+        node = try SingleNode(on: node.disk) { $0.declaration = declaration }
+        #expect(!node.replica.isInitialized)
+        let responses = [confirm(at: &node), confirm(at: &node)]
+        let isReady = node.now.monotonic < node.replica.readyUntil
+        #expect(responses == [.founding(node.replica.cluster), .exists(node.replica.cluster, isReady: isReady)])
+    }
+
+    @Test func unsetClockFoundsNoCluster() throws {
+        let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
+        var node = try SingleNode { ($0.declaration, $0.hasSmallTokens) = (declaration, false) }
+        let response = confirm(at: &node)
+        #expect("\(response)".contains("has never been set") && !node.replica.isInitialized)
+    }
+}

@@ -40,8 +40,6 @@ package struct ReplicaConfiguration: Sendable {
     /// Whether a new cluster begins at index 1, and not at an index from the wall clock. It then reuses the tokens of
     /// earlier clusters, so this is for development and tests.
     package var hasSmallTokens = false
-    /// The only cluster that this node may belong to. If set, the node never bootstraps a new one.
-    package var expectedCluster: ClusterID?
     /// The process ID, shown in status responses.
     package var processID: Int32 = 0
     /// The version of the program, shown in status responses.

@@ -66,19 +66,6 @@ struct ReinstallTests {
         #expect(node.logged.contains { $0.event == "bootstrap_refused" && $0.message.contains("1970-01-01") })
     }
 
-    @Test func expectedClusterRefusesOtherAndEmptyDirectories() throws {
-        let node = try install(at: Self.installedAt)
-        let cluster = node.replica.cluster
-        let restarted = try SingleNode(on: node.disk) { $0.expectedCluster = cluster }
-        #expect(restarted.replica.isLeader)
-        for (disk, expected) in [(node.disk, ClusterID(high: 1, low: 1)), (SimulatedDisk(), cluster)] {
-            let error = #expect(throws: JournalError.self) {
-                try SingleNode(on: disk) { $0.expectedCluster = expected }
-            }
-            #expect(error?.code == "wrong_identity")
-        }
-    }
-
     @Test func watchPositionOfAnEarlierClusterNeedsAResync() throws {
         let node = try install(at: Self.installedAt)
         let first = node.replica.raft.log.index(after: .zero)

@@ -18,8 +18,6 @@ struct ClusterJoiner: Sendable {
     let advertised: Endpoint
     /// The cluster's endpoints from the command line.
     let cluster: [Endpoint]
-    /// The only cluster that may be asked to add the node, if any.
-    let expectedCluster: ClusterID?
     /// Receives the addresses of other nodes.
     let knownPeers: KnownPeers
 
@@ -53,14 +51,7 @@ struct ClusterJoiner: Sendable {
                         cluster: status.cluster, node: status.identity.node, incarnation: status.identity.incarnation,
                         peerAddress: status.peerAddress)
                 })
-            if let expectedCluster,
-                let other = found.first(where: { $0.cluster != .uninitialized && $0.cluster != expectedCluster })
-            {
-                log(
-                    .error,
-                    "the node at \(other.clientAddress) belongs to cluster \(other.cluster), not to \(expectedCluster); "
-                        + "check --join and --expect-cluster")
-            } else if found.contains(where: { $0.leader != nil }) {
+            if found.contains(where: { $0.leader != nil }) {
                 do throws(CommandError) {
                     var session = try ClientSession(endpoints, Self.timeout)
                     _ = try NodeAdmission.admit(

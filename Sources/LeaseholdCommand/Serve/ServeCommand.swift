@@ -20,7 +20,6 @@ extension Subcommand {
             .httpDirect, .httpTLS,
             .value("cluster", "1=PEER/CLIENT,2=…", "with --id: all nodes of a new cluster, including this one"),
             .value("join", "ADDRESS", "instead of --cluster: join the cluster with this client address"),
-            .value("expect-cluster", "ID", "belong only to the cluster with this ID, and never bootstrap a new one"),
             .boolean("small-tokens", "for tests: a new cluster counts from 1, and reuses the tokens of earlier ones"),
             .value("advertise-client", "ADDRESS", "with --join: the address to tell clients (default --listen-client)"),
             .value("advertise-peer", "ADDRESS", "with --join: the address to tell other nodes (default --listen-peer)"),
@@ -53,9 +52,7 @@ extension Subcommand {
             The command line takes precedence over the environment, and the environment over the file.
 
             The first token of a new cluster comes from the wall clock of the node with the lowest ID, so that it is above
-            the tokens of earlier clusters. That node waits while its clock is before 2020 or after 2106. Once the cluster
-            runs, add --expect-cluster with the ID from leasehold status. If all volumes are lost, the nodes then wait or
-            exit, instead of granting leases that old holders still have.
+            the tokens of earlier clusters. No cluster is founded while that clock is before 2020 or after 2106.
 
             With --id instead of --nodes, operators change the members. The cluster begins when every node in --cluster has
             been started with an empty directory. Later, the list only helps to find nodes that have moved. To add a node,
@@ -110,7 +107,7 @@ extension Subcommand {
             configuration.knownPeers = knownPeers
             let joining = ClusterJoiner(
                 clientEndpoint: configuration.clientEndpoint, advertised: own.client, cluster: cluster,
-                expectedCluster: configuration.replica.expectedCluster, knownPeers: knownPeers)
+                knownPeers: knownPeers)
             try joining.start()
         }
         var httpThread: HTTPThread?
@@ -144,14 +141,6 @@ extension Subcommand {
             }
         replica.joinsExistingCluster = arguments.text("join") != nil
         replica.hasSmallTokens = arguments.has("small-tokens")
-        if let text = arguments.text("expect-cluster") {
-            guard let cluster = ClusterID(parsing: text) else {
-                throw CommandError(
-                    .usage,
-                    "--expect-cluster takes the 32 hexadecimal digits that leasehold status shows, not '\(text)'")
-            }
-            replica.expectedCluster = cluster
-        }
         replica.processID = CurrentProcess.id
         (replica.version, replica.knownLevel) = (Dispatcher.programVersion, Dispatcher.knownLevel)
         replica.setElectionTiming(try timing(arguments))

@@ -15,7 +15,6 @@ extension Subcommand {
         flags: [
             .value("config", "FILE", "the configuration file of the node (default LEASE_CONFIG)"), .nodes, .nodeName,
             .boolean("force", "with --nodes: restore although a declared node has a leader"),
-            .value("expect-cluster", "ID", "restore only a backup of the cluster with this ID"),
             .value("data", "DIR", "the node's data directory; with --id it must be empty or not exist"),
             .value("id", "N", "without --nodes: the ID of the new node; nodes that join need higher ones, so use 1"),
             .value("cluster", "N=PEER/CLIENT", "with --id: the addresses of the new node"),
@@ -73,8 +72,7 @@ extension Subcommand {
         for principal in arguments.texts("block") { rights.blocked.append(try parsePrincipal(principal)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
-            quarantine: try quarantine(arguments), rights: rights, isDeclared: declared != nil,
-            expectedCluster: arguments.text("expect-cluster"))
+            quarantine: try quarantine(arguments), rights: rights, isDeclared: declared != nil)
         let done = "\(directory) was created for node \(node.id) of the new cluster"
         try arguments.output.write(.object(restored.jsonFields), done: done) { restored.table }
         return 0
@@ -158,18 +156,11 @@ package struct RestoredNode {
     package init(
         _ path: String, as node: ListedNode, in directory: String, at clock: WallTime, quarantine: Nanoseconds,
         rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration(),
-        isDeclared: Bool = false, expectedCluster: String? = nil
+        isDeclared: Bool = false
     ) throws(CommandError) {
         self.isDeclared = isDeclared
         if !isDeclared { try Self.checkIsEmpty(directory) }
         backup = try BackupFile.read(path).backup
-        // The node would refuse to start.
-        if let expectedCluster, ClusterID(parsing: expectedCluster) != backup.header.cluster {
-            throw CommandError(
-                .wrongIdentity,
-                "\(path) was not restored: it is a backup of cluster \(backup.header.cluster), and --expect-cluster is "
-                    + "\(expectedCluster); use another backup, or correct that setting on all nodes")
-        }
         self.rights = rights
         let ruleCount = backup.machine.rights.rules.count
         guard ruleCount == 0 || rights.usesTLS || rights.dropsRules else {

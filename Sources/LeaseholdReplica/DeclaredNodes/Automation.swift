@@ -27,7 +27,6 @@ struct Automation: Sendable {
     private(set) var mayBootstrap = false
     /// The first cluster that this node has seen while its directory was empty.
     var seenCluster: ClusterID?
-    private let expectedCluster: ClusterID?
     /// The first entry of the cluster that this node founds, until it is durable.
     var firstEntry: BootstrapEntry?
     private(set) var stopWait: StopWait?
@@ -43,7 +42,6 @@ struct Automation: Sendable {
         self.process = process
         reportLifetime = AutomationTimes.reportLifetime(electionTimeout: configuration.electionTimeout)
         hasSmallTokens = configuration.hasSmallTokens
-        expectedCluster = configuration.expectedCluster
         discovery = Discovery(electionTimeout: configuration.electionTimeout)
         nextCheck = now
     }
@@ -95,7 +93,7 @@ struct Automation: Sendable {
 
     func enrollment(_ context: AutomationContext) -> Enrollment {
         Enrollment(
-            declaration: declaration, expectedCluster: expectedCluster, own: ownReport(context),
+            declaration: declaration, own: ownReport(context),
             leaderless: context.leaderless, discovery: discovery, now: context.now)
     }
 

@@ -24,7 +24,6 @@ struct Enrollment {
     }
 
     let declaration: Declaration
-    let expectedCluster: ClusterID?
     /// This node's own report.
     let own: NodeReport
     /// For how long this node has not heard from a leader.
@@ -63,7 +62,7 @@ struct Enrollment {
 
     /// Whether this node may take part in a bootstrap.
     var mayBootstrap: Bool {
-        own.cluster == .uninitialized && expectedCluster == nil && declaration.list.contains(own.peerAddress)
+        own.cluster == .uninitialized && declaration.list.contains(own.peerAddress)
             && nodeWithData == nil && own.seenCluster == .uninitialized
     }
 
@@ -71,8 +70,7 @@ struct Enrollment {
 
     private func decideAsEmpty() -> Decision {
         let reports = clusterReports
-        let acceptable = reports.filter(isExpected)
-        for report in acceptable {
+        for report in reports {
             if let entry = unsafe try? BootstrapEntry(payload: report.firstEntry.span.bytes),
                 entry.membership.clusterID == report.cluster,
                 entry.membership.member(own.identity.node)?.incarnation == own.identity.incarnation
@@ -80,22 +78,17 @@ struct Enrollment {
                 return .found(entry)
             }
         }
-        let working = Self.workingClusters(in: acceptable)
-        if working.count == 1 { return join(working[0], acceptable) }
+        let working = Self.workingClusters(in: reports)
+        if working.count == 1 { return join(working[0], reports) }
         if working.count > 1 {
             let ids = working.map(\.description).joined(separator: " and ")
             return .wait(
-                "the declared nodes belong to clusters \(ids); correct the list, or choose with --expect-cluster")
+                "the declared nodes belong to clusters \(ids); correct the list, or stop the wrong cluster")
         }
-        if let report = acceptable.first {
+        if let report = reports.first {
             return .wait(
                 "this node is empty, and waits for a leader of cluster \(report.cluster), to which \(report.peerAddress) "
                     + "belongs; \(Self.restoreAdvice)")
-        }
-        if let expectedCluster {
-            return .wait(
-                "this node is empty, no node of cluster \(expectedCluster) answers, and --expect-cluster forbids a "
-                    + "bootstrap; \(Self.restoreAdvice)")
         }
         if let other = nodeWithData {
             return .wait(
@@ -180,7 +173,7 @@ struct Enrollment {
         let reports = clusterReports
         let mayFollowRestore = leaderless >= AutomationTimes.restoreDelay
         let related = reports.filter {
-            $0.cluster == own.cluster || $0.membership?.predecessor == own.cluster && mayFollowRestore && isExpected($0)
+            $0.cluster == own.cluster || $0.membership?.predecessor == own.cluster && mayFollowRestore
         }
         let working = Self.workingClusters(in: related)
         if working.count == 1, working[0] != own.cluster { return join(working[0], related) }
@@ -203,11 +196,6 @@ struct Enrollment {
     }
 
     // MARK: Joining
-
-    private func isExpected(_ report: NodeReport) -> Bool {
-        guard let expectedCluster else { return true }
-        return report.cluster == expectedCluster || report.membership?.predecessor == expectedCluster
-    }
 
     /// The clusters with a leader. A restored one does not count while its predecessor works: that restore was a mistake.
     private static func workingClusters(in reports: [NodeReport]) -> [ClusterID] {

@@ -113,9 +113,6 @@ extension Peers {
         if hello.cluster != .uninitialized, context.cluster != .uninitialized, hello.cluster != context.cluster {
             return (.wrongCluster, "this node belongs to cluster \(context.cluster), not to \(hello.cluster)")
         }
-        if let expected = expectedCluster, hello.cluster != .uninitialized, hello.cluster != expected {
-            return (.wrongCluster, "this node expects cluster \(expected), not \(hello.cluster)")
-        }
         if hello.receiver.incarnation != .unknown, hello.receiver.incarnation != own.incarnation {
             return (.wrongNode, "another data directory of node \(own.node) was meant")
         }

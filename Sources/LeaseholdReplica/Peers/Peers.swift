@@ -50,7 +50,6 @@ struct Peers: Sendable {
     /// This node.
     let own: NodeIdentity
     let listed: [ListedNode]
-    let expectedCluster: ClusterID?
     /// The peer addresses in `--nodes`. Empty without that flag.
     var declaredNames: [String]
     /// The peer addresses of the members that declared nodes report, while this node's log lacks their membership.
@@ -93,8 +92,6 @@ struct Peers: Sendable {
         own = NodeIdentity(node: configuration.id, incarnation: incarnation)
         listed = configuration.listed
         declaredNames = configuration.declaration?.list.names ?? []
-        // A declared node has a cluster before it accepts any handshake.
-        expectedCluster = configuration.declaration == nil ? configuration.expectedCluster : nil
         driftPartsPerMillion = configuration.clockDriftPartsPerMillion
         electionTimeout = configuration.electionTimeout
         timeouts = LinkTimeouts(electionTimeout: configuration.electionTimeout)

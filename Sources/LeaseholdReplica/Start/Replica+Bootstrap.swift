@@ -53,17 +53,6 @@ extension Replica {
     mutating func advanceBootstrap(now: TimeReading) {
         logBootstrapDelay(now: now)
         stepBootstrap(.tick, now: now)
-        guard let expected = configuration.expectedCluster, bootstrap.existingCluster == nil, bootstrap.persist == nil,
-            bootstrap.process?.value.areAllDirectoriesEmpty == true
-        else { return }
-        let message = "no listed node has the data of cluster \(expected): \(Self.lostClusterAdvice)"
-        terminate(output.logWrongIdentity(message))
-    }
-
-    /// What an operator does if the data of the expected cluster is missing.
-    static var lostClusterAdvice: String {
-        "--expect-cluster forbids a bootstrap; check --data and its volume, restore a backup, or remove the flag to "
-            + "create a new cluster"
     }
 
     /// Handles that the bootstrap entry is durable.
@@ -156,11 +145,6 @@ extension Replica {
         guard let process = bootstrap.process?.value, stopState == .running, bootstrap.shouldLog(now: now.monotonic)
         else { return }
         if let existing = bootstrap.existingCluster { return logExistingCluster(existing) }
-        if let expected = configuration.expectedCluster {
-            return log(
-                .warning, "bootstrap_refused",
-                "the data directory is empty, and no node of cluster \(expected) answers: \(Self.lostClusterAdvice)")
-        }
         if let error = process.clockError(at: now.wall) {
             let problem = error == .unset ? "has never been set" : "would give tokens above 2^52"
             log(

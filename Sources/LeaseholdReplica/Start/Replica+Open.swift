@@ -30,14 +30,6 @@ extension Replica {
             (configuration.id, configuration.listed) = (owner.node, [own.listed(as: owner.node)])
         }
         if owner == nil {
-            // Nobody could give this node a cluster. The directory stays empty, so that a backup can be restored into it.
-            if let expected = configuration.expectedCluster, configuration.listed.count == 1,
-                !configuration.joinsExistingCluster, configuration.declaration == nil
-            {
-                throw .wrongIdentity(
-                    file: "the data directory", expected: "cluster \(expected): \(lostClusterAdvice)",
-                    found: "no cluster")
-            }
             let incarnation = Incarnation(max(1, random.next()))
             try JournalDirectory.initialize(
                 on: &disk, identity: DirectoryIdentity(node: configuration.id, incarnation: incarnation),
@@ -68,15 +60,6 @@ extension Replica {
 
     /// Refuses a data directory of another cluster.
     private mutating func checkCluster() throws(JournalError) {
-        // A declared node follows a restore. One without a log has checked its cluster when it applied.
-        let mayBeRestored =
-            automation != nil && (bootstrap.isJoining || raft.membership.predecessor == configuration.expectedCluster)
-        if let expected = configuration.expectedCluster, cluster != .uninitialized, cluster != expected, !mayBeRestored
-        {
-            throw .wrongIdentity(
-                file: "the data directory", expected: "cluster \(expected): check --data and --expect-cluster",
-                found: "cluster \(cluster)")
-        }
         if !bootstrap.isJoining, automation == nil,
             let relocated = raft.membership.relocatedNode(of: configuration.listed)
         {
@@ -146,7 +129,7 @@ extension Replica {
             process = Bootstrap(
                 configuration: BootstrapConfiguration(
                     id: configuration.id, incarnation: incarnation, listed: configuration.listed.map(\.member),
-                    hasSmallTokens: configuration.hasSmallTokens, expectedCluster: configuration.expectedCluster),
+                    hasSmallTokens: configuration.hasSmallTokens),
                 seed: self.random.next(), now: now)
         }
         bootstrap = BootstrapState(

@@ -76,9 +76,6 @@ public struct Bootstrap: Sendable {
     /// The nodes on the list that have not announced an empty directory yet.
     public var missingNodes: [NodeID] { observedNodes.filter { $0.confirmedEmptyAt == nil }.map(\.id) }
 
-    /// Whether every other node on the list has announced an empty directory at some time.
-    public var areAllDirectoriesEmpty: Bool { observedNodes.allSatisfy { $0.incarnation != .unknown } }
-
     /// Why this node cannot create the bootstrap entry at a time. Nil if it can, or if another node creates it.
     public func clockError(at time: WallTime) -> BootstrapClockError? {
         guard isCreator, !configuration.hasSmallTokens else { return nil }
@@ -86,7 +83,7 @@ public struct Bootstrap: Sendable {
     }
 
     private var isCreator: Bool {
-        stage == .discovering && nodeIDs.first == configuration.id && configuration.expectedCluster == nil
+        stage == .discovering && nodeIDs.first == configuration.id
     }
 
     /// Handles an event.
@@ -134,10 +131,8 @@ public struct Bootstrap: Sendable {
     }
 
     private func announce(to node: ObservedNode, into effects: inout [BootstrapEffect]) {
-        // Without the receiver's incarnation, an announcement cannot count for a new cluster. An existing one answers it.
-        let heard = configuration.expectedCluster == nil ? node.incarnation : .unknown
         let presence = BootstrapMessage.announcement(
-            listed: nodeIDs, incarnation: configuration.incarnation, heard: heard)
+            listed: nodeIDs, incarnation: configuration.incarnation, heard: node.incarnation)
         effects.append(.send(to: node.id, presence))
     }
 
@@ -164,7 +159,6 @@ public struct Bootstrap: Sendable {
     ) {
         guard let entry = unsafe try? BootstrapEntry(payload: payload.span.bytes) else { return }
         let membership = entry.membership
-        if let expected = configuration.expectedCluster, expected != membership.clusterID { return }
         guard let own = membership.member(configuration.id) else { return }
         guard own.incarnation == configuration.incarnation else {
             stage = .refused

@@ -108,20 +108,17 @@ public struct BootstrapConfiguration: Hashable, Sendable {
     /// Whether the log begins at index 1, and not at an index from the wall clock. Such a cluster reuses the tokens of
     /// earlier ones. Only the setting of the node with the lowest ID counts.
     public var hasSmallTokens: Bool
-    /// The only cluster that the node may belong to. If set, the node takes no part in creating a new one.
-    public var expectedCluster: ClusterID?
 
     /// Creates a configuration.
     public init(
         id: NodeID, incarnation: Incarnation, listed: [Member], interval: Nanoseconds = .milliseconds(100),
-        hasSmallTokens: Bool = false, expectedCluster: ClusterID? = nil
+        hasSmallTokens: Bool = false
     ) {
         self.id = id
         self.incarnation = incarnation
         self.listed = listed
         self.announcementInterval = interval
         self.hasSmallTokens = hasSmallTokens
-        self.expectedCluster = expectedCluster
     }
 }
 

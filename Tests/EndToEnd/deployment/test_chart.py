@@ -48,9 +48,7 @@ def test_chart_passes_lint():
     helm("lint", "--strict", CHART, "--set", EVERYTHING)
 
 
-@pytest.mark.parametrize(
-    "value", ["replicas=1", "replicas=4", "replicas=7", "replica=3", "expectCluster=abc", "tls.enabled=false"]
-)
+@pytest.mark.parametrize("value", ["replicas=1", "replicas=4", "replicas=7", "replica=3", "tls.enabled=false"])
 def test_schema_refuses(render, value):
     with pytest.raises(AssertionError, match="specifications of the schema"):
         render(value)

@@ -204,7 +204,6 @@ def test_cluster_returns_after_all_pods_are_deleted(release, holders, flags):
 
 @pytest.mark.parametrize("lost", [(1, 2), (0, 1, 2)], ids=["two", "all"])
 def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holders, lost):
-    release.follow("expectCluster")
     old = release.wait_until_settled(3)["cluster"]
     with release.administrator():
         release.follow("snapshot save leases.snapshot")

@@ -100,14 +100,6 @@ def configure(machine, line):
     path.write_text(text)
 
 
-def expect_cluster(machines, operator):
-    """Sets the ID of the running cluster for the next start of these machines. Returns it."""
-    cluster = operator.json("status")["cluster"]
-    for machine in machines:
-        configure(machine, re.sub(r"= \w+", f"= {cluster}", block(PAGE, "expect-cluster =")))
-    return cluster
-
-
 def lose_disk(machine):
     machine.shell(block(REPLACING_PAGE, "mv /var/lib/leasehold"))
 
@@ -158,7 +150,6 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
     for machine in machines:
         assert not re.search("certificate_|key_readable|few_descriptors", machine.journal("--priority=warning"))
 
-    expect_cluster(machines[:1], operator)
     configure(machines[0], block(PAGE, "backup-dir ="))
     with machines[0].path(CONFIGURATION).open("a") as file:
         file.write("backup-every = 2s\naudit = /var/log/leasehold/audit.jsonl\n")
@@ -202,11 +193,9 @@ def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machine
 
 
 def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
-    old = expect_cluster(machines, operator)
+    old = operator.json("status")["cluster"]
     token = int(operator.json("acquire before --ttl 1s")["token"])
     survivor = machines[0]
-    survivor.shell("systemctl restart leasehold")
-    wait_until_ready(survivor)
     for machine in machines[1:]:
         machine.shell("systemctl stop leasehold")
     for machine in machines[1:]:

@@ -142,7 +142,7 @@ def restore(declared, node, backup, *flags):
 
 
 def save_and_lose_two_disks(declared):
-    """Returns the backup, a token of the old cluster, and its ID. The empty nodes expect that cluster."""
+    """Returns the backup, a token of the old cluster, and its ID."""
     old = declared.start()["cluster"]
     token = int(declared.line.value(None, "acquire", "db/a", "--ttl", "1s")["token"])
     backup = f"{declared.directory}/backup"
@@ -150,7 +150,7 @@ def save_and_lose_two_disks(declared):
     for node in declared.declared[1:]:
         node.lose_disk()
     for node in declared.declared[1:]:
-        node.start(expect_cluster=old)
+        node.start()
     declared.nodes[2].await_log("operate/backup-and-restore.md")
     declared.nodes[3].await_log(" automation_waiting ")
     empty = f"{declared.nodes[2].client_address} is running with an empty data directory"
@@ -165,9 +165,6 @@ def test_restore_on_the_running_survivor(declared):
     survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
     declared.line.value(None, "snapshot", "save", backup, "--data", survivor.data, "--running", "--uncommitted")
     del declared.line.environment["LEASE_TLS"]
-    declared.line.failure(
-        78, "wrong_identity", "snapshot", "restore", backup, "--config", survivor.config, "--force", "--expect-cluster", "1" * 32
-    )
     restored = restore(declared, survivor, backup, "--force")
     declared.declare(1, 2, 3)
     assert declared.settle()["cluster"] == restored["cluster"] != old

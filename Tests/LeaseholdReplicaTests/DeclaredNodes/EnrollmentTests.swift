@@ -10,11 +10,11 @@ struct EnrollmentTests {
     private static let restored = ClusterID(high: 2, low: 2)
 
     private func decide(
-        _ scene: DeclaredScene, expecting expected: ClusterID? = nil, leaderless: Nanoseconds = .zero
+        _ scene: DeclaredScene, leaderless: Nanoseconds = .zero
     ) -> Enrollment.Decision {
         let declaration = Declaration(own: DeclaredNode(peerAddress: "a", clientAddress: "client-a"), list: scene.list)
         return Enrollment(
-            declaration: declaration, expectedCluster: expected, own: scene.own, leaderless: leaderless,
+            declaration: declaration, own: scene.own, leaderless: leaderless,
             discovery: scene.discovery, now: DeclaredScene.now
         ).decision
     }
@@ -42,7 +42,6 @@ struct EnrollmentTests {
         #expect(waits(decide(silent), for: "c does not answer"))
         #expect(waits(decide(different), for: "c has another list"))
         #expect(waits(decide(witness), for: "which c has seen"))
-        #expect(waits(decide(scene, expecting: DeclaredScene.cluster), for: "--expect-cluster"))
         #expect(waits(decide(DeclaredScene(list: "bcd")), for: "not in this node's list"))
     }
 
@@ -55,7 +54,7 @@ struct EnrollmentTests {
             id: NodeID(1), peerAddress: "a", clientAddress: "a", incarnation: scene.own.identity.incarnation)
         let forged = Membership(clusterID: DeclaredScene.cluster, members: [victim], voters: [victim.id]) ?? .none
         scene["d"]?.firstEntry = BootstrapEntry(forged).payload
-        #expect(waits(decide(scene, expecting: DeclaredScene.cluster), for: "--expect-cluster"))
+        #expect(waits(decide(scene), for: "d declares this node"))
     }
 
     @Test func emptyNodeWaitsWithoutAMajority() {
@@ -95,7 +94,6 @@ struct EnrollmentTests {
         scene["c"] = nil
         #expect(decide(scene, leaderless: .seconds(29)) == .stay)
         #expect(decide(scene, leaderless: .seconds(30)) == .apply(to: Self.restored))
-        #expect(decide(scene, expecting: DeclaredScene.cluster, leaderless: .seconds(30)) == .apply(to: Self.restored))
         scene["b"]?.membership?.predecessor = nil
         #expect(decide(scene, leaderless: .seconds(30)) == .stay, "an unrelated cluster")
     }
@@ -107,6 +105,5 @@ struct EnrollmentTests {
         #expect(decide(scene) == .apply(to: DeclaredScene.cluster))
         scene["b"]?.membership?.predecessor = nil
         #expect(waits(decide(scene), for: "belong to clusters"))
-        #expect(decide(scene, expecting: Self.restored) == .apply(to: Self.restored))
     }
 }

@@ -19,7 +19,7 @@ struct InitializationTests {
         _ scene: DeclaredScene, _ ticket: InitializeRequest.Ticket?, after delay: Nanoseconds = .zero
     ) -> InitializeResponse? {
         Enrollment(
-            declaration: Declaration(own: Self.own, list: scene.list), expectedCluster: nil, own: scene.own,
+            declaration: Declaration(own: Self.own, list: scene.list), own: scene.own,
             leaderless: .zero, discovery: scene.discovery, now: DeclaredScene.now + delay
         ).response(to: InitializeRequest(ticket: ticket))
     }

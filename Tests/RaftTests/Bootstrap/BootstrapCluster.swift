@@ -28,7 +28,6 @@ final class BootstrapCluster {
     var loss: UInt64 = 0
     /// What the wall clock of a node shows at time zero.
     var wallSeconds: [NodeID: UInt64] = [:]
-    var expectedClusters: [NodeID: ClusterID] = [:]
     var hasSmallTokens = false
     /// After how many effects a node crashes, possibly in the middle of a step.
     var effectsUntilCrash: [NodeID: Int] = [:]
@@ -54,7 +53,7 @@ final class BootstrapCluster {
         if node.stored != nil { return }
         let configuration = BootstrapConfiguration(
             id: id, incarnation: node.incarnation, listed: members(listed ?? ids.map(\.rawValue)),
-            hasSmallTokens: hasSmallTokens, expectedCluster: expectedClusters[id])
+            hasSmallTokens: hasSmallTokens)
         nodes[id]?.bootstrap = Bootstrap(configuration: configuration, seed: random.next(), now: now)
     }
 

@@ -50,26 +50,6 @@ struct FirstIndexTests {
         #expect(cluster.ids.allSatisfy { cluster.nodes[$0]?.completed != nil })
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64]) func oneNodeThatExpectsAClusterPreventsTheBootstrap(id: UInt64) {
-        let cluster = BootstrapCluster(3, seed: 1)
-        cluster.expectedClusters[NodeID(id)] = ClusterID(high: 1, low: 1)
-        cluster.startAll()
-        cluster.run(3_000)
-        #expect(cluster.clusters.isEmpty)
-        #expect(cluster.nodes[NodeID(id)]?.bootstrap?.areAllDirectoriesEmpty == true)
-    }
-
-    @Test(arguments: [true, false]) func nodeAcceptsOnlyTheEntryOfTheExpectedCluster(isExpected: Bool) throws {
-        let configuration = BootstrapConfiguration(
-            id: NodeID(2), incarnation: incarnation(2), listed: members([1, 2, 3]),
-            expectedCluster: isExpected ? entry.membership.clusterID : ClusterID(high: 9, low: 9))
-        var bootstrap = try #require(Bootstrap(configuration: configuration, seed: 1, now: at(milliseconds: 0)))
-        var effects: [BootstrapEffect] = []
-        bootstrap.step(
-            .received(from: NodeID(1), .initialized(payload: entry.payload)), now: at(milliseconds: 1), into: &effects)
-        #expect(effects == (isExpected ? [.store(entry)] : []))
-    }
-
     @Test(arguments: [0, 1 << 52 + 1, .max] as [UInt64])
     func entryWithAnImpossibleIndexIsRefused(index: UInt64) {
         let payload = BootstrapEntry(entry.membership, index: LogIndex(index)).payload

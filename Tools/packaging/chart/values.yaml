@@ -10,9 +10,6 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# The ID from `leasehold status`. Once it is set, nodes that have lost all their volumes create no second cluster.
-expectCluster: ""
-
 tls:
   # The Secret with ca.crt, tls.crt and tls.key for any node. Default: the name of the StatefulSet, followed by -tls.
   secretName: ""

@@ -43,9 +43,6 @@ spec:
             - {name: LEASE_TLS, value: /tls}
             - {name: LEASE_ENDPOINTS, value: "127.0.0.1:7401"}
             - {name: LEASE_STOP_WAIT, value: {{ .Values.stopWaitSeconds }}s}
-            {{- with .Values.expectCluster }}
-            - {name: LEASE_EXPECT_CLUSTER, value: {{ . | quote }}}
-            {{- end }}
             {{- if $backups.enabled }}
             - {name: LEASE_BACKUP_DIR, value: /backups}
             - {name: LEASE_BACKUP_EVERY, value: {{ $backups.every | quote }}}

@@ -47,7 +47,8 @@ extension SimulatedClient {
         world.upgrade.nextAttemptAt = world.now + 4_000_000_000
         let level = world.knownLevel
         // A leader may not have noticed yet that a node was rolled back. Only the operator can know that.
-        let allowedOlder = world.upgrade.rollbacks == 0 ? 1 : 0
+        // Nor does a leader check the program of a node that is no member.
+        let allowedOlder = world.upgrade.rollbacks == 0 && !world.plan.hasChangingVoters ? 1 : 0
         guard level > world.checks.claims.level, world.nodes.count(where: { $0.knownLevel < level }) <= allowedOlder
         else { return }
         raiseLevel(to: level, world)

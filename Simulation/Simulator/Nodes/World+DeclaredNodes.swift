@@ -85,6 +85,11 @@ extension World {
         for node in nodes {
             let own = lacksMember && list.contains(node.processIndex) ? Array(nodes.indices) : list
             if node.declared.list != own { declare(own, on: node) }
+            // The founders may have had a newer program than a machine that has not restarted since.
+            if plan.upgrade != nil, node.isUp, !isMember(node), node.knownLevel < checks.claims.level {
+                crash(node, losingPower: false)
+                start(node)
+            }
         }
         if !hasVoters(list) { schedule(after: .seconds(5)) { [unowned self] in declareEverywhere(list) } }
     }

@@ -36,6 +36,12 @@ package struct DeclaredPlan: Codable, Hashable, Sendable {
     /// Creates a plan in which all nodes have the same list.
     package init(list: [Int], nodes: Int) { (lists, finalList) = (Array(repeating: list, count: nodes), list) }
 
+    /// Whether all machines are always declared, and keep their disks. The members and their IDs then never change.
+    var isFixed: Bool {
+        changes.isEmpty && diskLosses.isEmpty && finalList.count == lists.count
+            && lists.allSatisfy { $0.count == lists.count }
+    }
+
     func validationError(nodes: Int) -> String? {
         guard lists.count == nodes else { return "there must be one list for each node" }
         for list in lists + changes.map(\.list) + [finalList]
@@ -49,6 +55,17 @@ package struct DeclaredPlan: Codable, Hashable, Sendable {
 }
 
 extension Plan {
+    /// Gives all nodes the same list, unless the plan needs explicit IDs. These test Raft without the automation:
+    /// operators change the members, or a node returns under its ID with an empty directory or another address.
+    mutating func declareAllNodes() {
+        guard declared == nil, members == nil, founders == nil else { return }
+        let explicitKinds: [FaultKind] = [.wipe, .deletedDirectory, .relocation]
+        if faults.contains(where: { explicitKinds.contains($0.kind) }), choices.below(3, .plan, 134) == 0 { return }
+        rules.removeAll { explicitKinds.contains($0.kind) }
+        faults.removeAll { explicitKinds.contains($0.kind) }
+        declared = DeclaredPlan(list: Array(0..<nodes), nodes: nodes)
+    }
+
     /// Five machines, of which three to five are declared at a time.
     ///
     /// The nodes of the first list agree on it within four seconds.

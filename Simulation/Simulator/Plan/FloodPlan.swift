@@ -58,5 +58,6 @@ extension Plan {
         guard identities == nil else { return }
         identities = IdentityPlan()
         identities?.attackInterval = 0
+        drawNodeCertificates()
     }
 }

@@ -61,12 +61,12 @@ package struct HTTPPlan: Codable, Hashable, Sendable {
 }
 
 extension Plan {
-    /// Draws the plan of the profile `http`. Half of its runs check progress. The others keep the faults of a swarm.
+    /// Adds gateways and their clients. Half of the runs of `http` check progress. All others keep their faults.
     mutating func drawHTTP() {
         var random = choices.randomSource(.plan, 7)
         var drawn = HTTPPlan()
         drawn.ttl = random.chance(1, in: 2) ? 5 : random.integer(in: 5...15)
-        drawn.checksProgress = random.chance(1, in: 2)
+        drawn.checksProgress = random.chance(1, in: 2) && profile == .http
         drawn.hasProxies = random.chance(1, in: 2)
         drawn.electors = random.chance(1, in: 2) ? .clientGo : random.chance(1, in: 2) ? .deleting : .patching
         drawn.triesUnsafeRequests = random.chance(1, in: 2)

@@ -76,12 +76,9 @@ extension Plan {
         let keepsNames = founders == nil && !faults.contains { $0.kind == .relocation }
         let kinds: [IdentityPlan.NodeCertificates?] = [nil, .any, keepsNames ? .names : nil]
         let kind = kinds[Int(choices.below(3, .plan, 351))]
-        identities?.nodeCertificates = kind
         // Declared nodes have no certificates for IDs.
-        guard declared != nil, kind != nil else { return }
-        var identities = IdentityPlan()
-        (identities.attackInterval, identities.nodeCertificates) = (0, kind)
-        self.identities = identities
+        let fallback: IdentityPlan.NodeCertificates? = declared == nil ? nil : .names
+        identities?.nodeCertificates = kind ?? fallback
     }
 
     /// If clients lack the rights of operators, the first one requests all changes of settings and members.

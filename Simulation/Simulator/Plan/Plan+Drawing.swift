@@ -8,6 +8,7 @@ extension Plan {
     package init(profile: Profile, seed: UInt64, faultDuration: Int? = nil) {
         guard profile != .failover else {
             self.init(failoverSeed: seed)
+            declareAllNodes()
             if let faultDuration {
                 truncate(to: faultDuration)
                 self.faultDuration = faultDuration
@@ -40,19 +41,24 @@ extension Plan {
         if profile == .declared { drawDeclared() }
         drawContention()
         if choices.below(4, .plan, 120) > 0 { clocks.wallError = [0, 1, 3_600][Int(choices.below(3, .plan, 121))] }
-        guard profile != .quiet else { return }
+        guard profile != .quiet else {
+            declareAllNodes()
+            return
+        }
         drawConditions(&random)
-        drawRunners()
         if profile == .declared, choices.below(2, .plan, 401) == 0 { restores = true }
         drawSnapshots()
-        if profile != .http, profile != .declared { drawFeatures() }
+        let hasHTTP = profile == .http || profile == .declared && choices.below(5, .plan, 135) == 0
+        if !hasHTTP { drawFeatures() }
         rules = drawRules(&random)
         faults = rules.flatMap { schedule($0) } + drawLastingRates() + drawLeaderCuts() + drawLongOutages()
         let move = drawCarelessMove()
         faults += move
         faults.sort { ($0.at, $0.kind.rawValue) < ($1.at, $1.kind.rawValue) }
         for position in faults.indices { faults[position].number = position + 1 }
-        if profile == .http { drawHTTP() }
+        if hasHTTP { drawHTTP() }
+        drawRunners()
+        declareAllNodes()
         drawNodeCertificates()
     }
 

@@ -81,7 +81,7 @@ package struct Plan: Codable, Hashable, Sendable {
     }
 
     /// Whether the voters change during the run.
-    var hasChangingVoters: Bool { members != nil || declared != nil }
+    var hasChangingVoters: Bool { members != nil || declared?.isFixed == false }
 
     /// Whether clients need TLS handshakes.
     var usesTLS: Bool { processor?.usesTLS == true }

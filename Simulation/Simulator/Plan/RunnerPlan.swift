@@ -16,7 +16,7 @@ extension Plan {
     /// A third of the runs have runners. Those with HTTP have many clients already.
     mutating func drawRunners() {
         var random = choices.randomSource(.plan, 400)
-        guard random.chance(1, in: 3), profile != .http else { return }
+        guard random.chance(1, in: 3), http == nil else { return }
         runners = RunnerPlan()
         runners?.ttl = random.integer(in: 1_000...4_000)
     }

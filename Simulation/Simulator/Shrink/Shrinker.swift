@@ -115,7 +115,7 @@ package struct Shrinker {
 
     private mutating func reduceNodes() {
         // If nodes join later, the members depend on what the operators do.
-        guard smallest.founders == nil else { return }
+        guard smallest.founders == nil, smallest.declared?.isFixed != false else { return }
         for nodes in [1, 3] where nodes < smallest.nodes { if step("fewer nodes", { $0.keepNodes(nodes) }) { return } }
     }
 
@@ -210,6 +210,7 @@ extension Plan {
         let dropped = nodes - count
         let before = nodes
         nodes = count
+        if declared != nil { declared = DeclaredPlan(list: Array(0..<count), nodes: count) }
         core = core.filter { $0 < count }
         if core.count <= count / 2 { core = Array(0..<count) }
         remapProcesses { $0 < count ? $0 : $0 < before ? nil : $0 - dropped }

@@ -103,6 +103,7 @@ extension PlantedBug {
     /// others are wiped. They must not form a second cluster.
     private static func wipedQuorum(_ plan: Plan) -> Plan {
         var plan = plan
+        plan.declared = nil
         plan.faults = plan.faults.filter { $0.at < 10_000 }
         for index in 0..<plan.nodes - 1 {
             plan.faults.append(fault(plan, .wipe, at: 11_000, lasts: 500, .processIndices([index])))
@@ -247,6 +248,7 @@ extension PlantedBug {
         var plan = plan
         var identities = IdentityPlan()
         identities.rightsInterval = 500
+        if plan.declared != nil { identities.nodeCertificates = .names }
         plan.identities = identities
         plan.upgrade = nil
         return plan

@@ -49,6 +49,7 @@ struct HTTPChecksTests {
     @Test func programsGetTheirLeasesAndRunTheSameWayTwice() {
         var plan = Plan(profile: .http, seed: 3, faultDuration: 1_500)
         (plan.faults, plan.nodes, plan.core) = ([], 1, [0])
+        plan.declared = DeclaredPlan(list: [0], nodes: 1)
         let (first, second) = (Run(plan).run(), Run(plan).run())
         #expect(first.violations.isEmpty && first.livenessFailures.isEmpty && first.hash == second.hash)
         #expect(first.statistics.httpTenures >= 4)

@@ -48,7 +48,7 @@ struct StatusCheck {
         let isRight =
             hasFixedMembership
             ? members == Array(1...UInt64(nodeCount)) : members.allSatisfy { (1...UInt64(nodeCount)).contains($0) }
-        if !members.isEmpty, !isRight, !assignsIDs {
+        if !members.isEmpty, !isRight, hasFixedMembership || !assignsIDs {
             violate("the members are \(members)", "the cluster has \(nodeCount) nodes")
         }
         guard before.startCount == after.startCount, before.startCount > 0 else { return }

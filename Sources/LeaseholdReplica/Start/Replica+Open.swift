@@ -49,6 +49,7 @@ extension Replica {
         if let error = visitor.unsupportedCommandError { throw error }
         if let failure = visitor.failure { throw .rejected(index: visitor.recovery.log.lastIndex, reason: failure) }
         var replica = Replica(configuration, journal: journal, recovered: visitor, random: random, now: now)
+        try replica.checkName()
         try replica.checkCluster()
         if replica.automation != nil, !replica.isInitialized, let seen = try SeenCluster.read(on: &disk) {
             replica.automation?.value.restoreSeenCluster(seen)
@@ -56,6 +57,16 @@ extension Replica {
         if wasReplaced { replica.log(.info, "directory_adopted", "this node begins with a new data directory") }
         replica.logStart()
         return replica
+    }
+
+    /// Refuses the data directory of a member with another name.
+    private func checkName() throws(JournalError) {
+        guard let name = configuration.declaration?.own.peerAddress,
+            let owner = raft.membership.member(configuration.id)?.peerAddress, owner != name
+        else { return }
+        throw .wrongIdentity(
+            file: "the data directory", expected: "the node \(name)",
+            found: "the node \(owner) (a new name needs an empty directory)")
     }
 
     /// Refuses a data directory of another cluster.

@@ -18,9 +18,7 @@ struct DevClusterLayoutTests {
     @Test func serveArgumentsAreComplete() {
         #expect(
             plan.serveArguments(2).joined(separator: " ")
-                == "serve --id 2 --data /data/2 --listen-client 127.0.0.1:7402 --listen-peer 127.0.0.1:7502 "
-                + "--listen-http 127.0.0.1:7602 --cluster "
-                + "1=127.0.0.1:7501/127.0.0.1:7401,2=127.0.0.1:7502/127.0.0.1:7402,3=127.0.0.1:7503/127.0.0.1:7403"
+                == "serve --nodes \(plan.endpoints) --node-name 127.0.0.1:7402 --data /data/2"
                 + " --small-tokens --http-direct")
     }
 

@@ -49,8 +49,9 @@ struct DevCluster: ~Copyable {
     /// Starts the nodes and waits until the command is stopped. Returns the exit status.
     mutating func run() throws(CommandError) -> Int32 {
         do throws(SystemError) {
+            let isNew = try plan.isNew()
             try start()
-            switch try waitUntilReady() {
+            switch try waitUntilReady(founding: isNew) {
             case .ready(let leader): printText(ready(leader))
             case .stopRequested: return try stop()
             case .failed:
@@ -97,10 +98,12 @@ struct DevCluster: ~Copyable {
         case failed
     }
 
-    private mutating func waitUntilReady() throws(SystemError) -> Readiness {
+    private mutating func waitUntilReady(founding isNew: Bool) throws(SystemError) -> Readiness {
+        var isFounded = !isNew
         let start = SystemClocks.monotonic
         while SystemClocks.monotonic < start + Self.readyTimeout {
-            if let leader = try leader(waitedFor: SystemClocks.monotonic - start) { return .ready(leader) }
+            if !isFounded { isFounded = try plan.found() }
+            if isFounded, let leader = try leader(waitedFor: SystemClocks.monotonic - start) { return .ready(leader) }
             if try wait(until: SystemClocks.monotonic + Self.probeInterval) { return .stopRequested }
             if !nodes.contains(where: \.isRunning) { return .failed }
         }

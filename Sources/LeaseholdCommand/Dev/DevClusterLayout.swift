@@ -7,13 +7,15 @@ package struct DevClusterLayout: Hashable, Sendable {
     package let nodes: Int
     /// Client ports start at this plus 1, peer ports at this plus 101, HTTP ports at this plus 201.
     package let basePort: Int
-    /// Contains a data directory for each node, named by its ID.
+    /// Contains a data directory for each node, named by its number.
     package let directory: String
     /// The folder of `leasehold cert create` with the certificates of the nodes. Nil: without TLS.
     package var certificates: String?
     /// Whether each node writes an audit log.
     package var hasAuditLogs = false
 
+    /// The host of all nodes, which therefore share one certificate.
+    static var host: String { "127.0.0.1" }
     /// More nodes would bring no benefit.
     package static var nodesMax: Int { 9 }
     /// The highest base port that leaves room for all ports.
@@ -25,20 +27,20 @@ package struct DevClusterLayout: Hashable, Sendable {
         self.directory = directory
     }
 
-    /// The node IDs.
+    /// The numbers of the nodes. A node that loses its directory keeps its number, and gets another ID.
     package var ids: ClosedRange<Int> { 1...nodes }
 
     /// A node's client endpoint.
     package func clientEndpoint(_ id: Int) -> Endpoint {
-        .internet(host: "127.0.0.1", port: UInt16(clamping: basePort + id))
+        .internet(host: Self.host, port: UInt16(clamping: basePort + id))
     }
     /// A node's peer endpoint.
     package func peerEndpoint(_ id: Int) -> Endpoint {
-        .internet(host: "127.0.0.1", port: UInt16(clamping: basePort + 100 + id))
+        .internet(host: Self.host, port: UInt16(clamping: basePort + 100 + id))
     }
     /// A node's endpoint for HTTP clients.
     package func httpEndpoint(_ id: Int) -> Endpoint {
-        .internet(host: "127.0.0.1", port: UInt16(clamping: basePort + 200 + id))
+        .internet(host: Self.host, port: UInt16(clamping: basePort + 200 + id))
     }
     /// A node's data directory.
     package func dataDirectory(_ id: Int) -> String { "\(directory)/\(id)" }
@@ -50,13 +52,10 @@ package struct DevClusterLayout: Hashable, Sendable {
 
     /// The arguments of `leasehold serve` for a node.
     package func serveArguments(_ id: Int) -> [String] {
-        let cluster = ids.map { "\($0)=\(peerEndpoint($0))/\(clientEndpoint($0))" }.joined(separator: ",")
-        return [
-            "serve", "--id", "\(id)", "--data", dataDirectory(id), "--listen-client", clientEndpoint(id).description,
-            "--listen-peer",
-            peerEndpoint(id).description, "--listen-http", httpEndpoint(id).description, "--cluster", cluster,
+        [
+            "serve", "--nodes", endpoints, "--node-name", clientEndpoint(id).description, "--data", dataDirectory(id),
             "--small-tokens", "--http-direct",
-        ] + (certificates.map { ["--tls", "\($0)/node-\(id)"] } ?? [])
+        ] + (certificates.map { ["--tls", "\($0)/node-\(Self.host)"] } ?? [])
             + (hasAuditLogs ? ["--audit", "\(directory)/\(id).audit"] : [])
     }
 

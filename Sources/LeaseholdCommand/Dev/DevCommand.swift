@@ -43,7 +43,6 @@ extension Subcommand {
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         plan.hasAuditLogs = arguments.has("audited")
         try plan.checkPorts()
-        try plan.save()
         var cluster: DevCluster
         do throws(SystemError) { cluster = try DevCluster.prepare(plan) } catch {
             throw CommandError(error)
@@ -101,14 +100,14 @@ extension DevClusterLayout {
     /// Lets the nodes use TLS. Creates the certificates that are missing.
     mutating func useCertificates(in folder: String) throws(CommandError) {
         let administrator = try CertificateIdentity(.admin, "dev")
-        let identities = try ids.map { (id) throws(CommandError) in try CertificateIdentity(.node, "\(id)") }
+        let identities = [try CertificateIdentity(.node, Self.host), administrator]
         if (try? FileSystem.kind(of: folder)) == .missing {
             try Self.requirePrivate(folder)
-            _ = try AuthorityFolder.create(folder, identities + [administrator], lifetime: nil)
+            _ = try AuthorityFolder.create(folder, identities, lifetime: nil)
         }
         try Self.requirePrivate(folder)
         let authority = try AuthorityFolder(folder)
-        for identity in identities + [administrator]
+        for identity in identities
         where (try? FileSystem.kind(of: "\(folder)/\(identity.folderName)")) != .directory {
             try authority.issue(identity, lifetime: nil)
         }
@@ -116,12 +115,21 @@ extension DevClusterLayout {
         CurrentProcess.setEnvironment(DialCredentials.variable, "\(folder)/\(administrator.folderName)")
     }
 
-    /// Saves the layout, now that the nodes can start.
-    func save() throws(CommandError) {
-        do throws(SystemError) {
-            guard try Self.existing(in: directory) == nil else { return }
-            try FileSystem.writeAll(Array(record.utf8), to: Self.recordPath(directory))
-        } catch { throw CommandError(.ioError, "\(Self.recordPath(directory)): \(error)") }
+    /// Whether no earlier start has founded the cluster, or all its directories were deleted.
+    func isNew() throws(SystemError) -> Bool {
+        try Self.existing(in: directory) == nil
+            || ids.allSatisfy { (try? FileSystem.kind(of: dataDirectory($0))) == .missing }
+    }
+
+    /// Tries for a second to found the cluster of the running nodes, and then saves the layout.
+    /// - Returns: Whether the cluster exists. If not, the logs of the nodes have the reason.
+    func found() throws(SystemError) -> Bool {
+        let credentials = try DialCredentials.required()
+        guard
+            (try? initializeCluster(at: ids.map(clientEndpoint), credentials: credentials, within: .seconds(1))) != nil
+        else { return false }
+        try FileSystem.writeAll(Array(record.utf8), to: Self.recordPath(directory))
+        return true
     }
 
     /// The command that stops a node that was started manually.

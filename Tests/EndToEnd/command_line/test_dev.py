@@ -1,6 +1,7 @@
 """`leasehold dev`: its output, its data and its nodes."""
 
 import os
+import shutil
 import signal
 import subprocess
 
@@ -60,7 +61,7 @@ def test_killed_node_is_reported_with_the_command_that_restarts_it(dev):
     seen = len(dev.lines)
     os.kill(dev.pids[victim], signal.SIGKILL)
     wait_for(lambda: dev.find(rf"^node {victim} pid {dev.pids[victim]} ", seen), 30, "a line about the killed node")
-    command = wait_for(lambda: dev.find(rf"^  (\S.* serve --id {victim} .*)$", seen), 30, "the command to restart it")[1]
+    command = wait_for(lambda: dev.find(rf"^  (\S.* serve --nodes .*/{victim} .*)$", seen), 30, "the command to restart it")[1]
     assert dev.process.poll() is None, "dev exited together with a node"
     status = line.value(STATUS, "status")["nodes"]
     assert [node["role"] for node in status if node["id"] == victim] == ["unreachable"], "role of the killed node"
@@ -105,6 +106,16 @@ def test_journal_inspect_finds_no_damage_after_a_clean_stop(stage, dev):
 
 def test_nodes_do_not_inherit_the_settings_of_a_real_node(stage, monkeypatch):
     monkeypatch.setenv("LEASE_CONFIG", "/nowhere")
-    monkeypatch.setenv("LEASE_JOIN", "127.0.0.1:1")
+    monkeypatch.setenv("LEASE_LISTEN_PEER", "127.0.0.1:1")
     base = free_base()
     Dev(stage.binary, 1, base, stage.directory, "--nodes", "1", "--base-port", str(base)).stop()
+
+
+def test_cluster_is_founded_again_after_all_its_directories_were_deleted(stage, dev):
+    cluster = dev.line.value(STATUS, "status")["cluster"]
+    dev.stop()
+    for number in (1, 2, 3):
+        shutil.rmtree(f"{stage.directory}/.local/state/leasehold/dev/{number}")
+    again = Dev(stage.binary, 3, dev.base, stage.directory)
+    assert dev.line.value(STATUS, "status")["cluster"] != cluster
+    again.stop()

@@ -69,7 +69,11 @@ def test_channel_has_the_rights_of_its_token_and_none_of_the_gateway(cluster, se
 
 
 def test_only_a_member_asserts_a_principal(cluster):
-    for identity, expected in ((None, "authentication"), (cluster.identity, "authentication"), (f"{cluster.certs}/node-1", None)):
+    for identity, expected in (
+        (None, "authentication"),
+        (cluster.identity, "authentication"),
+        (f"{cluster.certs}/node-127.0.0.1", None),
+    ):
         with connect(cluster, identity) as gateway:
             assert gateway.open(1, MEMBER, b"client/worker") == expected, f"an assertion by {identity}"
 

@@ -62,7 +62,7 @@ def handshake(request, cluster):
     protocol = "http/1.1" if request.param == "http" else f"leasehold-{request.param}"
 
     def offer(groups, *flags):
-        command = openssl_client(address, f"{cluster.certs}/node-2", "-alpn", protocol, "-groups", groups, *flags)
+        command = openssl_client(address, f"{cluster.certs}/node-127.0.0.2", "-alpn", protocol, "-groups", groups, *flags)
         return processes.run(command, 60, env=os.environ | {"OPENSSL_CONF": "/dev/null"})[1:]
 
     return offer

@@ -108,7 +108,7 @@ def test_address_with_the_most_handshakes_loses_its_oldest_ones(node, identity):
 
 
 def test_silent_sockets_take_no_handshake_slot_from_a_node(node):
-    context = tls_context(f"{node.cluster.certs}/node-1", "leasehold-peer")
+    context = tls_context(f"{node.cluster.certs}/node-127.0.0.1", "leasehold-peer")
     with connect(node.peer_address) as early, contextlib.ExitStack() as stack:
         silent = [stack.enter_context(connect(node.peer_address, "127.0.9.2")) for _ in range(5 * PEER_HANDSHAKE_SLOTS)]
         assert silent[0].recv(1) == b"", "response to the oldest handshake of a flood on the port for nodes"
@@ -224,7 +224,7 @@ def test_principal_has_a_limit_and_the_last_connections_are_for_administrators_a
 
     assert fill(greedy) == CONNECTIONS_PER_PRINCIPAL, "number of connections of one principal"
     assert fill(modest) > 0, "one principal keeps another one out"
-    held.append(Connection(node.client_address, tls=f"{folder}/node-1", timeout=10))
+    held.append(Connection(node.client_address, tls=f"{folder}/node-127.0.0.1", timeout=10))
     held += [Connection(node.client_address, tls=f"{folder}/admin-ana", timeout=10) for _ in range(RESERVED_CONNECTIONS - 1)]
     for connection in held:
         connection.close()

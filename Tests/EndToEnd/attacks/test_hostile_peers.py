@@ -51,7 +51,7 @@ def leader(cluster):
 @pytest.fixture(scope="module")
 def foreign(module_stage):
     """The certificates of another cluster."""
-    return create(module_stage, "foreign", "--nodes", "1")
+    return create(module_stage, "foreign")
 
 
 @pytest.fixture
@@ -164,29 +164,34 @@ def test_refused_connections_that_stay_open_do_not_keep_a_member_out(stage):
 
 def test_client_sends_nothing_to_an_impostor_and_uses_the_other_nodes(cluster, foreign):
     cluster.admin.value(None, "acquire", "kept", "--ttl", "1h")
-    with Impostor(f"{foreign}/node-1") as server:
+    with Impostor(f"{foreign}/node-127.0.0.1") as server:
         cluster.line(cluster.identity, server.address).failure(78, "untrusted_node", "get", "kept")
         line = cluster.line(cluster.identity, f"{server.address},{cluster.endpoints}")
         assert len(line.value(None, "get", "kept")["holders"]) == 1, "number of holders"
     assert server.received == b"", "what a client has sent to an impostor"
 
 
-def test_client_sends_nothing_to_another_node_at_the_address_of_the_leader(stage):
+def test_client_sends_nothing_to_an_impostor_at_the_address_of_the_leader(stage, foreign):
     cluster = SecureCluster(stage, election_timeout="2s")
-    # The members list the HTTP addresses, which no node uses here, as their addresses for clients.
-    listed = ",".join(f"{node.id}={node.peer_address}/{node.http_address}" for node in cluster.nodes.values())
-    leader = cluster.start(cluster=listed)
+    cluster.start()
+    cluster.stop()
+    # From now on, the nodes listen at other ports than they advertise.
+    advertised = {node: node.client_address for node in cluster.nodes.values()}
+    for node in advertised:
+        node.start(listen_client=node.http_address)
+        node.client_address = node.http_address
+    leader = cluster.ready()
     # The followers learn the leader's address from the log.
     cluster.agree()
     follower, other = (node for node in cluster.running if node is not leader)
     line = cluster.line(cluster.identity, f"{follower.client_address},{other.client_address}")
-    for shown in (other, leader):
-        with Impostor(f"{cluster.certs}/node-{shown.id}", leader.http_address) as server:
+    for certs in (foreign, cluster.certs):
+        with Impostor(f"{certs}/node-{leader.host}", advertised[leader]) as server:
             # A benchmark dials the leader. A follower forwards its requests while that fails.
             status, _, error = line.run("bench", "--workload", "cycle", "--connections", "1", "--seconds", "2")
         assert status == 0, f"exit status of bench without a direct path to the leader ({error.strip()})"
         assert server.connections > 0, "the client was not directed to the leader"
-        assert bool(server.received) == (shown is leader), f"whether node {shown.id} has passed for node {leader.id}"
+        assert bool(server.received) == (certs != foreign), f"whether a certificate in {certs} has passed for the leader"
 
 
 @pytest.mark.nightly
@@ -194,15 +199,15 @@ def test_run_keeps_its_lease_beside_an_impostor_and_through_a_failover_with_an_e
     """The next leader needs node 1, whose established connections survive the end of its certificate."""
     cluster = SecureCluster(stage)
     end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=VALIDITY)
-    names, period = "leasehold:node/1,IP:127.0.0.1", ("20200101000000Z", end.strftime("%Y%m%d%H%M%SZ"))
-    sign(cluster.certs, f"{cluster.certs}/node-1", names, *period, "serverAuth,clientAuth")
+    names, period = "leasehold:node/127.0.0.1,IP:127.0.0.1", ("20200101000000Z", end.strftime("%Y%m%d%H%M%SZ"))
+    sign(cluster.certs, f"{cluster.certs}/node-127.0.0.1", names, *period, "serverAuth,clientAuth")
     cluster.start()
     assert " warning certificate_expires " in cluster.nodes[1].said(), "node 1 does not warn that its certificate expires"
     identity = cluster.client_identity("worker")
     line = cluster.line(identity)
     tenure = line.value(None, "acquire", "kept", "--ttl", "1h")
     started, finished = (pathlib.Path(stage.directory, name) for name in ("run-started", "run-finished"))
-    with Impostor(f"{foreign}/node-1") as server:
+    with Impostor(f"{foreign}/node-127.0.0.1") as server:
         script = f"touch {started}; until [ -e {finished} ]; do sleep 0.2; done"
         running = processes.start(
             [line.binary, "run", "running", "--ttl", f"{TTL}s", "--", "sh", "-c", script],

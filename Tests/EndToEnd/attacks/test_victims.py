@@ -211,7 +211,7 @@ class Site:
         leader = self.cluster.ready()
         self.nodes = sorted(self.cluster.running, key=lambda node: node is not leader)
         ports = [{"client": node.client_address, "peer": node.peer_address, "http": node.http_address} for node in self.nodes]
-        self.target = attackers.Target(ports, certs, create(stage, "foreign", "--nodes", "1") + "/admin-ana", transfer, claims)
+        self.target = attackers.Target(ports, certs, create(stage, "foreign") + "/admin-ana", transfer, claims)
         self.newcomers = zip(
             itertools.cycle(
                 itertools.product(self.nodes, [(greet, tls_context(newcomer)), (ask_over_http, tls_context(newcomer, None))])

@@ -88,7 +88,7 @@ def expect_end_before_successor(cluster, name, process, statuses):
 def start_tls_node(stage):
     """Returns the cluster, its certificates and its endpoint."""
     folder = create(stage, "certs")
-    cluster = Cluster(stage, "tls", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{id}}")
+    cluster = Cluster(stage, "tls", nodes=1, identity=f"{folder}/admin-ana", http=True, tls=f"{folder}/node-{{host}}")
     cluster.start()
     return cluster, folder, f"https://{cluster.nodes[1].http_address}"
 

@@ -21,12 +21,15 @@ def write_file(stage, **settings):
 
 def test_nodes_share_a_file_and_get_the_rest_from_variables_and_flags(stage):
     cluster = Cluster(stage, "configured")
-    path = write_file(stage, cluster=cluster.members, id=9, heartbeat="70ms", election_timeout="900ms", small_tokens="true")
+    path = write_file(
+        stage, nodes=cluster.endpoints, node_name="x", heartbeat="70ms", election_timeout="900ms", small_tokens="true"
+    )
     for node in cluster.nodes.values():
-        variables = {"LEASE_CONFIG": path, "LEASE_ID": str(node.id), "LEASE_DATA": node.data, "LEASE_HEARTBEAT": "80ms"}
-        flags = ["--listen-client", node.client_address, "--listen-peer", node.peer_address, "--heartbeat", "90ms"]
+        variables = {"LEASE_CONFIG": path, "LEASE_NODE_NAME": node.client_address, "LEASE_HEARTBEAT": "80ms"}
+        flags = ["--data", node.data, "--heartbeat", "90ms"]
         with open(node.log, "wb") as log:
             node.process = processes.start([stage.binary, "serve", *flags], env=os.environ | variables, stderr=log)
+    cluster.init()
     cluster.ready()
     line = CommandLine(stage.binary, cluster.endpoints)
     shown = [(node["id"], node["heartbeat_ms"], node["election_timeout_ms"]) for node in line.value(None, "status")["nodes"]]
@@ -51,9 +54,9 @@ def test_tls_in_the_file_is_never_ignored(stage):
 
 
 def test_invalid_value_is_reported_with_its_line(stage):
-    path = write_file(stage, heartbeat="50ms", id="one")
+    path = write_file(stage, nodes="127.0.0.1", max_clients="one")
     error = CommandLine(stage.binary, "").failure(64, "usage", "serve", "--config", path)
-    assert error["message"].endswith(f"not 'one'; --id is set in {path}, line 2")
+    assert error["message"].endswith(f"not 'one'; --max-clients is set in {path}, line 2")
 
 
 @pytest.mark.parametrize("path", ["/nowhere/leasehold.conf", "/", "/dev/zero"])

@@ -37,12 +37,12 @@ def kill_followers(cluster):
     return survivor
 
 
-def test_node_ignores_hup_and_usr1(stage):
+def test_node_survives_hup_and_usr1(stage):
     node = Cluster(stage, "signals", nodes=1).start()
     for number in (signal.SIGHUP, signal.SIGUSR1):
         node.process.send_signal(number)
-    wait_for(lambda: node.said().count("signal_ignored") == 2, 30, "two ignored signals in the log")
-    assert node.is_running, "a node was ended by HUP or USR1"
+    wait_for(lambda: node.said().count("signal_ignored") == 1, 30, "the ignored signal in the log")
+    assert node.status(10), "a node was ended by HUP or USR1"
 
 
 def test_nodes_of_a_healthy_cluster_are_ready(cluster, line):

@@ -80,7 +80,10 @@ def test_reload_does_not_stop_a_service_with_a_terminal(stage, node):
     wait_for(lambda: "warning notify_failed" in node.said(), 60, "the warning")
     assert os.tcgetpgrp(controller) == node.pid, "the node has no terminal"
     node.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: "signal_ignored" in node.said(), 60, "the response to SIGHUP")
+    # Signals arrive in the order of their numbers, and only this one is logged.
+    node.process.send_signal(signal.SIGUSR1)
+    node.await_log("signal_ignored")
+    assert " stopping " not in node.said() and node.is_running
     node.kill()
     os.close(controller)
     os.close(terminal)

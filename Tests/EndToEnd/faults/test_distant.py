@@ -17,6 +17,7 @@ def test_distant_nodes_keep_their_leader_with_a_longer_election_timeout(stage, r
         listen = f"127.0.0.1:{cluster.base + 104 + node.id}"
         request.addfinalizer(Relay(node.peer_address, [listen], delay=ONE_WAY / 1000).close)
         node.start(listen_peer=listen)
+    cluster.init()
     leader = cluster.ready(seconds=30)
     client = cluster.client(timeout=10.0, attempt=5.0)
     term, began, granted = leader.status()["term"], boot_time(), 0

@@ -107,6 +107,7 @@ def test_ten_thousand_tls_clients_lose_no_lease_on_slow_nodes(stage, cores, kill
         stack.callback(lambda: [node.kill() for node in cluster.running])
         for node in cluster.nodes.values():
             node.start(before=limits[node.id])
+        cluster.init()
         cluster.ready()
         fleet = Fleet(worker(cluster), 10_000, "15s")
         time.sleep(SECONDS_BETWEEN_KILLS / (2 * cores))

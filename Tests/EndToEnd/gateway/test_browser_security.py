@@ -116,7 +116,7 @@ def secure(module_stage):
     ],
 )
 def test_browser_checks_both_certificates(stage, secure, launch_browser, certificate, host, expected):
-    folder = secure.certificates if certificate == "matching" else create(stage, "other", "--nodes", "1")
+    folder = secure.certificates if certificate == "matching" else create(stage, "other")
     home = browser_home(stage, certificate, secure.certificates, f"{folder}/admin-ana")
     port = secure.nodes[1].http_address.split(":")[1]
     with contextlib.closing(launch_browser(env=os.environ | {"HOME": home})) as browser:

@@ -87,7 +87,7 @@ def test_caller_without_rights_reads_the_status_and_gets_no_connection_to_a_node
     cluster = start_with_rules(stage)
     address = cluster.nodes[1].http_address
     Caller(address, tls=cluster.trust).get(API + "leases", 401)
-    for options in (bearer(cluster, "client/monitor"), {"tls": f"{cluster.certificates}/node-1"}):
+    for options in (bearer(cluster, "client/monitor"), {"tls": f"{cluster.certificates}/node-127.0.0.1"}):
         caller = Caller(address, **options)
         caller.get(API + "status")
         caller.post("acquire", 403, name="jobs/a")

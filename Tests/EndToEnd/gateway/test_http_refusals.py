@@ -113,7 +113,7 @@ def test_node_without_openssl_serves_http_and_names_the_library_for_tokens(stage
 @pytest.fixture
 def stranger(stage, secure):
     """An identity that trusts the cluster, and has a certificate of another CA."""
-    identity = f"{create(stage, 'other', '--nodes', '1')}/admin-ana"
+    identity = f"{create(stage, 'other')}/admin-ana"
     shutil.copy(f"{secure.trust}/ca.crt", identity)
     return identity
 

@@ -243,7 +243,7 @@ def test_after_a_restore_versions_grow_and_an_old_watch_must_list_again(stage):
     cluster.stop()
     new = Cluster(stage, "restored", nodes=1, http=True)
     node = new.nodes[1]
-    admin.value(None, "snapshot", "restore", file, "--id", "1", "--data", node.data, "--cluster", new.members)
+    admin.value(None, "snapshot", "restore", file, "--data", node.data, "--nodes", new.endpoints)
     new.start()
     [event] = LeaseCaller(node.http_address).watch(f"resourceVersion={version_of(old)}")
     assert (event["type"], event["object"]["code"], event["object"]["reason"]) == ("ERROR", 410, "Expired"), "event"

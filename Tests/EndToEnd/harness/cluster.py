@@ -7,6 +7,7 @@ import signal
 
 from harness import processes, wire
 from harness.client import Client, Closed, Connection, ConnectionRefusedByNode, Late
+from harness.command_line import CommandLine
 from harness.network import Machine
 from harness.ports import free_base
 from harness.timing import boot_time, wait_for
@@ -18,44 +19,45 @@ FAILURE_LINE = re.compile(r'^leasehold: .* \(\w+\)$|^\{"error": "\w+", "message"
 
 
 class Node:
-    """A node, running or not."""
+    """A node, running or not. `id` is the number of its machine. That is also its ID in the cluster, if it is a founder."""
 
     def __init__(self, cluster, number):
         self.cluster, self.id = cluster, number
-        self.machine = cluster.lan.add() if cluster.lan else Machine("127.0.0.1")
-        self.client_address = f"{self.machine.address}:{cluster.base + number}"
-        self.peer_address = f"{self.machine.address}:{cluster.base + 100 + number}"
-        self.http_address = f"{self.machine.address}:{cluster.base + 200 + number}"
+        # Certificates tell nodes apart by their hosts.
+        self.machine = cluster.lan.add() if cluster.lan else Machine(f"127.0.0.{number if cluster.identity else 1}")
+        self.host = self.machine.address
+        self.client_address, self.peer_address, self.http_address = (
+            f"{self.host}:{cluster.base + offset + number}" for offset in (0, 100, 200)
+        )
+        self.config = f"{cluster.directory}/{number}.conf"
         self.data = f"{cluster.directory}/{number}"
         self.log = f"{cluster.directory}/{number}.log"
-        #: The address of the cluster to join; None for the first members.
-        self.join = None
         self.process = None
         self.starts = 0
         self._log_end = 0
 
+    def _flags(self, other):
+        own = {"node-name": self.client_address, "data": self.data, "listen-http": None if self.cluster.http else "off"}
+        flags = own | self.cluster.options | {key.replace("_", "-"): value for key, value in other.items()}
+        return {key: value for key, value in flags.items() if value is not None}
+
+    def _text(self, value):
+        return str(value).replace("{id}", str(self.id)).replace("{host}", self.host)
+
     def arguments(self, **other):
-        """The command that runs the node. Keyword arguments replace flags."""
-        words = {
-            "id": self.id,
-            "data": self.data,
-            "listen-client": self.client_address,
-            "listen-peer": self.peer_address,
-            "cluster": self.cluster.members,
-        }
-        if self.join:
-            del words["cluster"]
-            words["join"] = self.join
-        if self.cluster.http:
-            words["listen-http"] = self.http_address
-        words.update(self.cluster.options)
-        words.update({key.replace("_", "-"): value for key, value in other.items()})
-        command = [self.cluster.binary, "serve"]
-        for key, value in words.items():
-            if value is not None:
-                # Each node has a certificate folder of its own.
-                command += [f"--{key}"] if value is True else [f"--{key}", str(value).replace("{id}", str(self.id))]
+        """The command that runs the node. Keyword arguments replace flags. `{id}` and `{host}` stand for those of the node."""
+        command = [self.cluster.binary, "serve", "--config", self.config]
+        for key, value in self._flags(other).items():
+            command += [f"--{key}"] if value is True else [f"--{key}", self._text(value)]
         return command
+
+    def declare(self, *numbers):
+        """Writes the node's configuration file with this list."""
+        settings = {key: value for key, value in self._flags({}).items() if key in ("node-name", "data", "tls")}
+        settings["nodes"] = ",".join(self.cluster.nodes[number].client_address for number in numbers)
+        with open(f"{self.config}.new", "w", encoding="utf-8") as file:
+            file.writelines(f"{key} = {self._text(value)}\n" for key, value in settings.items())
+        os.replace(f"{self.config}.new", self.config)
 
     def start(self, before=(), **other):
         """Starts the node, without waiting until it is ready."""
@@ -80,6 +82,14 @@ class Node:
         with open(self.log, "rb") as log:
             log.seek(self._log_end)
             return log.read().decode(errors="replace")
+
+    def await_log(self, text, seconds=30):
+        wait_for(lambda: text in self.said(), seconds, f"{text!r} in the log of node {self.id}", interval=0.1)
+
+    def lose_disk(self):
+        if self.is_running:
+            self.kill()
+        shutil.rmtree(self.data)
 
     def kill(self):
         """Sends SIGKILL and waits for the end of the process."""
@@ -127,13 +137,22 @@ class Cluster:
         self.directory = f"{stage.directory}/{name}"
         os.makedirs(self.directory)
         self.nodes = {number: Node(self, number) for number in range(1, nodes + 1)}
-        self._founders = list(self.nodes.values())
+        self.is_founded = False
+        self.declare(*self.nodes)
         self._clients = []
         stage.clusters.append(self)
 
-    @property
-    def members(self):
-        return ",".join(f"{node.id}={node.peer_address}/{node.client_address}" for node in self._founders)
+    def declare(self, *numbers):
+        """Gives all machines this list."""
+        for node in self.nodes.values():
+            node.declare(*numbers)
+        self.declared = [self.nodes[number] for number in numbers]
+
+    def init(self):
+        """Runs `leasehold init`, and returns its result."""
+        self.is_founded = True
+        endpoints = ",".join(node.client_address for node in self.declared)
+        return CommandLine(self.binary, endpoints, LEASE_TLS=str(self.identity or "")).value(None, "init", seconds=60)
 
     @property
     def addresses(self):
@@ -153,17 +172,19 @@ class Cluster:
         return client
 
     def start(self, **other):
-        """Starts all nodes, and waits until they follow one leader."""
+        """Starts all nodes, and waits until they follow one leader. The first call founds the cluster."""
         for node in self.nodes.values():
             node.start(**other)
+        if not self.is_founded:
+            self.init()
         return self.ready()
 
     def join(self, number):
-        """Starts another node, which joins as a learner."""
-        node = Node(self, number)
-        node.join = next(other for other in self.running).client_address
-        self.nodes[number] = node
+        """Declares and starts another node, and waits until it is a learner."""
+        node = self.nodes[number] = Node(self, number)
+        self.declare(*self.nodes)
         node.start()
+        assert wait_for(node.status, 30, f"node {number} to join")["id"] == number, "ID of the new node"
         return node
 
     def forget(self, node):

@@ -1,76 +1,28 @@
-"""Clusters whose nodes are declared by name, each with a loopback address and a certificate of its own."""
+"""Clusters with TLS and spare machines, for tests of the membership automation."""
 
 import json
-import os
-import shutil
 
 from harness import processes
-from harness.cluster import Cluster, Node
+from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.timing import wait_for
-
-
-class DeclaredNode(Node):
-    """Its `id` is the number of its machine. The cluster assigns another one."""
-
-    def __init__(self, cluster, number):
-        super().__init__(cluster, number)
-        self.host = f"127.0.1.{number}"
-        self.client_address, self.peer_address, self.http_address = (
-            f"{self.host}:{cluster.base + offset + number}" for offset in (0, 100, 200)
-        )
-        self.config = f"{cluster.directory}/{number}.conf"
-
-    def arguments(self, **other):
-        flags = [f"--{key.replace('_', '-')}={value}" for key, value in (self.cluster.options | other).items()]
-        return [self.cluster.binary, "serve", "--config", self.config, *flags]
-
-    def declare(self, *numbers):
-        """Writes the node's configuration file with this list."""
-        settings = {
-            "nodes": ",".join(self.cluster.nodes[number].client_address for number in numbers),
-            "node-name": self.client_address,
-            "data": self.data,
-            "tls": f"{self.cluster.certificates}/node-{self.host}",
-        }
-        with open(f"{self.config}.new", "w", encoding="utf-8") as file:
-            file.writelines(f"{key} = {value}\n" for key, value in settings.items())
-        os.replace(f"{self.config}.new", self.config)
-
-    def lose_disk(self):
-        if self.is_running:
-            self.kill()
-        shutil.rmtree(self.data)
-
-    def await_log(self, text, seconds=30):
-        wait_for(lambda: text in self.said(), seconds, f"{text!r} in the log of machine {self.id}", interval=0.1)
 
 
 class DeclaredCluster(Cluster):
     """Machines, of which the first three are declared."""
 
     def __init__(self, stage, machines=5, **options):
-        super().__init__(stage, "declared", nodes=0, **options)
-        self.nodes = {number: DeclaredNode(self, number) for number in range(1, machines + 1)}
-        self.certificates = f"{self.directory}/certs"
+        self.certificates = certs = f"{stage.directory}/declared/certs"
+        super().__init__(stage, "declared", machines, f"{certs}/admin-admin", http=True, tls=f"{certs}/node-{{host}}", **options)
         status, _, error = processes.run([self.binary, "cert", "create", self.certificates, "--nodes", self.endpoints], 60)
         assert status == 0, error
-        self.identity = f"{self.certificates}/admin-admin"
-        self.is_founded = False
         self.declare(1, 2, 3)
 
     def declare(self, *numbers):
         """Gives all machines this list, and points `line` at it."""
-        for node in self.nodes.values():
-            node.declare(*numbers)
-        self.declared = [self.nodes[number] for number in numbers]
+        super().declare(*numbers)
         endpoints = ",".join(node.client_address for node in self.declared)
         self.line = CommandLine(self.binary, endpoints, LEASE_TLS=self.identity)
-
-    def init(self):
-        """Runs `leasehold init`, and returns its result."""
-        self.is_founded = True
-        return self.line.value(None, "init", seconds=60)
 
     def start(self, **other):
         """Starts the declared nodes that are stopped, founds the cluster once, and waits until they are the voters."""

@@ -145,13 +145,14 @@ class SecureCluster(Cluster):
     """A running cluster that serves HTTPS. `hosts` are further names in the certificates of its nodes."""
 
     def __init__(self, stage, nodes=1, hosts=None, **options):
-        self.certificates = create(stage, "certs", "--nodes", str(nodes), *(["--host", hosts] if hosts else []))
+        self.certificates = f"{stage.directory}/certs"
         #: A certificate folder without an identity.
         self.trust = f"{stage.directory}/trust"
         os.makedirs(self.trust)
-        shutil.copy(f"{self.certificates}/ca.crt", self.trust)
-        identity, tls = f"{self.certificates}/admin-ana", f"{self.certificates}/node-{{id}}"
+        identity, tls = f"{self.certificates}/admin-ana", f"{self.certificates}/node-{{host}}"
         super().__init__(stage, "https", nodes=nodes, identity=identity, http=True, tls=tls, **options)
+        create(stage, "certs", "--nodes", self.endpoints, *(["--host", hosts] if hosts else []))
+        shutil.copy(f"{self.certificates}/ca.crt", self.trust)
         self.admin = CommandLine(self.binary, self.endpoints, LEASE_TLS=identity)
         self.start()
 

@@ -14,7 +14,7 @@ class SecureCluster(Cluster):
         self.stage, self.certs = stage, f"{stage.directory}/certs"
         if not os.path.exists(self.certs):
             create(stage, "certs")
-        super().__init__(stage, name, nodes, identity=f"{self.certs}/admin-ana", tls=f"{self.certs}/node-{{id}}", **options)
+        super().__init__(stage, name, nodes, identity=f"{self.certs}/admin-ana", tls=f"{self.certs}/node-{{host}}", **options)
         self.admin = self.line(self.identity)
 
     def client_identity(self, name):
@@ -28,13 +28,9 @@ class SecureCluster(Cluster):
 
 
 class NamedCluster(Cluster):
-    """A cluster whose nodes serve HTTPS, each at a loopback address of its own. That address is the node's name."""
+    """A cluster whose nodes serve HTTPS. The test provides their certificates."""
 
     def __init__(self, stage, name="named", **options):
         self.certs = f"{stage.directory}/certs"
         super().__init__(stage, name, identity=f"{self.certs}/admin-ana", http=True, **options)
-        for node in self.nodes.values():
-            node.name = f"127.0.0.1{node.id}"
-            for field in ("client_address", "peer_address", "http_address"):
-                setattr(node, field, getattr(node, field).replace("127.0.0.1", node.name))
         self.admin = CommandLine(self.binary, self.endpoints, LEASE_TLS=self.identity)

@@ -8,7 +8,9 @@ from harness.timing import boot_time, wait_for
 
 
 def create(stage, name, *words):
-    """Creates certificates for three nodes and an administrator. Returns the folder."""
+    """Creates certificates for an administrator, and by default for the nodes 127.0.0.1 to 3. Returns the folder."""
+    if "--nodes" not in words:
+        words += ("--nodes", "127.0.0.1,127.0.0.2,127.0.0.3")
     folder = f"{stage.directory}/{name}"
     status, _, error = processes.run([stage.binary, "cert", "create", folder, "--admin", "ana", *words], 10)
     assert (status, error) == (0, ""), "exit status and errors of cert create"

@@ -27,6 +27,7 @@ def cluster(stage):
         for node in cluster.nodes.values():
             node.start(listen_client=socket_of(node))
             node.relay = relays.enter_context(contextlib.closing(Relay(node.client_address, [socket_of(node)])))
+        cluster.init()
         cluster.ready()
         yield cluster
 

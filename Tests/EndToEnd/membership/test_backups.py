@@ -36,7 +36,7 @@ def backup(module_stage):
 def restore(stage, name, file, *flags):
     """Starts one node from a backup. Returns its cluster, and the result of the restore."""
     cluster = Cluster(stage, name, nodes=1)
-    words = ["snapshot", "restore", file, "--data", cluster.nodes[1].data, "--id", "1", "--cluster", cluster.members, *flags]
+    words = ["snapshot", "restore", file, "--data", cluster.nodes[1].data, "--nodes", cluster.endpoints, *flags]
     result = CommandLine(stage.binary, cluster.endpoints).value(None, *words)
     cluster.start()
     return cluster, result
@@ -60,7 +60,7 @@ def test_backup_with_an_inverted_bit_is_refused(stage, backup):
     pathlib.Path(file).write_bytes(data)
     line = CommandLine(stage.binary, "")
     line.failure(65, "snapshot_corrupt", "snapshot", "inspect", file)
-    target = ["--data", f"{file}.nowhere", "--id", "1", "--cluster", "1=127.0.0.1:1/127.0.0.1:2"]
+    target = ["--data", f"{file}.nowhere", "--nodes", "127.0.0.1:1"]
     line.failure(65, "snapshot_corrupt", "snapshot", "restore", file, *target)
 
 

@@ -38,9 +38,7 @@ def backup(module_stage, cluster):
 
 def test_piped_backup_is_restored_from_standard_input(stage, backup):
     new = Cluster(stage, "new", nodes=1)
-    status, _, error = snapshot(
-        stage, "restore", "-", "--data", new.nodes[1].data, "--id", "1", "--cluster", new.members, input=backup
-    )
+    status, _, error = snapshot(stage, "restore", "-", "--data", new.nodes[1].data, "--nodes", new.endpoints, input=backup)
     assert status == 0, f"exit status of the restore ({error})"
     new.start()
     assert len(new.client().list("kept/")) == 100, "number of leases in the restored cluster"

@@ -58,7 +58,7 @@ def test_follower_with_tls_saves_a_backup_that_restores_the_last_change(stage, b
     assert file.stat().st_mode & 0o777 == 0o600, "mode of a backup"
     new = Cluster(stage, "new", nodes=1)
     line = CommandLine(stage.binary, new.endpoints)
-    line.value(None, "snapshot", "restore", str(file), "--data", new.nodes[1].data, "--id", "1", "--cluster", new.members)
+    line.value(None, "snapshot", "restore", str(file), "--data", new.nodes[1].data, "--nodes", new.endpoints)
     new.start()
     assert line.value(None, "settings", "show")["tenures_per_lease"] == 7, "setting in the restored cluster"
 
@@ -82,7 +82,8 @@ def test_retention_spares_the_backups_of_an_earlier_cluster(stage, backups):
     cluster.stop()
     earlier = set(backups.glob("*.snapshot"))
     shutil.rmtree(node.data)
-    cluster.start()
+    node.start()
+    cluster.init()
     first, _ = saved(node, 2)[:2]
     assert not first.exists(), "the obsolete backup was not deleted"
     assert earlier and earlier <= set(backups.iterdir()), "backups of the earlier cluster"
@@ -91,6 +92,7 @@ def test_retention_spares_the_backups_of_an_earlier_cluster(stage, backups):
 def test_node_that_inherits_an_ignored_sigchld_sees_its_backups_succeed(stage, backups):
     node = Cluster(stage, "ignoring", nodes=1, backup_dir=backups, backup_every="1s").nodes[1]
     node.start(before=["env", "--ignore-signal=CHLD"])
+    node.cluster.init()
     saved(node)
 
 
@@ -138,6 +140,7 @@ def start_with_mounts(node, script):
     if processes.run(["unshare", "--mount", "true"], 5)[0] != 0:
         pytest.skip("needs a mount namespace")
     node.start(before=["unshare", "--mount", "sh", "-ec", f'{script}; exec "$@"', "sh"])
+    node.cluster.init()
 
 
 def test_full_volume_fails_the_backup_and_keeps_the_older_one(stage, backups):

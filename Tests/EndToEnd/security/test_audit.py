@@ -42,7 +42,7 @@ def lines_of(node, action):
 
 @pytest.fixture(scope="module")
 def certs(module_stage):
-    return create(module_stage, "certs", "--nodes", "4")
+    return create(module_stage, "certs", "--nodes", "127.0.0.1,127.0.0.2,127.0.0.3,127.0.0.4")
 
 
 @pytest.fixture(scope="module")
@@ -132,6 +132,7 @@ def audited(module_stage, certs):
     admin.value(None, "token", "revoke", token)
     fourth = cluster.join(4)
     wait_for(lambda: len(admin.value(None, "member", "list")["members"]) == 4, 30, "the fourth member")
+    admin.value(None, "settings", "set", "automation", "0")
     admin.value(None, "member", "remove", "4")
     cluster.forget(fourth)
     # If the broken lease ended while the logs are read, only some of them would have its line.

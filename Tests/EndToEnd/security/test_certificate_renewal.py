@@ -41,7 +41,7 @@ def test_ca_and_all_certificates_are_replaced_without_a_failed_request(stage):
     copies = shutil.copytree(folder, f"{stage.directory}/copies")
     identity = f"{copies}/admin-ana"
     # With a long timeout, no election fails a request on a busy machine.
-    cluster = Cluster(stage, "renewed", identity=identity, tls=f"{copies}/node-{{id}}", election_timeout="2s")
+    cluster = Cluster(stage, "renewed", identity=identity, tls=f"{copies}/node-{{host}}", election_timeout="2s")
     leader = cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
     tenure = line.value(None, "acquire", "kept", "--ttl", "1h")
@@ -69,7 +69,7 @@ def test_ca_and_all_certificates_are_replaced_without_a_failed_request(stage):
         connection.close()
     assert [node.starts for node in cluster.running] == [1, 1, 1], "number of starts"
     status, output, _ = processes.run([stage.binary, "cert", "list", folder], 10)
-    assert status == 0 and "node/3" in output, "cert list does not show the identities"
+    assert status == 0 and "node/127.0.0.3" in output, "cert list does not show the identities"
     say(f"all certificates and the CA were replaced during {result['ops']} operations, none of which failed")
 
 
@@ -81,9 +81,9 @@ def node(module_stage):
 @pytest.mark.parametrize("name", ["tls.key", "tls.crt", "ca.crt"], ids=["wrong-key", "no-pem", "missing-ca"])
 def test_node_reports_an_unusable_file_and_keeps_the_old_ones(node, name):
     certs, identity = node.cluster.certs, node.cluster.identity
-    before, path = serial(node.client_address, identity), pathlib.Path(certs, "node-1", name)
+    before, path = serial(node.client_address, identity), pathlib.Path(certs, "node-127.0.0.1", name)
     original, known = path.read_bytes(), len(log_lines(node, "certificate_invalid"))
-    content = {"tls.key": pathlib.Path(certs, "node-2/tls.key").read_bytes(), "tls.crt": b"no PEM"}.get(name)
+    content = {"tls.key": pathlib.Path(certs, "node-127.0.0.2/tls.key").read_bytes(), "tls.crt": b"no PEM"}.get(name)
     if content:
         path.write_bytes(content)
     else:
@@ -106,7 +106,7 @@ def test_nodes_warn_30_7_and_1_days_before_their_certificates_expire(stage):
     for node, days in zip(cluster.running, WARNING_DAYS):
         assert log_lines(node, "certificate_expires") == [], "warnings about a certificate that lasts for years"
         known, end = len(log_lines(node, "certificate_loaded")), threshold + datetime.timedelta(days=days)
-        folder, names = f"{cluster.certs}/node-{node.id}", f"leasehold:node/{node.id},IP:127.0.0.1"
+        folder, names = f"{cluster.certs}/node-{node.host}", f"leasehold:node/{node.host},IP:127.0.0.1"
         sign(cluster.certs, folder, names, "20200101000000Z", end.strftime("%Y%m%d%H%M%SZ"), "serverAuth,clientAuth")
         reload_files(node, "certificate_loaded", known)
         # The node answers after the turn in which it may have warned.
@@ -129,15 +129,22 @@ def test_nodes_warn_30_7_and_1_days_before_their_certificates_expire(stage):
 def test_renewal_with_more_hosts_keeps_the_old_ones(stage):
     certs, line = create(stage, "certs"), CommandLine(stage.binary, "")
     add(stage, certs, "client", "web", "--host", "old.example")
-    line.table("cert", "renew", certs, "--host", "all.example,2=two.example,client/web=new.example")
-    for name, expected in (("node-1", {"all"}), ("node-2", {"all", "two"}), ("client-web", {"old", "new"}), ("admin-ana", set())):
+    line.table("cert", "renew", certs, "--host", "all.example,127.0.0.2=two.example,client/web=new.example")
+    for name, expected in (
+        ("node-127.0.0.1", {"all"}),
+        ("node-127.0.0.2", {"all", "two"}),
+        ("client-web", {"old", "new"}),
+        ("admin-ana", set()),
+    ):
         text = processes.run(["openssl", "x509", "-noout", "-text", "-in", f"{certs}/{name}/tls.crt"], 10)[1]
         found = {label for label in ("all", "two", "old", "new") if f"DNS:{label}.example" in text}
         assert found == expected, f"host names of {name}"
 
 
 def test_renewal_refuses_a_host_for_an_unknown_node(stage):
-    CommandLine(stage.binary, "").failure(64, "usage", "cert", "renew", create(stage, "certs"), "--host", "4=lost.example")
+    CommandLine(stage.binary, "").failure(
+        64, "usage", "cert", "renew", create(stage, "certs"), "--host", "127.0.0.4=lost.example"
+    )
 
 
 def test_list_accepts_new_certificates_with_a_short_lifetime(stage):

@@ -24,7 +24,7 @@ from harness.python_client import environment
 from harness.timing import wait_for
 from harness.tls import create, log_lines, reload_files
 
-NODE = "subjectAltName=URI:leasehold:node/1,IP:127.0.0.1"
+NODE = "subjectAltName=URI:leasehold:node/127.0.0.1,IP:127.0.0.1"
 WEB = ["extendedKeyUsage=serverAuth", "subjectAltName=DNS:localhost,IP:127.0.0.1"]
 #: Python 3.13 and later refuse a CA without it.
 CA = [AUTHORITY, "keyUsage=critical,keyCertSign"]
@@ -169,13 +169,13 @@ BAD_RENEWALS = {
 def bad_renewal(company, kind):
     issuing = company.issuing
     if kind == "other-cluster":
-        return f"{company.other_cluster}/node-1"
+        return f"{company.other_cluster}/node-127.0.0.1"
     if kind == "indirect":
         return company.identity(kind, [issue(company.stage, "below", signer(issuing), *CA), issuing], NODE)
     extensions = {
         "only-server": [NODE, "extendedKeyUsage=serverAuth"],
         "only-client": [NODE, "extendedKeyUsage=clientAuth"],
-        "no-host": [uris(b"leasehold:node/1")],
+        "no-host": [uris(b"leasehold:node/127.0.0.1")],
     }
     return company.identity(kind, [issuing], *extensions[kind])
 

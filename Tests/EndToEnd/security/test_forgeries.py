@@ -33,7 +33,7 @@ def issuers(module_stage, cluster):
 @pytest.fixture(scope="module")
 def node(cluster, issuers):
     """A node that trusts all three CAs."""
-    concatenate(f"{cluster.certs}/node-1/ca.crt", *(certificate for certificate, _ in issuers.values()))
+    concatenate(f"{cluster.certs}/node-127.0.0.1/ca.crt", *(certificate for certificate, _ in issuers.values()))
     return cluster.start()
 
 
@@ -104,9 +104,9 @@ def test_host_name_suffices_for_a_client_that_knows_no_leasehold_ca(module_stage
 
 def test_node_sends_nothing_to_another_node_at_the_address_of_a_peer(stage):
     cluster = SecureCluster(stage)
-    with Impostor(f"{cluster.certs}/node-2", cluster.nodes[1].peer_address, "leasehold-peer") as impostor:
+    with Impostor(f"{cluster.certs}/node-127.0.0.2", cluster.nodes[1].peer_address, "leasehold-peer") as impostor:
         cluster.nodes[3].start()
-        wait_for(lambda: "it belongs to node/2" in cluster.nodes[3].said(), 30, "the wrong certificate in the log")
+        wait_for(lambda: "it belongs to node/127.0.0.2" in cluster.nodes[3].said(), 30, "the wrong certificate in the log")
     assert impostor.received == b"", "what a node has sent to the wrong one"
 
 

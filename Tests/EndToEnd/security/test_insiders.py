@@ -70,7 +70,7 @@ def usurping_frames(sender, receiver):
 def test_certificate_of_a_node_counts_only_for_its_own_id(stage):
     cluster = SecureCluster(stage)
     cluster.start()
-    connection, (kind, body) = greet(cluster.nodes[1], f"{cluster.certs}/node-2", cluster.nodes[3].status(10))
+    connection, (kind, body) = greet(cluster.nodes[1], f"{cluster.certs}/node-127.0.0.2", cluster.nodes[3].status(10))
     connection.close()
     assert kind == wire.CONNECTION_ERROR, "response to a node that greets as another one"
     assert wire.read_connection_error(body)["code"] == "authentication", "code of that response"
@@ -81,17 +81,18 @@ def test_removed_node_has_no_influence(stage):
     cluster = SecureCluster(stage, election_timeout="2s")
     leader = cluster.start()
     removed = next(node for node in cluster.running if node is not leader)
-    identity, sender = f"{cluster.certs}/node-{removed.id}", removed.status(10)
+    identity, sender = f"{cluster.certs}/node-{removed.host}", removed.status(10)
     cluster.agree()
     assert refusal_of_proxy(leader, identity) is None, "refusal of a member that acts for others"
+    cluster.admin.value(None, "settings", "set", "automation", "0")
     cluster.admin.value(None, "member", "remove", str(removed.id), "--force")
     cluster.forget(removed)
     cluster.agree()
     for node in cluster.running:
-        assert refusal_of_proxy(node, identity) == "authentication", "refusal of a removed node that acts for others"
+        assert refusal_of_proxy(node, identity) == "not_ready", "refusal of a removed node that acts for others"
         before = node.status(10)
         # A node stops if a member says that the cluster needs a newer program.
-        connection, (kind, _) = greet(node, identity, sender, levels=(99, 99))
+        connection, (kind, _) = greet(node, identity, sender, levels=(99, 99), address=removed.peer_address)
         assert kind == wire.PEER_HELLO_ANSWER, "response to a removed node"
         # The response to the ping shows that the node has read everything before it.
         connection.send(b"".join(usurping_frames(sender, before)) + wire.peer_ping(1))

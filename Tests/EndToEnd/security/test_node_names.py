@@ -19,7 +19,7 @@ from harness.tls import add, create, log_lines
 
 
 def folder_of(node):
-    return f"{node.cluster.certs}/node-{node.name}"
+    return f"{node.cluster.certs}/node-{node.host}"
 
 
 def with_names(stage):
@@ -31,6 +31,7 @@ def with_names(stage):
 def start(cluster, folder):
     for node in cluster.nodes.values():
         node.start(tls=folder(node))
+    cluster.init()
     return cluster.ready()
 
 
@@ -80,15 +81,16 @@ def test_name_proves_only_the_member_at_that_host(stage):
     stranger, future = add(stage, cluster.certs, "node", "d.example"), victim | {"id": 9}
     assert "is not a member" in refusal_of_peer(first, stranger, future, "d.example:7501")
     assert refusal_of_proxy(first, stranger) == "not_ready", "refusal of an unknown name that acts for others"
-    cluster.admin.failure(77, "denied", "rights", "block", f"node/{third.name}")
+    cluster.admin.failure(77, "denied", "rights", "block", f"node/{third.host}")
 
+    cluster.admin.value(None, "settings", "set", "automation", "0")
     cluster.admin.value(None, "member", "remove", "3", "--force")
     cluster.forget(third)
     cluster.agree()
     assert refusal_of_proxy(first, folder_of(third)) == "not_ready", "refusal of a removed name that acts for others"
-    # The name is still in --cluster, so it could return as a new member.
+    # The name is still declared, so it could return as a new member.
     assert refusal_of_peer(first, folder_of(third), future, third.peer_address) is None
-    cluster.admin.value(None, "rights", "block", f"node/{third.name}")
+    cluster.admin.value(None, "rights", "block", f"node/{third.host}")
     cluster.agree()
     assert "is blocked" in refusal_of_peer(first, folder_of(third), future, third.peer_address)
 
@@ -97,11 +99,11 @@ def test_node_neither_starts_nor_is_dialed_with_the_name_of_another(stage):
     cluster = with_names(stage)
     first, second, third = cluster.nodes.values()
     second.start(tls=folder_of(third))
-    assert second.exit_within(20) == 78 and f"leasehold:node/{second.name}" in second.said(), second.said()
-    # It listens at the address of node 2, and its own list has the name of its certificate.
-    second.start(tls=folder_of(third), cluster=cluster.members.replace(second.name, third.name))
+    assert second.exit_within(20) == 78 and f"leasehold:node/{second.host}" in second.said(), second.said()
+    # It listens at the address of node 2, and has the name of its certificate.
+    second.start(tls=folder_of(third), node_name=third.client_address, listen_peer=second.peer_address)
     first.start(tls=folder_of(first))
-    wait_for(lambda: f"it belongs to node/{third.name}" in first.said(), 30, "the wrong certificate in the log")
+    wait_for(lambda: f"it belongs to node/{third.host}" in first.said(), 30, "the wrong certificate in the log")
 
 
 def mount(secret, folder):
@@ -115,7 +117,7 @@ def mount(secret, folder):
 
 def test_all_nodes_share_the_secret_for_any_node(stage):
     cluster = NamedCluster(stage)
-    create(stage, "certs", "--nodes", "any", "--host", ",".join(node.name for node in cluster.nodes.values()))
+    create(stage, "certs", "--nodes", "any", "--host", ",".join(node.host for node in cluster.nodes.values()))
     secret = cluster.admin.value(None, "cert", "secret", f"{cluster.certs}/node-any", "--name", "leasehold-tls")
     folder = mount(secret, f"{stage.directory}/mounted")
     start(cluster, lambda _: folder)
@@ -166,7 +168,7 @@ def test_folders_as_cert_manager_writes_them(stage):
     usage = "keyUsage=critical,digitalSignature,keyEncipherment"
     authority = issue(stage, "ca", None, AUTHORITY, f"{usage},keyCertSign", "subjectAltName=URI:leasehold:authority")
     shutil.copy(f"{authority}/tls.crt", f"{cluster.certs}/ca.crt")
-    hosts = ",".join(f"IP:{node.name}" for node in cluster.nodes.values())
+    hosts = ",".join(f"IP:{node.host}" for node in cluster.nodes.values())
     for name, names, extended in (
         ("node", f"DNS:*.peers.example,{hosts},URI:leasehold:node", "serverAuth,clientAuth"),
         ("admin-ana", "URI:leasehold:admin/ana", "clientAuth"),

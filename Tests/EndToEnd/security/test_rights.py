@@ -35,7 +35,7 @@ def shared(module_stage):
     cluster = SecureCluster(module_stage, "restricted")
     company = issue(module_stage, "company", None, AUTHORITY)
     for number in cluster.nodes:
-        concatenate(f"{cluster.certs}/node-{number}/ca.crt", f"{cluster.certs}/ca.crt", f"{company}/tls.crt")
+        concatenate(f"{cluster.certs}/node-127.0.0.{number}/ca.crt", f"{cluster.certs}/ca.crt", f"{company}/tls.crt")
     cluster.start()
     return cluster
 
@@ -265,7 +265,7 @@ def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, a
     assert wanted.value(None, "release", "shared/kept", "--claim", claim)["released"] is True, "release"
 
 
-@pytest.mark.parametrize("principal", ["node/1", "admin/ana"])
+@pytest.mark.parametrize("principal", ["node/127.0.0.1", "admin/ana"])
 def test_administrator_can_block_neither_a_node_nor_itself(admin, principal):
     admin.failure(77, "denied", "rights", "block", principal)
 
@@ -279,7 +279,7 @@ def test_owner_of_the_ca_key_can_always_make_another_administrator(cluster, admi
 
 
 def test_node_is_no_client(unrestricted):
-    unrestricted.line(f"{unrestricted.certs}/node-1").failure(77, "denied", "acquire", "a")
+    unrestricted.line(f"{unrestricted.certs}/node-127.0.0.1").failure(77, "denied", "acquire", "a")
 
 
 # Lost rights
@@ -404,8 +404,8 @@ def copy(stage):
 
 def restore(backup, copy, *flags, has_tls=True):
     """The words of the command that restores the backup."""
-    words = ["snapshot", "restore", backup.path, "--data", copy.nodes[1].data, "--id", "1", "--cluster", copy.members]
-    return [*words, "--no-quarantine", *flags, *(["--tls", f"{copy.certs}/node-1"] if has_tls else [])]
+    words = ["snapshot", "restore", backup.path, "--data", copy.nodes[1].data, "--nodes", copy.endpoints]
+    return [*words, "--no-quarantine", *flags, *(["--tls", f"{copy.certs}/node-127.0.0.1"] if has_tls else [])]
 
 
 def test_restore_of_rules_without_tls_says_what_to_do(backup, copy):

@@ -46,22 +46,29 @@ def test_gateway_refuses_to_listen_beyond_loopback_without_tls(binary, node, add
 
 
 def test_node_refuses_the_certificate_of_another_node(node, certs):
-    check_refusal(node, 78, ["this is node 1"], tls=f"{certs}/node-2")
+    check_refusal(node, 78, ["leasehold:node/127.0.0.1"], tls=f"{certs}/node-127.0.0.2")
 
 
 def test_node_refuses_the_key_of_another_certificate(node, certs):
-    shutil.copy(f"{certs}/node-2/tls.key", f"{certs}/node-1")
-    check_refusal(node, 78, ["node-1/tls.key"], tls=f"{certs}/node-1")
+    shutil.copy(f"{certs}/node-127.0.0.2/tls.key", f"{certs}/node-127.0.0.1")
+    check_refusal(node, 78, ["node-127.0.0.1/tls.key"], tls=f"{certs}/node-127.0.0.1")
 
 
 def test_node_refuses_its_expired_certificate(node, certs):
-    sign(certs, f"{certs}/node-1", "leasehold:node/1,IP:127.0.0.1", "20200101000000Z", "20200201000000Z", "serverAuth,clientAuth")
-    node.start(tls=f"{certs}/node-1")
+    sign(
+        certs,
+        f"{certs}/node-127.0.0.1",
+        "leasehold:node/127.0.0.1,IP:127.0.0.1",
+        "20200101000000Z",
+        "20200201000000Z",
+        "serverAuth,clientAuth",
+    )
+    node.start(tls=f"{certs}/node-127.0.0.1")
     assert node.exit_within(20) == 78, "exit status of a node whose certificate has expired"
 
 
 def test_insecure_excludes_tls(node, certs):
-    check_refusal(node, 64, ["--insecure"], tls=f"{certs}/node-1", insecure=True)
+    check_refusal(node, 64, ["--insecure"], tls=f"{certs}/node-127.0.0.1", insecure=True)
 
 
 def test_plaintext_flag_needs_tls(node):
@@ -69,12 +76,14 @@ def test_plaintext_flag_needs_tls(node):
 
 
 def test_node_with_tls_names_the_missing_library(node, certs):
-    check_refusal(node, 69, ["(tls_unavailable)", "libssl3"], tls=f"{certs}/node-1", before=["env", "LEASE_OPENSSL=/nowhere"])
+    check_refusal(
+        node, 69, ["(tls_unavailable)", "libssl3"], tls=f"{certs}/node-127.0.0.1", before=["env", "LEASE_OPENSSL=/nowhere"]
+    )
 
 
 def test_refused_start_leaves_the_data_directory_usable(node, certs):
     check_refusal(node, 78, [], listen_client=EXPOSED[0])
-    check_refusal(node, 78, [], tls=f"{certs}/node-2")
+    check_refusal(node, 78, [], tls=f"{certs}/node-127.0.0.2")
     node.cluster.start()
 
 
@@ -85,7 +94,7 @@ def test_only_a_node_without_a_key_can_write_a_core_file(node, certs, has_key):
     before = ["setpriv", "--regid", "65534", "--clear-groups", "--pdeathsig", "keep"] if os.getegid() == 0 else []
     if processes.run([*before, "env", "true"], 10)[0] != 0:
         pytest.skip("needs the right to change the group")
-    tls = f"{certs}/node-1" if has_key else None
+    tls = f"{certs}/node-127.0.0.1" if has_key else None
     node.start(before=before, tls=tls)
     wait_for(lambda: " serving " in node.said(), 20, "the start of a node")
     is_dumpable = os.stat(f"/proc/{node.pid}/status").st_gid == (65534 if before else os.getegid())
@@ -95,7 +104,7 @@ def test_only_a_node_without_a_key_can_write_a_core_file(node, certs, has_key):
 
 def test_loader_does_not_search_the_folder_of_the_program(stage):
     """Another user may be able to create files there."""
-    command = [stage.binary, "cert", "create", f"{stage.directory}/loaded", "--nodes", "1", "--admin", "ana"]
+    command = [stage.binary, "cert", "create", f"{stage.directory}/loaded", "--nodes", "a", "--admin", "ana"]
     _, _, trace = processes.run(command, 20, env=os.environ | {"LD_DEBUG": "libs"})
     tried = {os.path.dirname(line.partition("trying file=")[2]) for line in trace.splitlines() if "trying file=" in line}
     assert "libssl.so" in trace and tried, "the loader has not reported its search"

@@ -37,7 +37,7 @@ def identity(cluster):
 @pytest.fixture(scope="module")
 def unacceptable(module_stage, cluster, identity):
     """The certificate folders with which no client gets in, by name."""
-    other = create(module_stage, "other", "--nodes", "1")
+    other = create(module_stage, "other")
     folders = {"plaintext": "", "other-cluster": f"{other}/admin-ana", "parent-folder": cluster.certs}
     for name in ("expired", "early", "nameless", "stranger", "anonymous", "nowhere"):
         folders[name] = f"{module_stage.directory}/{name}"

@@ -51,7 +51,7 @@ def test_migration_to_tls_loses_no_acknowledged_write(namespace, stage):
     assert column(plain, "protection") == ["unprotected"] * 3, "protection after step 1"
     line.failure(78, "tls_not_spoken", "get", "secure")
 
-    own = {"tls": f"{folder}/node-{{id}}"}
+    own = {"tls": f"{folder}/node-{{host}}"}
     restart(old, **own, plaintext="accept")
     line.value(None, "acquire", "secure", "--ttl", "1h")
     assert column(line, "protection") == ["migration"] * 3, "protection after step 2"

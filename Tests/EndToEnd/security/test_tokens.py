@@ -98,7 +98,7 @@ def test_client_cannot_manage_tokens(cluster):
         client(cluster, secret).failure(77, "denied", "token", *words)
 
 
-@pytest.mark.parametrize("principal", ["admin/ana", "node/1", "worker", "cn/a"])
+@pytest.mark.parametrize("principal", ["admin/ana", "node/127.0.0.1", "worker", "cn/a"])
 def test_only_clients_get_tokens(cluster, principal):
     cluster.admin.failure(64, "usage", "token", "create", principal)
 
@@ -287,7 +287,7 @@ def test_leader_checks_the_token_of_a_forwarded_command_again(stage):
     follower.kill()
     with contextlib.closing(Connection(leader.client_address, tls=cluster.identity, timeout=10)) as connection:
         seen = connection.welcome["log_time"]
-    connection, (kind, _) = greet(leader, f"{cluster.certs}/node-{follower.id}", sender)
+    connection, (kind, _) = greet(leader, f"{cluster.certs}/node-{follower.host}", sender)
     assert kind == wire.PEER_HELLO_ANSWER, "response to a follower"
     for number, (identifier, code) in enumerate(((old, "unauthenticated"), (valid, None)), 1):
         command = wire.acquire(7, number, seen, b"jobs/forwarded-%d" % number, MINUTE, principal=b"client/worker")

@@ -132,6 +132,7 @@ def test_directory_of_another_cluster_is_refused(stage, cluster, leases, has_sam
     if has_same_addresses:
         for node, twin in zip(other.nodes.values(), cluster.nodes.values()):
             node.client_address, node.peer_address = twin.client_address, twin.peer_address
+        other.declare(1, 2, 3)
     other.start()
     other.client(timeout=30).acquire("other", 3600)
     other.agree()
@@ -140,8 +141,11 @@ def test_directory_of_another_cluster_is_refused(stage, cluster, leases, has_sam
         cluster.nodes[number].start()
     cluster.ready()
     cluster.nodes[3].start(data=other.nodes[3].data)
-    check_exit(cluster.nodes[3], 78, "wrong_identity")
-    assert len(cluster.running) == 2, "nodes that are still running"
+    if has_same_addresses:
+        cluster.leader().await_log("belongs to another cluster")
+        assert not cluster.nodes[3].status(10)["leader"], "the node follows a leader of another cluster"
+    else:
+        check_exit(cluster.nodes[3], 78, "wrong_identity")
     leases.check(cluster, "after a start with another cluster's directory")
 
 
@@ -166,13 +170,13 @@ def test_two_nodes_without_their_data_form_no_new_cluster(cluster, line, leases)
 
     cluster.nodes[1].start()
     for node in wiped:
-        check_exit(node, 78, "wrong_identity")
+        wait_for(lambda: any(name.startswith("seen-cluster") for name in os.listdir(node.data)), 30, "a record of the cluster")
     assert cluster.nodes[1].is_running, "the node with its data has ended"
     with pytest.raises((Refused, UnknownOutcome)):
         cluster.client(timeout=0.5).acquire("free", 1)
 
     for node in wiped:
-        shutil.rmtree(node.data)
+        node.lose_disk()
         os.rename(f"{node.data}-kept", node.data)
         node.start()
     cluster.ready()

@@ -65,6 +65,7 @@ def cluster(stage):
     cluster = Cluster(stage, "full-disk", snapshot_log=1 << 20, election_timeout="2s")
     for node in cluster.nodes.values():
         start(node, "16m")
+    cluster.init()
     cluster.ready()
     cluster.agree()
     return cluster
@@ -104,5 +105,6 @@ def test_log_that_does_not_fit_is_refused_with_a_size_that_fits(stage):
 def test_node_reduces_its_default_sizes_on_a_small_volume(stage):
     cluster = Cluster(stage, "small-volume", nodes=1)
     start(cluster.nodes[1], "64m")
+    cluster.init()
     cluster.ready()
     acquire(cluster.client(), "small", 10)

@@ -32,6 +32,7 @@ def traces(module_stage):
     paths = {node.id: f"{cluster.directory}/{node.id}.strace" for node in cluster.nodes.values()}
     for node in cluster.nodes.values():
         node.start(before=system_calls.strace(paths[node.id]))
+    cluster.init()
     leader = cluster.ready(40)
     before = leader.status(10)
     answers, took = load.run(leader.client_address, CONNECTIONS, SECONDS, at_least=30 * CONNECTIONS)

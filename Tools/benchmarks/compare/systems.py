@@ -116,7 +116,7 @@ def start_leasehold(data, program, name, kind):
 
         return [system(native, "native", "client_address"), system(f"{name} ({http})", "http", "http_address")]
 
-    secure = {"identity": f"{certificates}/admin-ana", "tls": f"{certificates}/node-{{id}}"}
+    secure = {"identity": f"{certificates}/admin-ana", "tls": f"{certificates}/node-{{host}}"}
     return start(name, "HTTP") + start(f"{name} (TLS)", "HTTPS", identity, **secure)
 
 

@@ -71,11 +71,12 @@ class Connection:
 def measure(program, client, folder):
     """Returns the path of a profile, and the number of requests in it."""
     node, peer, http = _free_ports(3)
-    serve = ["serve", "--id", "1", "--cluster", f"1=127.0.0.1:{peer}/127.0.0.1:{node}", "--data", folder / "data"]
-    serve += ["--listen-client", f"127.0.0.1:{node}", "--listen-peer", f"127.0.0.1:{peer}"]
+    serve = ["serve", "--nodes", f"127.0.0.1:{node}", "--data", folder / "data"]
+    serve += ["--listen-http", "off", "--listen-peer", f"127.0.0.1:{peer}"]
     profiler = [*callgrind.COMMAND, f"--callgrind-out-file={folder}/profile"]
     gateway = ["gateway", "--endpoints", f"127.0.0.1:{node}", "--listen-http", f"127.0.0.1:{http}", "--timeout", "60s"]
     with _running([program, *serve], folder / "node.log"), _running([*profiler, program, *gateway], folder / "log") as process:
+        subprocess.run([program, "init", "--endpoints", f"127.0.0.1:{node}"], check=True, stdout=subprocess.DEVNULL)
         _await_port(http, process)
         connections = [Connection(http, client(number)) for number in range(CONNECTIONS)]
         # The clients prepare their leases, and the buffers reach their sizes.

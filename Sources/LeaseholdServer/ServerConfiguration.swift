@@ -18,8 +18,6 @@ package struct ServerConfiguration: Sendable {
     package var auditFile: String?
     /// Reads the current list of a declared node, once a second, on the node's thread. Nil if the list cannot change.
     package var readNodeList: (@Sendable () -> NodeListWatch.Reading)?
-    /// Peers that another thread discovers, if any.
-    package var knownPeers: KnownPeers?
     /// The limit on client connections, as far as there are file descriptors. Nil: it follows from the memory.
     package var maxClients: Int?
     /// File descriptors that other threads of the process need. Fewer clients can connect then.
@@ -35,13 +33,11 @@ package struct ServerConfiguration: Sendable {
     package var takeRefusedCallers: (@Sendable () -> RefusedCallers)?
 
     package init(
-        replica: ReplicaConfiguration, directory: String, clientEndpoint: Endpoint, peerEndpoint: Endpoint,
-        knownPeers: KnownPeers? = nil
+        replica: ReplicaConfiguration, directory: String, clientEndpoint: Endpoint, peerEndpoint: Endpoint
     ) {
         self.replica = replica
         self.directory = directory
         self.clientEndpoint = clientEndpoint
         self.peerEndpoint = peerEndpoint
-        self.knownPeers = knownPeers
     }
 }

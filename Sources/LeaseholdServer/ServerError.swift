@@ -42,15 +42,10 @@ package enum ServerError: Error, Sendable, CustomStringConvertible {
         case .directoryReplaced(let message):
             "\(message). The node has stopped, so that no write is lost. Make sure that no other process uses the "
                 + "directory and that nothing deletes files in it, then start the node again. If the directory is gone, "
-                + "replace the node. \(Self.replacementAdvice)"
+                + "the node joins as a new member"
         case .journalCorrupt(let message):
-            "\(message). Nothing was changed. Keep the directory elsewhere, and replace the node. \(Self.replacementAdvice)"
+            "\(message). Nothing was changed. Keep the directory elsewhere, and start the node with an empty directory"
         }
-    }
-
-    private static var replacementAdvice: String {
-        "With --nodes, start it with an empty directory. Otherwise use leasehold serve --join with an empty directory and "
-            + "an ID that was never used before, then leasehold member replace"
     }
 }
 

@@ -146,7 +146,7 @@ struct ClusterStatusTests {
         #expect(health(.noRoundTrip, leader: nil).notReadyReason == "it knows no leader")
         #expect(health(.noRoundTrip).notReadyReason?.hasSuffix("with the leader, node 2, within 2s") == true)
         #expect(health(.noRoundTrip, .leader).notReadyReason?.hasSuffix("with a majority within 2s") == true)
-        #expect(health(.notVoter, .learner).notReadyReason?.contains("member promote 1") == true)
+        #expect(health(.notVoter, .learner).notReadyReason?.contains("not a voter") == true)
         #expect(health(.stopping).notReadyReason == "it is stopping")
         #expect(health(nil).notReadyReason != nil)
         #expect(health(.catchingUp).json.text.hasPrefix(#"{"node": 1, "ready": false, "reason": "it has not caught"#))

@@ -5,9 +5,7 @@ import Testing
 struct SignalPolicyTests {
     @Test func hangupStopsOnlyNodesWithATerminal() {
         #expect(SignalPolicy(hasTerminal: true).response(to: .hangUp) == .stop)
-        #expect(SignalPolicy(hasTerminal: false).response(to: .hangUp) != .stop)
-        #expect(SignalPolicy(hasTerminal: false, canReload: true).response(to: .hangUp) == .reload)
-        #expect(SignalPolicy(hasTerminal: true, canReload: true).response(to: .hangUp) == .stop)
+        #expect(SignalPolicy(hasTerminal: false).response(to: .hangUp) == .reload)
     }
 
     @Test(arguments: [true, false]) func onlyTerminateAndInterruptAlwaysStop(hasTerminal: Bool) {

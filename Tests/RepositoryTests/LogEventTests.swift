@@ -21,8 +21,7 @@ struct LogEventTests {
     @Test func pageListsExactlyTheLoggedEvents() throws {
         let page = try MarkdownPage("Tools/manual/reference/log-events.md")
         let listed = Set(page.rows.flatMap { MarkdownPage.codes(in: $0[0]) })
-        // The level of this event depends on the reason, so that no literal level stands before its name.
-        let logged = Set(try Self.loggedEvents().keys).union(["join_failed"])
+        let logged = Set(try Self.loggedEvents().keys)
         #expect(logged.count > 40)
         #expect(logged.subtracting(listed).sorted() == [], "missing in the page")
         #expect(listed.subtracting(logged).subtracting(["info", "warning", "error"]).sorted() == [], "not logged")

@@ -8,9 +8,9 @@ internal import LeaseholdSystem
 /// certs/ca.key             the key of the CA
 /// certs/ca.crt             its certificate; during a rotation, also that of the next or the old CA
 /// certs/next-ca.key        during a rotation: the key of the next CA, which signs from the next renewal on
-/// certs/node-1/ca.crt      what the identity trusts: a copy of certs/ca.crt
-/// certs/node-1/tls.crt     its certificate
-/// certs/node-1/tls.key     its key
+/// certs/node-a/ca.crt      what the identity trusts: a copy of certs/ca.crt
+/// certs/node-a/tls.crt     its certificate
+/// certs/node-a/tls.key     its key
 /// ```
 package struct AuthorityFolder: Sendable {
     /// The path of the folder.

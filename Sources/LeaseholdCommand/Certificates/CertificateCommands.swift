@@ -14,9 +14,7 @@ extension Subcommand {
     static let certCreate = Subcommand(
         name: "cert create", parameters: [.required("DIR")],
         flags: [
-            .value(
-                "nodes", "A,B|any|N",
-                "the names of the nodes; any: one certificate for all; N: the IDs 1 to N (default 3)"),
+            .value("nodes", "A,B|any", "the names of the nodes; any: one certificate for all"),
             .value("admin", "NAME", "the name of the first administrator (default admin)"), .host, .days,
         ],
         summary: "Create the certificates of a new cluster.",
@@ -63,7 +61,7 @@ extension Subcommand {
     static let certNode = command(
         .node, "NODE", "Create the certificate of another node.",
         details: """
-            NODE is the node's name, its ID, or any for a certificate that all nodes share. A certificate that was never used
+            NODE is the node's name, or any for a certificate that all nodes share. A certificate that was never used
             is worth as much as a member: create it when it is needed.
             """,
         example: "leasehold cert node certs d.example")
@@ -192,17 +190,14 @@ extension Subcommand {
 extension Arguments {
     /// The nodes in `--nodes`, at least one. Nodes on the same host share an identity.
     fileprivate func nodes() throws(CommandError) -> [CertificateIdentity] {
-        var names = (text("nodes") ?? "3").split(at: ",", omittingEmptySubsequences: false)
-        if names.count == 1, Int(names[0]) != nil {
-            names = (1...(try integer("nodes", in: 1...9) ?? 3)).map { "\($0)" }
-        }
+        let names = try required("nodes").split(at: ",", omittingEmptySubsequences: false)
         var nodes: [CertificateIdentity] = []
         for name in names {
             let node = try CertificateIdentity(node: name)
             if !nodes.contains(node) { nodes.append(node) }
         }
         guard nodes.count == 1 || (2...9).contains(nodes.count) && !names.contains("any") else {
-            throw CommandError(.usage, "--nodes takes 1 to 9 names such as a.example,b.example, or any, or a number")
+            throw CommandError(.usage, "--nodes takes 1 to 9 names such as a.example,b.example, or any")
         }
         return nodes
     }
@@ -229,7 +224,7 @@ extension Arguments {
                 owner = (try? CertificateIdentity(node: node))?.principal ?? node
             }
             guard let host = parts.last, owner.map({ Principal($0)?.kind ?? .other }) != .other else {
-                throw CommandError(.usage, "--host takes a list such as leases.example.com,2=10.0.0.2")
+                throw CommandError(.usage, "--host takes a list such as leases.example.com,b.example=10.0.0.2")
             }
             hosts.append((owner, host))
         }

@@ -11,7 +11,7 @@ package struct CertificateIdentity: Hashable, Sendable {
 
     /// What the identity may do.
     package let kind: Kind
-    /// Its name. That of a node is its ID, the host of its peer address, or ``anyNode``.
+    /// Its name. That of a node is the host of its peer address, or ``anyNode``.
     package let name: String
     /// The host names and IP addresses of its certificate.
     package let hosts: [String]
@@ -23,13 +23,13 @@ package struct CertificateIdentity: Hashable, Sendable {
     package init(_ kind: Kind, _ name: String, hosts: [String] = []) throws(CommandError) {
         let found = Principal("\(kind.rawValue)/\(name)")?.kind
         let isValid =
-            found == .namedNode
-            ? CertificateRequest.isHost(name)
-            : (found != nil && CertificateRequest.isPlainName(name)) || (kind == .node && name == Self.anyNode)
+            kind == .node
+            ? name == Self.anyNode || found == .namedNode && CertificateRequest.isHost(name)
+            : found != nil && CertificateRequest.isPlainName(name)
         guard isValid else {
             let rule =
                 kind == .node
-                ? "a node has an ID such as 4, or a name of up to 250 characters such as a.example"
+                ? "a node has a name of up to 250 characters such as a.example"
                 : "a name consists of letters, digits and . - _ /"
             throw CommandError(.usage, "\(rule), unlike '\(name)'")
         }
@@ -43,7 +43,7 @@ package struct CertificateIdentity: Hashable, Sendable {
         self.hosts = ((found == .namedNode ? [name] : []) + hosts).reduce(local) { $0.contains($1) ? $0 : $0 + [$1] }
     }
 
-    /// Reads a node as the command line names it: `any`, an ID, `HOST` or `HOST:PORT`.
+    /// Reads a node as the command line names it: `any`, `HOST` or `HOST:PORT`.
     package init(node text: String) throws(CommandError) {
         let named = [text, "\(text):1", "[\(text)]:1"].lazy.filter { Endpoint($0) != nil }.first
         let host = named.flatMap { Principal(nodeAt: $0)?.description.removingPrefix("node/") }
@@ -81,7 +81,7 @@ package struct CertificateIdentity: Hashable, Sendable {
     /// - Parameters:
     ///   - days: The lifetime in days. Nil: 5 years for nodes, 1 year for others.
     ///   - authorityEnds: How long the CA is still valid.
-    ///   - position: The position of a node with a name among the nodes of its CA.
+    ///   - position: The position of a node among the nodes of its CA.
     package func request(lifetime days: Int?, authorityEnds: Nanoseconds, position: Int = 0) -> CertificateRequest {
         let days = days ?? (kind == .node ? 5 * 365 : 365)
         let lifetime = Nanoseconds.seconds(Int64(days - stagger(days, position: position)) * 86_400)
@@ -94,7 +94,7 @@ package struct CertificateIdentity: Hashable, Sendable {
     /// not the cluster.
     private func stagger(_ days: Int, position: Int) -> Int {
         guard kind == .node, name != Self.anyNode else { return 0 }
-        return min(30, days / 24) * Int((UInt64(name) ?? UInt64(position)) % 12)
+        return min(30, days / 24) * (position % 12)
     }
 }
 

@@ -15,7 +15,7 @@ extension CommandGroup {
         CommandGroup(
             "Operate a cluster",
             [
-                .serve, .initialize, .gateway, .health, .memberList, .memberAdd, .memberPromote, .memberRemove,
+                .serve, .initialize, .gateway, .health, .memberList, .memberPromote, .memberRemove,
                 .memberReplace,
                 .transferLeader, .levelRaise,
             ]),

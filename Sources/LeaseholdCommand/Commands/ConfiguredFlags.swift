@@ -110,7 +110,7 @@ extension ConfiguredFlags {
             readsNode ? Subcommand.serve.flags : command.flags, given: given, environment: CurrentProcess.environment,
             readFile: Self.text(at:))
         guard readsNode else { return }
-        let shared = given.text("id") == nil ? [Flag.nodes.name, Flag.nodeName.name, "data", "tls"] : []
+        let shared = [Flag.nodes.name, Flag.nodeName.name, "data", "tls"]
         let accepted = command.flags.map(\.name).filter { shared.contains($0) }
         settings.removeAll { !accepted.contains($0.flag.name) }
     }

@@ -16,41 +16,7 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getMembers(now: now) }
-        try MemberReport.write(try NodeAdmission.memberList(in: answer), to: arguments.output)
-        return 0
-    }
-
-    static let memberAdd = Subcommand(
-        name: "member add",
-        parameters: [.required("ADDRESS")],
-        flags: Flag.client,
-        summary: "Add the node with the client address ADDRESS, as a learner.",
-        details: """
-            The node must run with an empty directory and an ID that was never used before. A node that was started with
-            leasehold serve --join adds itself. It receives the log from then on; leasehold member promote gives it a
-            vote. If a member has new addresses, this command records them.
-            """,
-        prerequisite: "while leasehold dev runs, and a node 4 that was started with --join",
-        example: "leasehold member add 127.0.0.1:7404"
-    ) { (arguments) throws(CommandError) -> Int32 in
-        guard let address = Endpoint(arguments.positionals[0]) else {
-            throw CommandError(.usage, "'\(arguments.positionals[0])' is not an address; give host:port")
-        }
-        var session = try ClientSession(arguments)
-        let timeout = try arguments.timeout()
-        session.verificationCommand = "leasehold member list"
-        let automation = AutomationNotice(&session)
-        let list: MemberList
-        do throws(CommandError) { list = try NodeAdmission.admit(nodeAt: address, by: &session, within: timeout) } catch
-        {
-            guard automation != nil, [.unreachable, .memberRefused].contains(error.code) else { throw error }
-            throw CommandError(
-                error.code,
-                "\(error.message). But if the node runs with --nodes, only the automation can add it: declare it on all "
-                    + "nodes, and check that the setting automation is 1")
-        }
-        automation?.write(after: list)
-        try MemberReport.write(list, done: "the node at \(address) is a member", to: arguments.output)
+        try MemberReport.write(try members(in: answer), to: arguments.output)
         return 0
     }
 
@@ -71,8 +37,8 @@ extension Subcommand {
         flags: Flag.client + [Flag.force],
         summary: "Remove a learner or a voter, including the leader.",
         details: """
-            Stop the node afterwards, and never use its ID again. The command is refused if the remaining voters that
-            answer are no majority. With --force the cluster stops until a majority is back.
+            For emergencies. Take the node off --nodes first, or it joins again. The command is refused if the remaining
+            voters that answer are no majority. With --force the cluster stops until a majority is back.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold member remove 3"
@@ -98,6 +64,11 @@ extension Subcommand {
         return try change(.replace(node, with: other), arguments)
     }
 
+    private static func members(in answer: RequestAnswer) throws(CommandError) -> MemberList {
+        guard case .members(let list) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
+        return list
+    }
+
     private static func change(_ change: MembershipChange, _ arguments: Arguments) throws(CommandError) -> Int32 {
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold member list"
@@ -106,7 +77,7 @@ extension Subcommand {
         let answer = try session.perform { (core, now) throws(SubmissionError) in
             try core.changeMembers(request, now: now)
         }
-        let list = try NodeAdmission.memberList(in: answer)
+        let list = try members(in: answer)
         automation?.write(after: list)
         try MemberReport.write(list, done: "the membership is changed", to: arguments.output)
         return 0

@@ -82,24 +82,14 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension Flag {
-    static let nodes = Flag.value("nodes", "A,B,C", "the names of all nodes; the cluster then manages its members")
-    static let nodeName = Flag.value("node-name", "NAME", "with --nodes: this node's name (default: the machine's)")
+    static let nodes = Flag.value("nodes", "A,B,C", "the names of all nodes")
+    static let nodeName = Flag.value("node-name", "NAME", "this node's name (default: the machine's)")
 }
 
 extension Arguments {
-    /// Reads `--nodes` and `--node-name`, and sets the flags that have defaults with them. Nil without `--nodes`.
-    mutating func takeDeclaration() throws(CommandError) -> Declaration? {
-        guard let nodes = text(Flag.nodes.name) else {
-            for flag in [Flag.nodeName.name, "stop-wait"] where text(flag) != nil {
-                throw CommandError(.usage, "--\(flag) needs --nodes")
-            }
-            return nil
-        }
-        for flag in ["id", "cluster", "join", "advertise-client", "advertise-peer"] where text(flag) != nil {
-            throw CommandError(
-                .usage, "--\(flag) is for nodes with explicit IDs; with --nodes, the cluster assigns them")
-        }
-        let (names, list) = try NodeName.parseList(nodes)
+    /// Reads `--nodes` and `--node-name`, and sets the flags that have defaults with them.
+    mutating func takeDeclaration() throws(CommandError) -> Declaration {
+        let (names, list) = try NodeName.parseList(try required(Flag.nodes.name))
         let own =
             if let name = text(Flag.nodeName.name) { try NodeName(name, flag: Flag.nodeName.name) } else {
                 try NodeName.own(among: names, hostName: CurrentProcess.hostName) { host in

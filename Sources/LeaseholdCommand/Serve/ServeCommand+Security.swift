@@ -29,8 +29,7 @@ extension Subcommand {
         let advertised = listed.flatMap { Endpoint($0.clientAddress) }
         let httpAddresses = http.map { [$0.isAdvertisable ? $0 : advertised].compactMap { $0 } }
         configuration.certificates = try loadCertificates(
-            node: ExpectedNode(
-                id: configuration.replica.declaration == nil ? id : nil, peerAddress: listed?.peerAddress),
+            node: ExpectedNode(peerAddress: listed?.peerAddress),
             httpAddresses: httpAddresses, arguments)
         guard configuration.certificates == nil else { return }
         configuration.isUnprotected = try isUnprotected(

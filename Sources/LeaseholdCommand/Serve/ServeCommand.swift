@@ -10,19 +10,14 @@ extension Subcommand {
         flags: [
             .config, .nodes, .nodeName,
             .value(
-                "stop-wait", "TIME", "with --nodes: serve this long after SIGTERM if a majority needs it (default 0)"),
-            .value("data", "DIR", "the data directory (default with --nodes: /var/lib/leasehold)"),
-            .value("id", "N", "without --nodes: the node's ID, at least 1"),
+                "stop-wait", "TIME", "serve this long after SIGTERM if a majority needs it (default 0)"),
+            .value("data", "DIR", "the data directory (default /var/lib/leasehold)"),
             .value("listen-client", "ADDRESS", "the address for clients"),
             .value("listen-peer", "ADDRESS", "the address for other nodes"),
-            .value("listen-http", "ADDRESS", "the address for HTTP clients, or off (default without --nodes: off)"),
+            .value("listen-http", "ADDRESS", "the address for HTTP clients, or off"),
             .httpHost, .httpCORS,
             .httpDirect, .httpTLS,
-            .value("cluster", "1=PEER/CLIENT,2=…", "with --id: all nodes of a new cluster, including this one"),
-            .value("join", "ADDRESS", "instead of --cluster: join the cluster with this client address"),
             .boolean("small-tokens", "for tests: a new cluster counts from 1, and reuses the tokens of earlier ones"),
-            .value("advertise-client", "ADDRESS", "with --join: the address to tell clients (default --listen-client)"),
-            .value("advertise-peer", "ADDRESS", "with --join: the address to tell other nodes (default --listen-peer)"),
             .value("tls", "DIR", "the folder with the node's certificate (default LEASE_TLS; without one: no TLS)"),
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
             .value(
@@ -51,21 +46,11 @@ extension Subcommand {
             Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASE_LISTEN_PEER.
             The command line takes precedence over the environment, and the environment over the file.
 
-            The first token of a new cluster comes from the wall clock of the node with the lowest ID, so that it is above
-            the tokens of earlier clusters. No cluster is founded while that clock is before 2020 or after 2106.
+            The first token of a new cluster comes from the wall clock of the node whose name sorts first, so that it is
+            above the tokens of earlier clusters. No cluster is founded while that clock is before 2020 or after 2106.
 
-            With --id instead of --nodes, operators change the members. The cluster begins when every node in --cluster has
-            been started with an empty directory. Later, the list only helps to find nodes that have moved. To add a node,
-            append it to the list with a higher ID and start it with an empty directory: it joins as a learner.
-
-            With --join and an empty directory, the node asks the cluster at that address to add it. Its ID must never
-            have been used before. The node receives all data, but does not vote before leasehold member promote. The
-            flag may stay for later starts. If a member starts with new addresses, with --join or --cluster, the leader
-            records them.
-
-            Nodes and clients connect to the addresses in the --cluster list. With --join they connect to the listen
-            addresses, or to --advertise-client and --advertise-peer. A node may listen on 0.0.0.0 or [::], but cannot
-            advertise these.
+            Nodes and clients connect to the names. Behind a port mapping, a name has the outer port, and --listen-client,
+            --listen-peer and --listen-http have the inner ones.
 
             Without --tls, anyone who can connect can do everything. The node therefore listens only at loopback addresses
             and unix: sockets, unless --insecure allows others. leasehold cert create makes the certificates. A running node
@@ -77,7 +62,7 @@ extension Subcommand {
             With --backup-dir, the node saves backups from its own data directory. After each success it deletes its oldest
             ones, but never those of another node or of an earlier cluster.
 
-            With --listen-http, the node also serves HTTP clients such as curl, and probes at /livez and /readyz.
+            The node also serves HTTP clients such as curl, and probes at /livez and /readyz.
 
             The default timing suits round trips of up to 250 ms between nodes. For 500 ms, start every node with
             --election-timeout 3s, one node at a time: nodes with different timing work together. A dead leader is then
@@ -95,21 +80,6 @@ extension Subcommand {
         if arguments.text("listen-http") == "off" { arguments.setText("listen-http", to: nil) }
         var configuration = try configuration(arguments, declaration)
         let backups = try BackupThread(arguments, for: configuration)
-        if let text = arguments.text("join") {
-            guard let cluster = parseEndpoints(text) else {
-                throw CommandError(.usage, "--join takes client addresses of the cluster, not '\(text)'")
-            }
-            let own = try AdvertisedEndpoints(arguments)
-            let knownPeers: KnownPeers
-            do throws(SystemError) { knownPeers = try KnownPeers() } catch {
-                throw CommandError(error)
-            }
-            configuration.knownPeers = knownPeers
-            let joining = ClusterJoiner(
-                clientEndpoint: configuration.clientEndpoint, advertised: own.client, cluster: cluster,
-                knownPeers: knownPeers)
-            try joining.start()
-        }
         var httpThread: HTTPThread?
         if let http = try httpConfiguration(for: configuration, arguments) {
             httpThread = try HTTPThread(http, for: &configuration)
@@ -123,23 +93,15 @@ extension Subcommand {
     }
 
     private static func configuration(
-        _ arguments: Arguments, _ declaration: Declaration?
+        _ arguments: Arguments, _ declaration: Declaration
     ) throws(CommandError) -> ServerConfiguration {
-        let number = try arguments.integer("id", in: 1...Int(Int32.max))
-        guard let id = declaration?.provisionalID ?? number.map({ NodeID(UInt64($0)) }) else {
-            throw CommandError(.usage, "--nodes or --id is missing")
-        }
         guard let client = try arguments.endpoint("listen-client") else {
             throw CommandError(.usage, "--listen-client is missing")
         }
         guard let peer = try arguments.endpoint("listen-peer") else {
             throw CommandError(.usage, "--listen-peer is missing")
         }
-        var replica =
-            if let declaration { ReplicaConfiguration(declaration) } else {
-                ReplicaConfiguration(id: id, listed: try listed(arguments, id))
-            }
-        replica.joinsExistingCluster = arguments.text("join") != nil
+        var replica = ReplicaConfiguration(declaration)
         replica.hasSmallTokens = arguments.has("small-tokens")
         replica.processID = CurrentProcess.id
         (replica.version, replica.knownLevel) = (Dispatcher.programVersion, Dispatcher.knownLevel)
@@ -153,7 +115,7 @@ extension Subcommand {
             replica: replica, directory: try DevClusterLayout.directory(try arguments.required("data")),
             clientEndpoint: client,
             peerEndpoint: peer)
-        if declaration != nil { configuration.readNodeList = arguments.nodeListReader }
+        configuration.readNodeList = arguments.nodeListReader
         configuration.maxClients = try arguments.integer("max-clients", in: clientCounts)
         configuration.auditFile = arguments.text("audit")
         try setSecurity(of: &configuration, arguments)
@@ -170,56 +132,5 @@ extension Subcommand {
                     + "several heartbeats of any node")
         }
         return timing
-    }
-
-    /// All nodes of a new cluster; for a node that joins, the node itself.
-    private static func listed(
-        _ arguments: Arguments, _ id: NodeID
-    ) throws(CommandError) -> [ListedNode] {
-        guard arguments.text("join") == nil else {
-            guard arguments.text("cluster") == nil else {
-                throw CommandError(
-                    .usage,
-                    "--cluster starts a new cluster and --join joins an existing one: give one of them")
-            }
-            let own = try AdvertisedEndpoints(arguments)
-            return [ListedNode(id: id, peerAddress: own.peer.description, clientAddress: own.client.description)]
-        }
-        for flag in ["advertise-client", "advertise-peer"] where arguments.text(flag) != nil {
-            throw CommandError(.usage, "--\(flag) needs --join; with --cluster, the list contains the addresses")
-        }
-        let listed = try parseClusterList(try arguments.required("cluster"))
-        guard listed.contains(where: { $0.id == id }) else {
-            throw CommandError(.usage, "--cluster does not list node \(id)")
-        }
-        return listed
-    }
-
-    /// Parses `1=PEER/CLIENT,2=PEER/CLIENT,…`.
-    package static func parseClusterList(_ text: String) throws(CommandError) -> [ListedNode] {
-        var listed: [ListedNode] = []
-        for part in text.split(at: ",", omittingEmptySubsequences: false) {
-            let sides = part.split(at: "=", maxSplits: 1)
-            let addresses = sides.last?.split(at: "/", maxSplits: 1) ?? []
-            guard sides.count == 2, addresses.count == 2, let number = UInt32(sides[0]), number >= 1,
-                let peer = Endpoint(addresses[0]), let client = Endpoint(addresses[1]),
-                !listed.contains(where: { $0.id == NodeID(UInt64(number)) })
-            else {
-                throw CommandError(
-                    .usage,
-                    "--cluster takes a list such as 1=10.0.0.1:7501/10.0.0.1:7401,2=… with unique IDs, not '\(part)'")
-            }
-            for address in [peer, client] where !address.isAdvertisable {
-                throw CommandError(
-                    .usage,
-                    "--cluster has \(address) for node \(number), which others cannot connect to: list an address of "
-                        + "its machine; the node may still listen on \(address)")
-            }
-            listed.append(
-                ListedNode(
-                    id: NodeID(UInt64(number)), peerAddress: peer.description, clientAddress: client.description))
-        }
-        guard listed.count <= 9 else { throw CommandError(.usage, "--cluster can list at most 9 nodes") }
-        return listed
     }
 }

@@ -14,10 +14,8 @@ extension Subcommand {
         parameters: [.required("FILE")],
         flags: [
             .value("config", "FILE", "the configuration file of the node (default LEASE_CONFIG)"), .nodes, .nodeName,
-            .boolean("force", "with --nodes: restore although a declared node has a leader"),
-            .value("data", "DIR", "the node's data directory; with --id it must be empty or not exist"),
-            .value("id", "N", "without --nodes: the ID of the new node; nodes that join need higher ones, so use 1"),
-            .value("cluster", "N=PEER/CLIENT", "with --id: the addresses of the new node"),
+            .boolean("force", "restore although a declared node has a leader"),
+            .value("data", "DIR", "the node's data directory (default /var/lib/leasehold)"),
             .value(
                 "quarantine", "TIME",
                 "grant no leases for this long (default 24h; snapshot inspect proposes a shorter time)"),
@@ -32,12 +30,9 @@ extension Subcommand {
             Restore only once, on one node: each restore creates a separate cluster. If FILE is -, the command reads
             standard input.
 
-            For a node with --nodes, give the same settings as to leasehold serve, and run the command as the node's user.
+            Give the same settings as to leasehold serve, and run the command as the node's user.
             It replaces the data directory atomically, and keeps the old data in its folder previous. A running node
             restarts by itself. The other nodes join; those with data do so once they have had no leader for 30s.
-
-            With --id, the command creates a new data directory. Start the node, then let the others join with empty
-            directories and higher IDs (leasehold serve --join).
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
             Stop all nodes of the old cluster first. Its clients learn that their leases have ended (restored). The
@@ -56,23 +51,22 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: """
             leasehold snapshot save /tmp/leases-to-restore.snapshot
-            leasehold snapshot restore /tmp/leases-to-restore.snapshot --data /tmp/leasehold-restored --id 1 \
-            --cluster 1=127.0.0.1:7901/127.0.0.1:7801
+            leasehold snapshot restore /tmp/leases-to-restore.snapshot --data /tmp/leasehold-restored \
+            --nodes 127.0.0.1:7801
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         var arguments = arguments
         let declaration = try arguments.takeDeclaration()
-        let declared = declaration?.own
-        let node = if let declared { declared.listed(as: NodeID(1)) } else { try node(arguments) }
-        if let declaration, !arguments.has("force") { try requireNoLeader(among: declaration) }
+        let node = declaration.own.listed(as: NodeID(1))
+        if !arguments.has("force") { try requireNoLeader(among: declaration) }
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
         var rights = RestoredRights(
             usesTLS: DialCredentials.folder != nil, dropsRules: arguments.has("drop-rights"),
-            dropsTokens: arguments.has("drop-tokens"), tlsFlag: arguments.text("tls"))
+            dropsTokens: arguments.has("drop-tokens"))
         for principal in arguments.texts("block") { rights.blocked.append(try parsePrincipal(principal)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
-            quarantine: try quarantine(arguments), rights: rights, isDeclared: declared != nil)
+            quarantine: try quarantine(arguments), rights: rights)
         let done = "\(directory) was created for node \(node.id) of the new cluster"
         try arguments.output.write(.object(restored.jsonFields), done: done) { restored.table }
         return 0
@@ -98,20 +92,6 @@ extension Subcommand {
         }
         return time
     }
-
-    private static func node(_ arguments: Arguments) throws(CommandError) -> ListedNode {
-        guard let number = try arguments.integer("id", in: 1...Int(Int32.max)) else {
-            throw CommandError(.usage, "--config, --nodes or --id is missing")
-        }
-        let listed = try parseClusterList(try arguments.required("cluster"))
-        guard listed.count == 1, listed[0].id == NodeID(UInt64(number)) else {
-            throw CommandError(
-                .usage,
-                "a restore creates one node, so --cluster must list only node \(number), as in "
-                    + "\(number)=10.0.0.1:7501/10.0.0.1:7401; the others join with empty directories")
-        }
-        return listed[0]
-    }
 }
 
 /// What a restore does with the rights in a backup.
@@ -122,19 +102,16 @@ package struct RestoredRights: Hashable, Sendable {
     package let dropsRules: Bool
     /// Whether to leave out the bearer tokens.
     package let dropsTokens: Bool
-    /// The value of `--tls`, for the command that starts the node.
-    let tlsFlag: String?
     /// Principals to block, in addition to those of the backup.
     package var blocked: [String]
 
     package init(
-        usesTLS: Bool = false, dropsRules: Bool = false, dropsTokens: Bool = false, tlsFlag: String? = nil,
+        usesTLS: Bool = false, dropsRules: Bool = false, dropsTokens: Bool = false,
         blocked: [String] = []
     ) {
         self.usesTLS = usesTLS
         self.dropsRules = dropsRules
         self.dropsTokens = dropsTokens
-        self.tlsFlag = tlsFlag
         self.blocked = blocked
     }
 }
@@ -144,22 +121,17 @@ package struct RestoredNode {
     private let path: String
     private let directory: String
     private let plan: Restoration
-    private let node: ListedNode
     private let backup: Backup
     private let rights: RestoredRights
-    private let isDeclared: Bool
 
     /// How long a running node may take to notice a restore and to restart.
     private static var adoptionTimeout: Nanoseconds { .seconds(30) }
 
-    /// Creates the directory, or replaces that of a declared node.
+    /// Creates the directory, or replaces it.
     package init(
         _ path: String, as node: ListedNode, in directory: String, at clock: WallTime, quarantine: Nanoseconds,
-        rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration(),
-        isDeclared: Bool = false
+        rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration()
     ) throws(CommandError) {
-        self.isDeclared = isDeclared
-        if !isDeclared { try Self.checkIsEmpty(directory) }
         backup = try BackupFile.read(path).backup
         self.rights = rights
         let ruleCount = backup.machine.rights.rules.count
@@ -170,12 +142,12 @@ package struct RestoredNode {
                     + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
                     + "with --drop-rights")
         }
-        let itself = ExpectedNode(id: node.id, peerAddress: node.peerAddress)
+        let itself = ExpectedNode(peerAddress: node.peerAddress)
         let blocked = (rights.blocked + backup.machine.rights.blocked).compactMap { Principal($0) }
         if let principal = blocked.first(where: itself.isIdentified) {
             let advice =
                 principal.kind == .anyNode
-                ? "replace the CA instead" : "give it another \(principal.kind == .namedNode ? "name" : "--id")"
+                ? "replace the CA instead" : "give it another name"
             throw CommandError(.usage, "\(principal) is the new node itself, and is blocked; \(advice)")
         }
         let plan: Restoration
@@ -185,49 +157,8 @@ package struct RestoredNode {
                 backup, as: node, at: clock, quarantine: quarantine, seed: seed, droppingRules: rights.dropsRules,
                 droppingTokens: rights.dropsTokens, blocking: rights.blocked)
         } catch { throw CommandError(error, restoring: path) }
-        if isDeclared {
-            try Self.replace(directory, with: plan, journal)
-        } else {
-            try Self.make(plan, in: directory, journal)
-        }
-        (self.path, self.directory, self.plan, self.node) = (path, directory, plan, node)
-    }
-
-    /// Throws if the directory is not empty. The remains of an interrupted restore are allowed.
-    private static func checkIsEmpty(_ directory: String) throws(CommandError) {
-        switch try BackupFile.kind(of: directory) {
-        case .missing: return
-        case .directory: break
-        default: throw CommandError(.usage, "\(directory) is not a directory")
-        }
-        let names: [String]
-        do throws(SystemError) { names = try FileSystem.list(directory) } catch {
-            throw CommandError(.ioError, "\(directory): \(error)")
-        }
-        let leftovers = ["restoring", "journal", "lock", "identity.tmp", "lost+found"]
-        guard let other = names.first(where: { !leftovers.contains($0) }) else { return }
-        throw CommandError(
-            .usage,
-            "\(directory) is not empty, it contains \(other); a restore creates a new node, so give it a new directory")
-    }
-
-    private static func make(
-        _ plan: Restoration, in directory: String, _ journal: JournalConfiguration
-    ) throws(CommandError) {
-        do throws(SystemError) { try makeDurably(directory) } catch {
-            throw CommandError(.ioError, "\(directory): \(error)")
-        }
-        var made = plan
-        try withDirectoryLock(
-            in: directory, ifLocked: "give the new node its own directory",
-            ifFailed: "choose a directory that can be written"
-        ) { () throws(CommandError) in
-            var disk = ProgressReportingDisk(DataDirectory(directory), ProgressLine("writing \(directory)"))
-            defer { disk.progress.end() }
-            do throws(JournalError) { try made.make(on: &disk, configuration: journal) } catch {
-                throw CommandError(error, making: directory)
-            }
-        }
+        try Self.replace(directory, with: plan, journal)
+        (self.path, self.directory, self.plan) = (path, directory, plan)
     }
 
     /// Stages the restored directory, and waits until it is in place.
@@ -352,33 +283,11 @@ package struct RestoredNode {
     }
 
     private var nextSteps: String {
-        guard !isDeclared else {
-            let others =
-                backup.machine.settings.automation == 0
-                ? "The backup has the automation paused. The others join after: leasehold settings set automation 1"
-                : "Empty declared nodes join by themselves, and those of the backup's cluster after 30s without a leader."
-            return "\nStart this node if it is stopped.\n\(others)\nleasehold status shows the progress.\n"
-        }
-        return """
-
-            Start the node:
-              \(serve)
-            Let the other nodes join, each with an empty directory and a higher ID, and give each a vote once it is a member:
-              leasehold serve --id \(node.id.rawValue + 1) --data DIR --listen-client ADDRESS --listen-peer ADDRESS \
-            --join \(node.clientAddress)
-              leasehold member promote \(node.id.rawValue + 1) --endpoints \(node.clientAddress)
-
-            """
-    }
-
-    /// The command that starts the node.
-    package var serve: String {
-        var words = [
-            "leasehold", "serve", "--id", "\(node.id)", "--data", directory, "--listen-client", node.clientAddress,
-            "--listen-peer", node.peerAddress, "--cluster", "\(node.id)=\(node.peerAddress)/\(node.clientAddress)",
-        ]
-        if let folder = rights.tlsFlag { words += ["--tls", folder] }
-        return words.map(shellQuoted).joined(separator: " ")
+        let others =
+            backup.machine.settings.automation == 0
+            ? "The backup has the automation paused. The others join after: leasehold settings set automation 1"
+            : "Empty declared nodes join by themselves, and those of the backup's cluster after 30s without a leader."
+        return "\nStart this node if it is stopped.\n\(others)\nleasehold status shows the progress.\n"
     }
 }
 

@@ -83,7 +83,7 @@ package struct NodeHealth: Sendable {
         case .notVoter where status.automation != nil:
             return "it is not a voter; leasehold status shows what the automation waits for"
         case .notVoter:
-            return "it is not a voter; leasehold member promote \(status.identity.node) gives a learner a vote"
+            return "it is not a voter; leasehold status shows what the cluster waits for"
         case .noRoundTrip where status.role == .leader:
             return "it has completed no round trip with a majority within \(timeout)"
         case .noRoundTrip:

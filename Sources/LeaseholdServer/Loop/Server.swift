@@ -15,8 +15,6 @@ package struct Server: ~Copyable {
     let signals: SignalQueue
     /// Outgoing connections that are not established yet, with their nodes.
     var dialing: [(connection: ConnectionID, node: DialTarget, address: String)] = []
-    /// Peers that another thread has discovered.
-    let knownPeers: KnownPeers?
     /// Nodes for which no connection attempt could be started.
     var failedDials: [DialTarget] = []
     /// The node's certificates. Nil without TLS.
@@ -49,7 +47,6 @@ package struct Server: ~Copyable {
         static let peers = 1
         static let disk = 2
         static let signals = 3
-        static let knownPeers = 4
     }
 
     /// With room for fewer clients, the node warns at its start, unless the operator has chosen the limit.
@@ -78,14 +75,11 @@ package struct Server: ~Copyable {
         publishHTTPCredentials = configuration.publishHTTPCredentials
         self.audit = audit
         acceptsPlaintext = configuration.acceptsPlaintext
-        knownPeers = configuration.knownPeers
         readinessReceiver = configuration.publishReadiness
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
         declared = DeclaredFiles(configuration)
-        signalPolicy = SignalPolicy(
-            hasTerminal: SignalPolicy.dependsOnTerminal,
-            canReload: certificates != nil || audit != nil || declared != nil)
+        signalPolicy = SignalPolicy(hasTerminal: SignalPolicy.dependsOnTerminal)
     }
 
     private static func open(_ configuration: ServerConfiguration) throws(ServerError) -> Server {
@@ -125,7 +119,6 @@ package struct Server: ~Copyable {
                 security: security(of: Tag.peers, certificates, acceptsPlaintext: acceptsPlaintext))
             try loop.watch(disk.wakeUp, tag: Tag.disk)
             try loop.watch(signals, tag: Tag.signals)
-            if let knownPeers = configuration.knownPeers { try loop.watch(knownPeers.wakeUp, tag: Tag.knownPeers) }
             var server = Server(loop, replica, disk, signals, audit, configuration)
             server.reportProtection(isUnprotected: configuration.isUnprotected)
             server.log.write(

@@ -20,17 +20,10 @@ package struct SignalPolicy: Hashable, Sendable {
     }
 
     private let hasTerminal: Bool
-    private let canReload: Bool
 
     /// Creates a policy.
-    ///
-    /// - Parameters:
-    ///   - hasTerminal: Whether the process was started from a terminal that can close.
-    ///   - canReload: Whether the node has certificates or an audit file.
-    package init(hasTerminal: Bool, canReload: Bool = false) {
-        self.hasTerminal = hasTerminal
-        self.canReload = canReload
-    }
+    /// - Parameter hasTerminal: Whether the process was started from a terminal that can close.
+    package init(hasTerminal: Bool) { self.hasTerminal = hasTerminal }
 
     /// The signals that a node handles. If HUP is ignored, as with `nohup`, it stays ignored. INT is always handled,
     /// because shell scripts start background processes with INT ignored, and those nodes must be stoppable too.
@@ -48,9 +41,7 @@ package struct SignalPolicy: Hashable, Sendable {
 
     package func response(to signal: Signal) -> Response {
         switch signal {
-        case .hangUp where !hasTerminal && canReload: .reload
-        case .hangUp where !hasTerminal:
-            .ignore("SIGHUP asks for a reload, but this node has neither certificates nor an audit file")
+        case .hangUp where !hasTerminal: .reload
         case .user1: .ignore("SIGUSR1 has no meaning for a node")
         case .user2: .ignore("SIGUSR2 has no meaning for a node")
         default: .stop

@@ -15,7 +15,7 @@ struct AuthorityFolderTests {
         deinit { try? FileSystem.removeTree(path) }
 
         func create(nodes: ClosedRange<Int> = 1...3, lifetime: Int? = nil) throws -> AuthorityFolder {
-            let identities = try nodes.map { try CertificateIdentity(.node, "\($0)", hosts: ["leases.example.com"]) }
+            let identities = try nodes.map { try CertificateIdentity(.node, "n\($0)", hosts: ["leases.example.com"]) }
             return try AuthorityFolder.create(
                 "\(path)/certs/", identities + [try CertificateIdentity(.admin, "ana")], lifetime: lifetime)
         }
@@ -45,19 +45,19 @@ struct AuthorityFolderTests {
     @Test func certificatesHaveTheNecessaryExtensions() throws {
         let directory = try TemporaryDirectory()
         let folder = try directory.create()
-        #expect(try folder.identities().map(\.identity.principal) == ["admin/ana", "node/1", "node/2", "node/3"])
+        #expect(try folder.identities().map(\.identity.principal) == ["admin/ana", "node/n1", "node/n2", "node/n3"])
         let authority = try #require(try directory.openssl("x509", "-in", "certs/ca.crt", "-noout", "-text"))
         #expect(authority.contains("CA:TRUE, pathlen:0") && authority.contains("URI:leasehold:authority"))
-        let node = try #require(try directory.openssl("x509", "-in", "certs/node-2/tls.crt", "-noout", "-text"))
+        let node = try #require(try directory.openssl("x509", "-in", "certs/node-n2/tls.crt", "-noout", "-text"))
         #expect(node.contains("CA:FALSE") && node.contains("prime256v1") && node.contains("ecdsa-with-SHA256"))
         #expect(
             node.contains(
-                "URI:leasehold:node/2, DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1, "
-                    + "DNS:leases.example.com"))
-        #expect(try directory.verifies("node-2") && directory.verifies("node-2", for: "sslserver"))
+                "URI:leasehold:node/n2, DNS:localhost, IP Address:127.0.0.1, IP Address:0:0:0:0:0:0:0:1, "
+                    + "DNS:n2, DNS:leases.example.com"))
+        #expect(try directory.verifies("node-n2") && directory.verifies("node-n2", for: "sslserver"))
         #expect(try directory.verifies("admin-ana") && !directory.verifies("admin-ana", for: "sslserver"))
-        #expect(try directory.openssl("pkey", "-in", "certs/node-2/tls.key", "-noout", "-check") != nil)
-        for file in ["ca.key", "node-1/tls.key"] {
+        #expect(try directory.openssl("pkey", "-in", "certs/node-n2/tls.key", "-noout", "-check") != nil)
+        for file in ["ca.key", "node-n1/tls.key"] {
             let attributes = try FileManager.default.attributesOfItem(atPath: "\(folder.path)/\(file)")
             #expect(attributes[.posixPermissions] as? Int == 0o600)
         }
@@ -69,7 +69,7 @@ struct AuthorityFolderTests {
         let nodes = try directory.create(nodes: 1...9).identities().filter { $0.identity.kind == .node }
         for (index, node) in nodes.enumerated() {
             let remaining = node.certificate.validUntil - SystemClocks.wall
-            let days: Int64 = 5 * 365 - 30 * Int64(index + 1)
+            let days: Int64 = 5 * 365 - 30 * Int64(index)
             #expect(remaining.milliseconds / 86_400_000 == days - 1, "node \(index + 1)")
         }
         #expect(nodes.count == 9)
@@ -82,7 +82,7 @@ struct AuthorityFolderTests {
         let worker = try CertificateIdentity(.client, "team/worker")
         #expect(try folder.issue(worker, lifetime: 10).hasSuffix("/certs/client-team-worker"))
         #expect(throws: CommandError.self) { try folder.issue(worker, lifetime: nil) }
-        #expect(throws: CommandError.self) { _ = try AuthorityFolder("\(folder.path)/node-1") }
+        #expect(throws: CommandError.self) { _ = try AuthorityFolder("\(folder.path)/node-n1") }
     }
 
     @Test(arguments: ["", "a,URI:leasehold:admin/x", "a b", "é", String(repeating: "a", count: 251)])
@@ -94,7 +94,7 @@ struct AuthorityFolderTests {
     @Test func authorityIsReplacedInSteps() throws {
         let directory = try TemporaryDirectory()
         let folder = try directory.create()
-        let old = try FileSystem.readAll("\(folder.path)/node-1/ca.crt")
+        let old = try FileSystem.readAll("\(folder.path)/node-n1/ca.crt")
         try folder.addNextAuthority()
         #expect(throws: CommandError.self) { try folder.addNextAuthority() }
         #expect(throws: CommandError.self, "no certificate is signed by the next CA") { try folder.dropOldAuthority() }
@@ -103,11 +103,11 @@ struct AuthorityFolderTests {
         try FileSystem.writeAll(old, to: "\(directory.path)/old.crt")
         #expect(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") != nil)
         #expect(try folder.renew(lifetime: nil).count == 5)
-        #expect(try directory.verifies("client-early") && directory.verifies("node-1", by: "client-early"))
+        #expect(try directory.verifies("client-early") && directory.verifies("node-n1", by: "client-early"))
         #expect(try directory.openssl("verify", "-CAfile", "old.crt", "certs/client-early/tls.crt") == nil)
         try folder.dropOldAuthority()
-        #expect(try directory.verifies("node-3") && directory.verifies("admin-ana"))
-        #expect(try directory.openssl("verify", "-CAfile", "certs/ca.crt", "certs/node-1/tls.crt") != nil)
+        #expect(try directory.verifies("node-n3") && directory.verifies("admin-ana"))
+        #expect(try directory.openssl("verify", "-CAfile", "certs/ca.crt", "certs/node-n1/tls.crt") != nil)
         #expect(throws: CommandError.self) { try folder.dropOldAuthority() }
     }
 }

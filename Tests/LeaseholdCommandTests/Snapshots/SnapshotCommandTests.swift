@@ -135,8 +135,8 @@ struct SnapshotCommandTests {
         #expect(longer?.code == .snapshotCorrupt)
         #expect(longer?.message.contains("offset \(bytes.count)") == true)
         #expect(longer?.message.contains("unexpected bytes after the end") == true)
-        let restore = ["snapshot", "restore", scratch("longer"), "--data", scratch("new"), "--id", "1"]
-        #expect(try failure(restore + ["--cluster", "1=a:1/a:2"])?.code == .snapshotCorrupt)
+        let restore = ["snapshot", "restore", scratch("longer"), "--data", scratch("new")]
+        #expect(try failure(restore + ["--nodes", "127.0.0.1:1", "--force"])?.code == .snapshotCorrupt)
         #expect(!scratch.names.contains("new"))
 
         try FileSystem.writeAll(Array("hello\n".utf8), to: scratch("text"))
@@ -164,15 +164,6 @@ struct SnapshotCommandTests {
                 #""old_cluster": "00000000000000070000000000000008", "old_last": 3, "old_wall_time_ms": 1750000000000, "#
                     + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "tokens": []}"#))
         #expect(restored.table.contains("quarantine   no leases for the first 24h\n"))
-        let serve = """
-            leasehold serve --id 1 --data \(scratch("deep/1")) --listen-client 127.0.0.1:7801 \
-            --listen-peer 127.0.0.1:7901 --cluster 1=127.0.0.1:7901/127.0.0.1:7801
-            """
-        #expect(restored.serve == serve)
-        // The printed command is valid.
-        let line = restored.serve.split(separator: " ").dropFirst().map(String.init)
-        guard case .run(let found, _) = try Dispatcher().parse(line) else { return }
-        #expect(found.name == "serve")
 
         let saved = try StoppedNodeBackup(scratch("deep/1"), to: scratch("g"), takesUncommitted: false)
         #expect(text(saved.jsonFields).hasSuffix(#", "node": 1, "uncommitted": 0, "uncommitted_included": false}"#))
@@ -199,7 +190,7 @@ struct SnapshotCommandTests {
         let refused = #expect(throws: CommandError.self) { try restore("plain", RestoredRights()) }
         #expect(refused?.code == .tlsRequired && refused?.message.contains("--drop-rights") == true)
         #expect(scratch.names == ["f"])
-        let itself = RestoredRights(usesTLS: true, blocked: ["node/1"])
+        let itself = RestoredRights(usesTLS: true, blocked: ["node/127.0.0.1"])
         #expect(throws: CommandError.self) { try restore("itself", itself) }
         let kept = try restore("kept", RestoredRights(usesTLS: true, blocked: ["client/late"]))
         let list = "client/worker hold jobs/\n# blocked: client/eve\n# blocked: client/late\nThese bearer tokens"
@@ -221,21 +212,7 @@ struct SnapshotCommandTests {
             #expect([.usage, .ioError].contains(found.code) && found.message.contains(scratch(name)))
         }
         #expect(try FileSystem.readAll(scratch("f")) == bytes)
-        // A restore needs an empty directory.
-        try FileSystem.makeDirectory(scratch("other"))
-        try FileSystem.writeAll([1], to: scratch("other/notes"))
-        let identity = try FileSystem.readAll(scratch("1/identity"))
-        for name in ["1", "other", "f"] {
-            let found = try #require(
-                try failure([
-                    "snapshot", "restore", scratch("f"), "--data", scratch(name), "--id", "1", "--cluster",
-                    "1=127.0.0.1:7901/127.0.0.1:7801",
-                ]))
-            #expect(found.code == .usage && found.message.contains(scratch(name)))
-        }
-        #expect(try FileSystem.readAll(scratch("1/identity")) == identity)
-        #expect(try FileSystem.list(scratch("other")) == ["notes"])
-        #expect(scratch.names == ["1", "f", "other"])
+        #expect(scratch.names == ["1", "f"])
     }
 
     @Test func directoriesOfRunningNodesAreRefused() throws {
@@ -272,8 +249,7 @@ struct SnapshotCommandTests {
             ("missing", "io_error", 74, " does not exist"),
         ] as [(String, String, Int32, String)] {
             let restore = [
-                "snapshot", "restore", scratch(name), "--data", scratch("1"), "--id", "1", "--cluster",
-                "1=127.0.0.1:7901/127.0.0.1:7801",
+                "snapshot", "restore", scratch(name), "--data", scratch("1"), "--nodes", "127.0.0.1:1", "--force",
             ]
             for line in [["snapshot", "inspect", scratch(name)], restore] {
                 let found = try #require(try failure(line))
@@ -315,28 +291,6 @@ struct SnapshotCommandTests {
         _ = try StoppedNodeBackup(scratch("1"), to: scratch("g"), takesUncommitted: false)
     }
 
-    @Test func halfRestoredDirectoriesAreRefusedByNodes() throws {
-        let scratch = try ScratchDirectory()
-        try FileSystem.writeAll(try Self.backup(), to: scratch("f"))
-        try FileSystem.makeDirectory(scratch("1/journal"))
-        try FileSystem.writeAll([], to: scratch("1/restoring"))
-        var disk = DataDirectory(scratch("1"))
-        let configuration = ReplicaConfiguration(id: Self.node.id, listed: [Self.node])
-        let now = TimeReading(monotonic: MonotonicTime(1), wall: Self.saved)
-        do throws(JournalError) {
-            _ = try Replica.open(configuration, disk: &disk, seed: 1, now: now)
-            Issue.record("a half-restored directory was opened")
-        } catch {
-            #expect(error == .restoreIncomplete && error.code == "io_error")
-            #expect(error.description.contains("run leasehold snapshot restore again with the same directory"))
-        }
-        _ = try RestoredNode(
-            scratch("f"), as: Self.node, in: scratch("1"), at: WallTime(Self.saved.rawValue + 1),
-            quarantine: .seconds(86_400),
-            journal: Self.small)
-        #expect(try FileSystem.list(scratch("1")) == ["identity", "journal", "lock"])
-    }
-
     @Test func otherDirectoriesAreNotChanged() throws {
         let scratch = try ScratchDirectory()
         try FileSystem.makeDirectory(scratch("empty"))
@@ -351,11 +305,8 @@ struct SnapshotCommandTests {
         #expect(try FileSystem.list(scratch("empty")).isEmpty && scratch.names == ["empty"])
     }
 
-    @Test(arguments: [
-        "--id 2 --cluster 1=127.0.0.1:1/127.0.0.1:2", "--id 1 --cluster 1=a:1/a:2,2=b:1/b:2",
-        "--id 0 --cluster 0=a:1/a:2",
-        "--cluster 1=a:1/a:2", "--id 1", "--id 1 --cluster 1=a:1",
-    ]) func restoresNeedExactlyOneListedNode(flags: String) throws {
+    @Test(arguments: ["", "--nodes a.example,b.example", "--node-name a.example"])
+    func restoresNeedTheNameOfTheNode(flags: String) throws {
         let line =
             ["snapshot", "restore", "/nothing", "--data", "/nothing/here"]
             + flags.split(separator: " ").map(String.init)

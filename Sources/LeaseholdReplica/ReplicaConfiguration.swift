@@ -4,7 +4,7 @@ package import LeaseholdJournal
 package import LeaseholdWire
 internal import Raft
 
-/// A node of the `--cluster` list.
+/// A node with its ID and its addresses.
 package struct ListedNode: Hashable, Sendable {
     package var id: NodeID
     /// The address for other nodes: `host:port`, `[v6]:port` or `unix:path`.

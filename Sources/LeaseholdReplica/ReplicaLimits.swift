@@ -197,10 +197,6 @@ package enum ReplicaLimits {
     static let diskTransferInterval: Nanoseconds = .seconds(10)
     /// The shortest time between two log lines about disk space.
     static let diskLowLogInterval: Nanoseconds = .seconds(60)
-    /// How long a node waits for the bootstrap before it logs which nodes are missing.
-    package static let firstBootstrapLogDelay: Nanoseconds = .seconds(2)
-    /// How often it logs them from then on.
-    package static let bootstrapLogInterval: Nanoseconds = .seconds(10)
     /// How often a leader looks for members with new addresses.
     package static let addressCheckInterval: Nanoseconds = .seconds(1)
 }

@@ -45,28 +45,6 @@ struct ForeignDirectoryTests {
         }
     }
 
-    /// No listed port is the same as in the directory, so the listed nodes have to decide what that means.
-    @Test(arguments: [ConnectionErrorCode.wrongCluster, .wrongNode])
-    func directoryUnknownToAllListedNodesIsRefused(code: ConnectionErrorCode) throws {
-        let replica = try starting()
-        let world = World(Plan(seed: 3))
-        world.startAll()
-        world.run(for: .seconds(10)) { world.nodes.allSatisfy { $0.replica?.appliedIndex ?? .zero >= LogIndex(2) } }
-        var (disk, configuration) = (world.nodes[0].disk, replica.configuration)
-        configuration.listed = configuration.listed.map {
-            ListedNode(id: $0.id, peerAddress: "other\($0.id):9501", clientAddress: "other\($0.id):9401")
-        }
-        var moved = try Replica.open(configuration, disk: &disk, seed: 1, now: Self.now)
-        moved.endTurn(now: Self.now)
-        let dials = moved.effects.compactMap { if case .dial(_, let address) = $0 { address } else { nil } }
-        #expect(dials == ["other2:9501", "other3:9501"], "only listed addresses are dialed")
-        #expect(refuse(2, code, &moved) == nil)
-        guard case .wrongIdentity = refuse(3, code, &moved) else {
-            Issue.record("the node continues in another cluster")
-            return
-        }
-    }
-
     @Test func emptiedPeersDoNotStopAHealthyNode() throws {
         var replica = try starting()
         #expect(refuse(2, .wrongNode, &replica) == nil)
@@ -101,19 +79,16 @@ struct ForeignDirectoryTests {
         }
     }
 
-    @Test func directoryOfARelocatedSingleNodeIsRefused() throws {
+    @Test func directoryIsRefusedUnderAnotherName() throws {
         var node = try SingleNode()
-        var configuration = node.replica.configuration
-        configuration.listed = [
-            ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4")
-        ]
-        #expect {
+        func open(as name: String) throws {
+            let own = DeclaredNode(peerAddress: name, clientAddress: "127.0.0.1:2")
+            var configuration = node.replica.configuration
+            configuration.declaration = Declaration(own: own, list: try #require(NodeList([own])))
             _ = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
-        } throws: { error in
-            (error as? JournalError)?.code == "wrong_identity"
         }
-        // Another name for the same host is accepted.
-        configuration.listed[0].peerAddress = "localhost:1"
-        _ = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
+        let error = #expect(throws: JournalError.self) { try open(as: "staging:1") }
+        #expect(error?.code == "wrong_identity")
+        try open(as: "127.0.0.1:1")
     }
 }

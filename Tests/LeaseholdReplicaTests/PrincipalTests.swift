@@ -141,15 +141,14 @@ struct PrincipalTests {
             incarnation: Incarnation(id + 3))
     }
 
-    @Test func nameJoinsOnlyIfItIsKnownAndCannotMove() throws {
+    @Test func nodesCannotChangeTheMembers() throws {
         var node = try SingleNode()
-        #expect(try !change(.addLearner(member(2, at: "b")), as: "node/b", &node))
-        #expect(try !change(.addLearner(member(2, at: "b")), as: "node/127.0.0.1", &node))
-        #expect(try change(.addLearner(member(2, at: "b")), as: "node", &node))
-        #expect(try change(.addLearner(member(3, at: "b")), as: "node/b", &node))
-        #expect(try !change(.setAddresses(NodeID(2), peer: "c:1", client: "c:2"), as: "node/b", &node))
-        #expect(try !change(.setAddresses(NodeID(2), peer: "c:1", client: "c:2"), as: "node/c", &node))
-        #expect(try change(.setAddresses(NodeID(2), peer: "b:91", client: "b:92"), as: "node/b", &node))
+        #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
+        for name in ["node", "node/b", "node/2", "node/3"] {
+            #expect(try !change(.addLearner(member(3, at: "b")), as: name, &node))
+            #expect(try !change(.setAddresses(NodeID(2), peer: "b:91", client: "b:92"), as: name, &node))
+        }
+        #expect(try change(.addLearner(member(3, at: "b")), as: "admin/ana", &node))
         #expect(node.replica.member(identifiedBy: try #require(Principal("node/b"))) == NodeID(3))
     }
 
@@ -168,9 +167,8 @@ struct PrincipalTests {
     @Test func dialExpectsTheNameInTheMembership() throws {
         var node = try SingleNode()
         #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
-        let learned = KnownPeer(
-            cluster: node.replica.cluster, node: NodeID(2), incarnation: Incarnation(5), peerAddress: "10.0.0.2:4")
-        node.replica.learnPeerAddresses([learned], now: node.now)
+        let link = try #require(node.replica.peers.index(of: NodeID(2)))
+        _ = node.replica.peers.learnAddress("10.0.0.2:4", of: link, now: node.now.monotonic)
         #expect(node.replica.peers[NodeID(2)]?.addresses.all == ["b:4", "10.0.0.2:4"])
         #expect(node.replica.expectedNode(.member(NodeID(2))) == ExpectedNode(id: NodeID(2), peerAddress: "b:4"))
     }

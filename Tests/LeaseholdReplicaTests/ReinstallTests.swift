@@ -63,7 +63,6 @@ struct ReinstallTests {
     @Test func unsetClockIsLoggedAndCreatesNoCluster() throws {
         let node = try install(at: 0)
         #expect(!node.replica.isInitialized)
-        #expect(node.logged.contains { $0.event == "bootstrap_refused" && $0.message.contains("1970-01-01") })
     }
 
     @Test func watchPositionOfAnEarlierClusterNeedsAResync() throws {

@@ -42,7 +42,6 @@ package struct CoverageException: Hashable, Sendable {
                 "replica.stoppedUnclean",
             ],
             "a disk must stall at one of a few moments")
-        + rare(50_000, ["replica.listedNodeDeclined"], "a node must be removed before it has any part of the log")
         + rare(5_000, ["journal.readContinued"], "the entries to read must follow more data than one read returns")
         + rare(5_000, ["client.budgetEmpty"], "more attempts must fail than a client has in reserve")
         + rare(

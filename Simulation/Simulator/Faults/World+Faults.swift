@@ -123,9 +123,7 @@ extension World {
             node.downHoldCount += 1
             crash(node, losingPower: false)
             // Before the bootstrap, nobody could announce the new address.
-            if checks.areFoundersInitialized {
-                relocate(node, changingPort: fault.strength > 0 && plan.founders == nil && nodes.count > 1)
-            }
+            if checks.areFoundersInitialized { relocate(node) }
         case .slowDisk: node.disk.faults.slowFactor = max(1, fault.strength)
         case .stalledDisk:
             let end = now + UInt64(max(0, fault.lasts)) * 1_000_000

@@ -43,7 +43,7 @@ package final class SimulatedNode: SimulatedProcess {
     var imageAtDeletion: DurableImage?
     /// Whether the directory, or an open file, was deleted or replaced since the process started.
     var isDirectoryReplaced = false
-    /// The node's own address, and the `--cluster` list. A node that will join later lists only itself.
+    /// The node's own address, and the list of founders. A node that will join later lists only itself.
     var listing: ListedNode
     var clusterList: [ListedNode]
     /// Whether its data belongs to ``World/formerCluster``.
@@ -118,7 +118,7 @@ package final class SimulatedNode: SimulatedProcess {
         configuration.hasSmallTokens = world.plan.clocks.wallError == nil
         configuration.auditPosition = world.checks.audit.end(ofFile: processIndex)
         configuration.joinsExistingCluster =
-            processIndex >= world.plan.founders ?? world.plan.nodes && world.plan.listsAll != true
+            processIndex >= world.plan.founders ?? world.plan.nodes
         world.plan.snapshots?.apply(to: &configuration)
         if let watching = world.plan.watching {
             configuration.eventLogBytes = watching.eventBytes
@@ -431,8 +431,6 @@ package final class SimulatedNode: SimulatedProcess {
         case .startOver(let next): declared.nextDirectory = next
         case .directoryReplaced where isDirectoryReplaced: scheduleRestart(world)
         case .wrongIdentity where mayRefuseToStart: break
-        // The node was removed before it had any part of the log.
-        case .wrongIdentity where world.plan.listsAll == true && world.checks.memberships.hasEverIncluded(id): break
         case .programTooOld where isTooOld(world): break
         case .journalCorrupt(let message) where world.atlas.explains(message, of: processIndex):
             world.statistics.detectedDamage += 1

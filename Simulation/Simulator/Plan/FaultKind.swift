@@ -104,7 +104,7 @@ package enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
     /// when the fault ends. The machine keeps what was done.
     case crashAtWrite
     /// Restarts nodes with new peer addresses when the fault ends. They learn the addresses of all nodes, but the other
-    /// nodes do not learn theirs. With a strength of 1 their ports change too.
+    /// nodes do not learn theirs.
     case relocation
 
     // MARK: Data directories

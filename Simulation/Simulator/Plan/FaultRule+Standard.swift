@@ -25,8 +25,7 @@ extension FaultRule {
         case .pause: FaultRule(kind, perThousandSeconds: 80, lasts: 10...5_000)
         case .suspension: FaultRule(kind, perThousandSeconds: 40, lasts: 10...5_000)
         case .slowness: FaultRule(kind, perThousandSeconds: 30, lasts: 1_000...10_000, strength: 1...60)
-        case .relocation:
-            FaultRule(kind, perThousandSeconds: 15, lasts: 100...4_000, cooldown: 5_000, strength: 0...1)
+        case .relocation: FaultRule(kind, perThousandSeconds: 15, lasts: 100...4_000, cooldown: 5_000)
         case .wipe: FaultRule(kind, perThousandSeconds: 15, lasts: 100...5_000, cooldown: 20_000)
         case .slowDisk: FaultRule(kind, perThousandSeconds: 40, lasts: 1_000...10_000, strength: 2...200)
         case .stalledDisk: FaultRule(kind, perThousandSeconds: 40, lasts: 100...6_000)

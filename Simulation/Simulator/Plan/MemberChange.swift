@@ -76,8 +76,5 @@ extension Plan {
             }
         }
         members = changes.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
-        guard random.chance(1, in: 2) else { return }
-        listsAll = true
-        members?.removeAll { $0.kind == .add }
     }
 }

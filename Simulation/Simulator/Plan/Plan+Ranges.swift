@@ -142,13 +142,12 @@ extension FaultKind {
         case .flapping: 1...60_000
         case .powerLossAtWrite, .crashAtWrite: 1...1_000_000
         case .slowDisk: 1...1_000
-        case .relocation: 0...1
         case .fullDisk: 0...1 << 40
         case .rate: -900_000...1_000_000
         case .wallJump: -1_000_000_000...1_000_000_000
         case .steadyJump: 0...1_000_000
         case .clog, .split, .oneWay, .bridge, .ring, .reset, .crash, .powerLoss, .gracefulStop, .pause, .suspension,
-            .wipe, .stalledDisk, .writeError, .syncError, .readError, .rot, .misdirectedWrite, .lostWrite,
+            .wipe, .relocation, .stalledDisk, .writeError, .syncError, .readError, .rot, .misdirectedWrite, .lostWrite,
             .secondProcess, .deletedDirectory, .clientCrash, .clientPause, .clientSuspension:
             0...0
         }

@@ -18,8 +18,6 @@ package struct Plan: Codable, Hashable, Sendable {
     /// Number of nodes that bootstrap the cluster, starting with the first. Nil means all. The others wait until they
     /// are added.
     package var founders: Int?
-    /// Whether the other nodes have a `--cluster` list of all nodes and join by themselves.
-    package var listsAll: Bool?
     /// Number of clients.
     package var clients = 4
     /// Duration of the fault phase in milliseconds of true time.

@@ -165,7 +165,7 @@ struct RecoveryPhase {
         expect("the declared nodes are not the voters") { [world] in world.hasVoters(declared.finalList) }
     }
 
-    /// Reports the addresses of new members that no other member can find, as `leasehold serve --join` does.
+    /// Reports the addresses of new members that no other member can find.
     private mutating func announceMovedLearners() {
         guard let client = world.clients.first else { return }
         for node in core {

@@ -113,7 +113,7 @@ package final class World {
         for position in 0..<plan.nodes {
             let node = SimulatedNode(
                 processIndex: position, listing: all[position],
-                clusterList: position < founders.count ? founders : plan.listsAll == true ? all : [all[position]],
+                clusterList: position < founders.count ? founders : [all[position]],
                 clock: clock(of: position),
                 disk: SimulatedDisk(choices: choices, nodeIndex: position))
             node.disk.faults.syncTime = plan.disk.timeRange
@@ -315,11 +315,10 @@ package final class World {
     }
 
     /// Gives a stopped node a new peer address. At its next start it learns the current addresses of all nodes.
-    package func relocate(_ node: SimulatedNode, changingPort: Bool = false) {
+    package func relocate(_ node: SimulatedNode) {
         precondition(!node.isUp, "a running node cannot change its address")
         node.relocationCount += 1
-        let port = changingPort ? 7_501 + node.relocationCount : 7_501
-        node.listing.peerAddress = "node\(node.id)-\(node.relocationCount):\(port)"
+        node.listing.peerAddress = "node\(node.id)-\(node.relocationCount):7501"
         for position in network.listeners.indices
         where network.listeners[position].process == node.processIndex && network.listeners[position].kind == .peer {
             network.listeners[position].address = node.listing.peerAddress

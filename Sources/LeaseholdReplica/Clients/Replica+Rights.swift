@@ -16,13 +16,11 @@ extension Replica {
         case .command, .status, .members, .settings, .cancelWatch, .readIndex, .followClaims: return nil
         // An empty node has no rules, and checks the certificate. Any other node only names its cluster.
         case .initialize: return nil
-        case .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
+        case .changeMembers, .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
         case .checkCaller:
             guard case .certificate? = try? CallerCheckRequest(decoding: body).caller else { return nil }
             if Principal.Kind(of: principal)?.isNode == true { return nil }
             return administrationError(for: principal)
-        case .changeMembers:
-            return isOwnMembershipChange(body, by: principal) ? nil : administrationError(for: principal)
         case .get:
             guard let request = try? GetRequest(decoding: body) else { return nil }
             return readError(for: principal, name: request.name)
@@ -127,22 +125,6 @@ extension Replica {
 
     private func administrationError(for principal: RawSpan) -> LeaseError? {
         machine.authorizationError(for: principal, .administer, name: RawSpan())
-    }
-
-    /// Whether a node asks to join, or to record its own new addresses.
-    private func isOwnMembershipChange(_ body: RawSpan, by principal: RawSpan) -> Bool {
-        guard let node = Principal(principal), node.kind.isNode, !isBlocked(node),
-            let request = try? MembershipChangeRequest(decoding: body)
-        else { return false }
-        switch request.change {
-        case .addLearner(let member):
-            // Otherwise a removed node could return under a new ID.
-            return node.identifies(member) && (node.kind != .namedNode || peers.isExpected(node, in: raft.membership))
-        case .setAddresses(let moved, let peerAddress, _):
-            let addresses = [raft.membership.member(moved)?.peerAddress ?? "", peerAddress]
-            return addresses.allSatisfy { ExpectedNode(id: moved, peerAddress: $0).isIdentified(by: node) }
-        case .reconfigure: return false
-        }
     }
 
     /// The refusal of a command that blocks a member or its own sender. The other nodes would no longer listen to the

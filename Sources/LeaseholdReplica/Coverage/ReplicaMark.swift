@@ -60,14 +60,6 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case addressLearned
     /// A leader recorded new addresses of members.
     case newAddressesRecorded
-    /// A listed node confirmed that the data directory belongs to the cluster of the list.
-    case clusterConfirmed
-    /// A leader added a node that lists its cluster.
-    case listedNodeAdded
-    /// A node that lists this cluster could not be added.
-    case listedNodeDeclined
-    /// An existing cluster added this node, which lists it.
-    case joinedByList
     /// A connection was closed because the other node did not respond.
     case unresponsiveLinkClosed
     /// A connection was closed because its handshake took too long.

@@ -3,13 +3,13 @@ internal import Raft
 
 /// The addresses at which another node may be reached, and which of them is dialed next.
 struct PeerAddresses: Sendable {
-    /// The peer address in the membership, or in the `--cluster` list before the bootstrap.
+    /// The peer address in the membership, or in the list before the bootstrap.
     var primary: String
     /// The addresses that the node itself advertises, if the membership has others. The node has moved.
     var advertised: (peer: String, client: String)?
     /// The IP address from which the node has connected last, with its peer port, if it advertises a host name.
     var source: String?
-    /// Other peer addresses, from the `--cluster` list of this start or learned from other nodes.
+    /// Other peer addresses, from the list of this start or learned from other nodes.
     var alternatives: [String] = []
 
     /// The address of the open connection.

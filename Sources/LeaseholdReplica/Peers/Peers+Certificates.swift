@@ -33,7 +33,7 @@ extension Peers {
             return "the certificate is that of \(principal), and node \(node) is at \(known.peerAddress); a node with "
                 + "another name must join as a new member"
         }
-        // Consensus ignores a removed ID. A node that is still joining with --join may know none of the present members.
+        // Consensus ignores a removed ID. A node that is still joining with an explicit ID may know none of the present members.
         let isJoining = !isDeclared && context.isInitialized && own.node > membership.highestID
         if context.raft.isRemoved(node) || isJoining || isExpected(principal, in: membership) { return nil }
         // Consensus would follow an unknown ID as a leader that was added later (trap 34). A removed node could claim one.

@@ -45,11 +45,6 @@ extension Peers {
         }
         let refusal = refusal(of: hello, context)
         if refusal == nil || refusal?.code == .levelUnsupported { try recordLevels(from: hello, context, &output) }
-        // While it is unknown whose directory this is, a refusal could stop nodes that are in the right cluster.
-        if awaitsClusterConfirmation, refusal != nil || !confirmCluster(by: hello, context, &sessions, &output) {
-            close(connection, &sessions, &output)
-            return false
-        }
         if let refusal {
             logRefusal(refusal, of: hello.sender, sessions, now: now, &output)
             close(connection, with: refusal, &sessions, &output)
@@ -58,25 +53,21 @@ extension Peers {
         recordBatch(hello.newestSyncedBatch, of: hello.sender)
         sessions.update(connection) { $0.role = .peer(hello.sender) }
         recordAdvertisedAddresses(from: hello, context)
-        if hello.cluster == .uninitialized {
-            addUninitializedPeer(UninitializedPeer(hello: hello, connection: connection))
-        }
         return true
     }
 
     /// Checks the response to this node's handshake. Afterwards messages can be sent.
-    /// - Returns: False if the connection was closed.
     mutating func acceptResponse(
         _ hello: PeerHello, on connection: ConnectionID, of index: Int, _ context: PeerContext,
         _ sessions: inout SessionTable, _ random: inout RandomSource, now: MonotonicTime, _ output: inout TurnOutput
-    ) throws(StopReason) -> Bool {
+    ) throws(StopReason) {
         let wrongNode: HandshakeRefusal = (.wrongNode, "another node answers at this address than was meant")
         let refusal = hello.sender.node == self[index].id ? refusal(of: hello, context) : wrongNode
         if refusal == nil || refusal?.code == .levelUnsupported { try recordLevels(from: hello, context, &output) }
         if let refusal {
             _ = self[index].recordLoss(of: connection, now: now, random: &random)
             close(connection, with: refusal.code == .levelUnsupported ? refusal : wrongNode, &sessions, &output)
-            return false
+            return
         }
         recordBatch(hello.newestSyncedBatch, of: hello.sender)
         recordAdvertisedAddresses(from: hello, context)
@@ -87,7 +78,6 @@ extension Peers {
         if !context.isInitialized || hello.cluster != .uninitialized {
             self[index].incarnation = hello.sender.incarnation
         }
-        return true
     }
 
     /// Records the levels that another node reports. Those of a removed node cannot stop this one.
@@ -121,8 +111,7 @@ extension Peers {
         {
             return (
                 .wrongNode,
-                "the cluster knows node \(member.id) by another data directory; an emptied one joins as a new member: "
-                    + context.joinAdvice
+                "the cluster knows node \(member.id) by another data directory; an emptied one joins as a new member"
             )
         }
         if context.isInitialized,
@@ -175,8 +164,7 @@ extension Peers {
         _ sessions: inout SessionTable, _ random: inout RandomSource, now: MonotonicTime, _ output: inout TurnOutput
     ) throws(StopReason) {
         let (node, wasInOtherCluster) = (self[index].id, self[index].addresses.isInOtherCluster)
-        // If the listed nodes are in another cluster or in none yet, the list and the directory do not belong together.
-        let isOtherCluster = error.code == .wrongCluster || error.code == .wrongNode && awaitsClusterConfirmation
+        let isOtherCluster = error.code == .wrongCluster
         if context.isInitialized, isOtherCluster { self[index].addresses.recordOtherCluster() }
         _ = self[index].recordLoss(of: connection, now: now, random: &random)
         close(connection, &sessions, &output)

@@ -16,16 +16,6 @@ struct UnknownPeer: Sendable {
     static let maxCount = 8
 }
 
-/// A node with an empty data directory that has connected.
-struct UninitializedPeer: Sendable {
-    let hello: PeerHello
-    /// The connection of its handshake.
-    let connection: ConnectionID
-
-    /// How many are kept. A new one replaces the oldest.
-    static let maxCount = 8
-}
-
 /// What ``Peers`` needs to know about its node when a connection begins or the membership changes.
 ///
 /// Pass it to one call, and do not store it: consensus would copy its log at the next change.
@@ -36,13 +26,6 @@ struct PeerContext {
     let lastSyncedBatch: UInt64
     let levels: CommandLevels
     let ownAddresses: (peer: String, client: String)
-
-    /// How an operator adds a node with an empty data directory.
-    var joinAdvice: String {
-        let free = raft.committedMembership.highestID.next
-        return
-            "start it with --id \(free), a new --data directory and --join \(ownAddresses.client) instead of --cluster"
-    }
 }
 
 /// The other nodes: a link to each of them, and what they have said about themselves.
@@ -66,8 +49,6 @@ struct Peers: Sendable {
     private var probeCount: UInt64 = 0
     /// Connected nodes that are not members.
     private(set) var unknownPeers: [UnknownPeer] = []
-    /// Connected nodes with empty data directories.
-    private var uninitializedPeers: [UninitializedPeer] = []
     private var learnedAddresses = LearnedAddresses()
     /// Changes whenever a member advertises addresses that the membership does not have.
     private(set) var advertisedAddressesVersion: UInt64 = 0
@@ -82,9 +63,6 @@ struct Peers: Sendable {
     var sentRefusals = RefusalLogLimiter()
     /// Limits the log lines about peers that have refused this node.
     var receivedRefusals = RefusalLogLimiter()
-    /// Whether a listed node still has to confirm that the data directory belongs to the cluster of the `--cluster`
-    /// list.
-    var awaitsClusterConfirmation = false
     /// The membership version for which the links were updated last.
     var linkedVersion: ContactsVersion?
 
@@ -332,25 +310,11 @@ struct Peers: Sendable {
         unknownPeers.append(peer)
     }
 
-    /// Keeps the handshake of a node with an empty data directory, until it announces the nodes that it lists. It may
-    /// have connected before this node's own bootstrap.
-    mutating func addUninitializedPeer(_ peer: UninitializedPeer) {
-        uninitializedPeers.removeAll { $0.hello.sender.node == peer.hello.sender.node }
-        if uninitializedPeers.count >= UninitializedPeer.maxCount { uninitializedPeers.removeFirst() }
-        uninitializedPeers.append(peer)
-    }
-
-    /// The connected node with this empty data directory.
-    func uninitializedPeer(_ identity: NodeIdentity) -> UninitializedPeer? {
-        uninitializedPeers.first { $0.hello.sender == identity }
-    }
-
     /// Forgets the nodes of a connection that has ended.
     /// - Returns: Whether a link may no longer be needed.
     mutating func forgetPeers(on connection: ConnectionID) -> Bool {
         let count = unknownPeers.count
         unknownPeers.removeAll { $0.connection == connection }
-        uninitializedPeers.removeAll { $0.connection == connection }
         return unknownPeers.count < count
     }
 

@@ -1,30 +1,13 @@
-package import LeaseholdBase
+internal import LeaseholdBase
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// A node and the address at which another node or a client has met it.
-package struct KnownPeer: Hashable, Sendable {
-    package var cluster: ClusterID
-    package var node: NodeID
-    /// Its data directory.
-    package var incarnation: Incarnation
-    /// Its address for other nodes, as it advertises it.
-    package var peerAddress: String
-
-    package init(cluster: ClusterID, node: NodeID, incarnation: Incarnation, peerAddress: String) {
-        self.cluster = cluster
-        self.node = node
-        self.incarnation = incarnation
-        self.peerAddress = peerAddress
-    }
-}
-
 /// Nodes that have moved: how their new addresses are found, and how they get into the membership.
 ///
-/// A node dials the addresses in the membership, in the `--cluster` list of this start, and those that others report:
-/// the moved node itself in its handshake, another node (``AddressNotice``), or a client
-/// (``learnPeerAddresses(_:now:)``). Once there is a leader, it records the new addresses in the membership.
+/// A node dials the addresses in the membership, in the list of this start, and those that others report:
+/// the moved node itself in its handshake, or another node (``AddressNotice``). A declared node keeps its name. If a node
+/// with an explicit ID has a new address, the leader records it in the membership.
 extension Replica {
     /// The addresses at which this node is reached.
     ///
@@ -50,14 +33,6 @@ extension Replica {
     }
 
     // MARK: Learning addresses
-
-    /// Learns the addresses of other nodes. Nodes of other clusters or data directories are ignored.
-    package mutating func learnPeerAddresses(_ known: [KnownPeer], now: TimeReading) {
-        for peer in known where isInitialized && peer.cluster == cluster {
-            let node = NodeIdentity(node: peer.node, incarnation: peer.incarnation)
-            peers.learnAddress(peer.peerAddress, of: node, in: raft.membership, now: now.monotonic, &output)
-        }
-    }
 
     /// Handles another node's notice about members that have moved.
     mutating func handleAddressNotice(_ body: RawSpan, now: TimeReading) throws(ByteDecodingError) {

@@ -90,9 +90,8 @@ extension Replica {
     ) {
         guard let link = peers.index(of: node, using: connection) else { return closeConnection(connection) }
         do throws(StopReason) {
-            let isOpen = try peers.acceptResponse(
+            try peers.acceptResponse(
                 hello, on: connection, of: link, peerContext, &sessions, &random, now: now, &output)
-            if isOpen { recordExistingCluster(from: hello) }
         } catch { terminate(error) }
     }
 

@@ -5,7 +5,8 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// The bootstrap of a new cluster.
+/// The first entry of a new cluster. Declared nodes get it from ``Automation``. In tests, nodes with explicit IDs agree
+/// on it by bootstrap messages.
 extension Replica {
     /// Handles a message about the bootstrap from a node whose handshake is complete.
     mutating func handleBootstrapMessage(
@@ -17,32 +18,20 @@ extension Replica {
             envelope.receiver.incarnation == .unknown || envelope.receiver.incarnation == identity.incarnation
         else { return output.hit(.misdirectedMessageDropped) }
         if isInitialized {
-            respondToAnnouncement(message, from: sender, now: now)
+            respondToAnnouncement(message, from: sender)
         } else if stopState == .running {
             stepBootstrap(.received(from: sender.node, message), now: now)
         }
     }
 
     /// Tells a node with an empty data directory about this cluster, however old the cluster is.
-    private mutating func respondToAnnouncement(
-        _ message: BootstrapMessage, from sender: NodeIdentity, now: TimeReading
-    ) {
-        guard case .announcement(let listed, let incarnation, _) = message else { return }
-        guard raft.membership.member(sender.node) != nil else {
-            return addListedNode(sender, listed: listed, now: now)
-        }
+    private mutating func respondToAnnouncement(_ message: BootstrapMessage, from sender: NodeIdentity) {
+        guard case .announcement(_, let incarnation, _) = message else { return }
         let response =
             bootstrap.payload.map {
                 Bootstrap.response(
                     toAnnouncementOf: sender.node, incarnation, membership: raft.membership, bootstrapPayload: $0)
             } ?? .refused(.joinedLater)
-        // A member that was added later stops asking once it gets this answer. After that, its entry must not be rolled
-        // back.
-        if response == .refused(.joinedLater),
-            raft.committedMembership.member(sender.node)?.incarnation != incarnation
-        {
-            return
-        }
         if case .initialized = response { output.hit(.bootstrapEntrySent) } else { output.hit(.bootstrapRefused) }
         sendBootstrapMessage(response, to: sender.node)
     }
@@ -51,7 +40,6 @@ extension Replica {
 
     /// Continues the bootstrap as time passes.
     mutating func advanceBootstrap(now: TimeReading) {
-        logBootstrapDelay(now: now)
         stepBootstrap(.tick, now: now)
     }
 
@@ -77,29 +65,14 @@ extension Replica {
             case .send(let node, let message): sendBootstrapMessage(message, to: node)
             case .store(let entry): storeBootstrapEntry(entry)
             case .completed(let entry): startConsensus(with: entry, now: now)
-            case .refused(let node, let refusal): handleBootstrapRefusal(refusal, by: node, now: now)
+            case .refused(let node, let refusal): handleBootstrapRefusal(refusal, by: node)
             }
         }
     }
 
-    private mutating func handleBootstrapRefusal(_ refusal: BootstrapRefusal, by node: NodeID, now: TimeReading) {
-        switch refusal {
-        case .listsDiffer:
-            guard peers.receivedRefusals.recordRefusal(of: node, nil, now: now.monotonic) != nil else { return }
-            let own = configuration.listed.map(\.id.description).joined(separator: ", ")
-            log(
-                .warning, "cluster_list_mismatch",
-                "node \(node) was started with another --cluster list than this node, which lists \(own)")
-        case .joinedLater: joinExistingCluster(of: node)
-        case .unknownMember, .otherIncarnation:
-            let reason =
-                refusal == .unknownMember
-                ? "does not have this node" : "knows this node by another data directory"
-            let message =
-                "node \(node) belongs to an existing cluster, which \(reason); an empty directory joins as a new member"
-            output.hit(.emptiedDirectoryStopped)
-            terminate(output.logWrongIdentity(message))
-        }
+    private mutating func handleBootstrapRefusal(_ refusal: BootstrapRefusal, by node: NodeID) {
+        output.hit(.emptiedDirectoryStopped)
+        terminate(output.logWrongIdentity("node \(node) refuses this empty data directory: \(refusal)"))
     }
 
     mutating func storeBootstrapEntry(_ entry: BootstrapEntry) {
@@ -138,23 +111,15 @@ extension Replica {
         output.send(to: route.connection) { BootstrapMessageCodec.encodeFrame(message, route.envelope, into: &$0) }
     }
 
-    // MARK: The operator's log
+    // MARK: Joining
 
-    /// Logs what the bootstrap waits for: some time after the start, and then at intervals.
-    private mutating func logBootstrapDelay(now: TimeReading) {
-        guard let process = bootstrap.process?.value, stopState == .running, bootstrap.shouldLog(now: now.monotonic)
+    /// Adopts the cluster ID from the first node that knows this data directory: the cluster has added this node.
+    mutating func adoptClusterID(from hello: PeerHello) {
+        guard bootstrap.isJoining, cluster == .uninitialized, hello.receiver.incarnation == identity.incarnation
         else { return }
-        if let existing = bootstrap.existingCluster { return logExistingCluster(existing) }
-        if let error = process.clockError(at: now.wall) {
-            let problem = error == .unset ? "has never been set" : "would give tokens above 2^52"
-            log(
-                .error, "bootstrap_refused",
-                "the first token of a new cluster comes from this machine's clock, which says \(calendarTime(now.wall)) "
-                    + "UTC and \(problem); the cluster starts once the clock is corrected")
-        }
-        let missing = process.missingNodes.compactMap { id in configuration.listed.first { $0.id == id } }
-        guard !missing.isEmpty else { return }
-        let nodes = missing.map { "node \($0.id) at \($0.peerAddress)" }.joined(separator: ", ")
-        log(.info, "awaiting", "the cluster starts once all listed nodes are running; waiting for \(nodes)")
+        output.hit(.clusterJoined)
+        log(.info, "joined", "joined cluster \(hello.cluster) through node \(hello.sender.node)")
+        journal.setCluster(hello.cluster)
+        closeEarlyClients()
     }
 }

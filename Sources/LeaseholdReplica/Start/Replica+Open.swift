@@ -8,11 +8,6 @@ extension Replica {
     /// Opens a data directory and restores the node: its log, its vote, and its state up to the last entry that it knew
     /// to be committed. An empty directory is initialized with a new incarnation.
     ///
-    /// If the membership in the directory has none of the listed nodes at its listed port, then either the whole
-    /// cluster has moved, or the directory belongs to another cluster. A listed node has to confirm the cluster first
-    /// (``Peers/awaitClusterConfirmation(_:_:_:)``). If none could, the directory is refused. Only ports are compared,
-    /// because the same host can be written in many ways.
-    ///
     /// Blocks while it reads and writes the disk.
     /// - Parameters:
     ///   - configuration: The node's configuration.
@@ -70,33 +65,15 @@ extension Replica {
     }
 
     /// Refuses a data directory of another cluster.
-    private mutating func checkCluster() throws(JournalError) {
-        if !bootstrap.isJoining, automation == nil,
-            let relocated = raft.membership.relocatedNode(of: configuration.listed)
-        {
-            if peers.awaitClusterConfirmation(peerContext, &sessions, &output) { return }
-            throw .wrongIdentity(
-                file: "the data directory",
-                expected: "a cluster with node \(relocated.id) at \(relocated.peerAddress)",
-                found:
-                    "cluster \(cluster), which has its nodes elsewhere; if this node has moved, start it with --join and its "
-                    + "own new client address instead of --cluster")
-        }
+    private func checkCluster() throws(JournalError) {
         if !isInitialized, cluster != .uninitialized {
             throw .wrongIdentity(
                 file: "the data directory", expected: "a node of a cluster that does not exist yet",
-                found: "a node that was to join cluster \(cluster): start it with --join, or with an empty directory")
+                found: "a node that was to join cluster \(cluster): start it with an empty directory")
         }
     }
 
     private mutating func logStart() {
-        guard !peers.awaitsClusterConfirmation else { return }
-        if bootstrap.isJoining, !configuration.joinsExistingCluster, automation == nil {
-            log(
-                .warning, "joining",
-                "this data directory was to join cluster \(cluster): waiting for its leader. A new cluster needs empty "
-                    + "directories")
-        }
         logAddressChange()
         if let warning = journal.snapshotWarning {
             log(.warning, warning.code, "\(warning); an older snapshot and the log after it are intact")
@@ -126,9 +103,9 @@ extension Replica {
         #endif
         applied = recovered.applied
 
-        // A listed node that an existing cluster has added has a cluster ID, but no log yet.
+        // A declared node that an existing cluster has added has a cluster ID, but no log yet.
         let wasAdded =
-            (configuration.listed.count > 1 || configuration.declaration != nil)
+            configuration.declaration != nil
             && journal.identity.cluster != .uninitialized && recovered.recovery.log.lastIndex == .zero
         let isJoining = configuration.joinsExistingCluster || wasAdded
         var process: Bootstrap?
@@ -161,18 +138,4 @@ extension Replica {
         updateLinks()
         automation?.value.start(&sessions, &output)
     }
-}
-
-extension Membership {
-    /// The first listed member, if it and all other listed members have other ports here.
-    fileprivate func relocatedNode(of listed: [ListedNode]) -> ListedNode? {
-        let known = listed.filter { member($0.id) != nil }
-        let hasCommonPort = known.contains { node in
-            member(node.id).map { port(of: $0.peerAddress) == port(of: node.peerAddress) } ?? false
-        }
-        return hasCommonPort ? nil : known.first
-    }
-
-    /// The part after the last colon. For a Unix socket, the whole path.
-    private func port(of address: String) -> String { address.split(at: ":").last ?? "" }
 }

@@ -65,11 +65,7 @@ struct RestoredNodeTests {
     @Test func restoredDirectoryFitsOnlyItsNode() throws {
         let backup = try ScriptedDirectory.threeLeases().readStoppedNode().backup
         let (_, disk) = try RestorationTests.restored(backup)
-        for listed in [
-            ListedNode(id: NodeID(2), peerAddress: "10.0.0.9:7501", clientAddress: "10.0.0.9:7401"),
-            ListedNode(id: NodeID(1), peerAddress: "10.0.0.9:7777", clientAddress: "10.0.0.9:7401"),
-        ] {
-            #expect(throws: JournalError.self) { try Self.node(listed, on: disk) }
-        }
+        let other = ListedNode(id: NodeID(2), peerAddress: "10.0.0.9:7501", clientAddress: "10.0.0.9:7401")
+        #expect(throws: JournalError.self) { try Self.node(other, on: disk) }
     }
 }

@@ -38,9 +38,6 @@ struct MembershipLedger {
         changeCount += 1
     }
 
-    /// True if the node is or was a member.
-    func hasEverIncluded(_ node: NodeID) -> Bool { committedLists.contains { $0.members.contains { $0.node == node } } }
-
     /// Checks a member list that a client received. It must be committed, since an uncommitted one may be rolled back.
     func checkMemberList(_ list: MemberList, reportedTo client: String, _ findings: inout Findings) {
         guard !committedLists.contains(list) else { return }

@@ -12,6 +12,11 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
+        switch request.change {
+        case .addLearner where automation != nil, .setAddresses where automation != nil:
+            return refuseRequest(requester, with: Refusal(.notSupported, message: "change the list in --nodes instead"))
+        default: break
+        }
         let result = operations.handleChangeRequest(
             request, requester, as: Principal(principal) ?? .anonymous, levels: levels,
             isLevelChanging: isLevelChanging, raft, peers, now: now.monotonic, &output)

@@ -103,6 +103,8 @@ extension World {
         }
         var declaration = Declaration(own: declared(node), list: list)
         declaration.stopWait = .milliseconds(Int64(plan.stopWait))
+        // Short runs would spend much of their time without a cluster.
+        if !plan.repeatsInit { declaration.foundingDelay = .zero }
         declaration.hints = node.declared.hints
         return declaration
     }

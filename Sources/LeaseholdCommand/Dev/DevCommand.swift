@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdReplica
 internal import LeaseholdSystem
 
 extension Subcommand {
@@ -40,6 +41,7 @@ extension Subcommand {
             basePort: arguments.integer("base-port", in: 1...DevClusterLayout.basePortMax), directory: directory)
         // The nodes must inherit neither the identity of the person who runs this, nor the settings of a real node.
         for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
+        CurrentProcess.setEnvironment(Declaration.foundsAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         plan.hasAuditLogs = arguments.has("audited")
         try plan.checkPorts()
@@ -115,10 +117,10 @@ extension DevClusterLayout {
         CurrentProcess.setEnvironment(DialCredentials.variable, "\(folder)/\(administrator.folderName)")
     }
 
-    /// Whether no earlier start has founded the cluster, or all its directories were deleted.
+    /// Whether no earlier start has founded the cluster, or all its directories were emptied.
     func isNew() throws(SystemError) -> Bool {
         try Self.existing(in: directory) == nil
-            || ids.allSatisfy { (try? FileSystem.kind(of: dataDirectory($0))) == .missing }
+            || ids.allSatisfy { (try? FileSystem.kind(of: "\(dataDirectory($0))/identity")) == .missing }
     }
 
     /// Tries for a second to found the cluster of the running nodes, and then saves the layout.

@@ -18,8 +18,9 @@ extension Subcommand {
             Run this once, by hand. All declared nodes must answer, be empty and have the same list. The command waits for
             that, and then for the first leader. Nodes that you add later join by themselves.
 
-            Never run it from a service, a hook or a provisioning script. If all volumes are lost or not mounted, it founds
-            a second cluster, which grants leases that old holders still have. Restore a backup instead.
+            Never run it from a service, a hook or a provisioning script. If no node in the list has seen the old cluster,
+            it founds a second one, which grants leases that old holders still have. That happens if all volumes are lost or
+            not mounted, or after one lost disk and a changed list. Restore a backup instead.
 
             With TLS, use the certificate of an administrator, or run the command on a node with that node's --config.
 
@@ -47,6 +48,8 @@ struct InitializedCluster {
     let id: ClusterID
     let isNew: Bool
     let isReady: Bool
+    /// Whether the response to a request that could found it was lost.
+    var mayBeNew = false
 
     var json: JSON {
         .object([("cluster", .string(id.description)), ("founded", .bool(isNew)), ("ready", .bool(isReady))])
@@ -54,6 +57,7 @@ struct InitializedCluster {
 
     var summary: String {
         guard !isNew else { return "founded cluster \(id)" }
+        guard !mayBeNew else { return "cluster \(id) exists; a response was lost, so this command may have founded it" }
         let advice = isReady ? "" : ". No node that answered is ready: see leasehold status"
         return "cluster \(id) already exists; nothing was changed\(advice)"
     }
@@ -67,7 +71,9 @@ func initializeCluster(
     var initializer = ClusterInitializer(endpoints: endpoints.map(\.description))
     switch try initializer.run(credentials: credentials, until: SystemClocks.monotonic + timeout) {
     case .founded(let id): return InitializedCluster(id: id, isNew: true, isReady: true)
-    case .exists(let id, let isReady): return InitializedCluster(id: id, isNew: false, isReady: isReady)
+    case .exists(let id, let isReady):
+        return InitializedCluster(
+            id: id, isNew: false, isReady: isReady, mayBeNew: initializer.outcomeAtTimeout == .unknown)
     case .seen(let id, let name):
         throw CommandError(
             .wrongIdentity,

@@ -81,6 +81,11 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
+extension Declaration {
+    /// Set to 1 by `leasehold dev` and by tests, whose new nodes no other cluster declares.
+    static var foundsAtOnceVariable: String { "LEASE_FOUND_AT_ONCE_FOR_TESTS" }
+}
+
 extension Flag {
     static let nodes = Flag.value("nodes", "A,B,C", "the names of all nodes")
     static let nodeName = Flag.value("node-name", "NAME", "this node's name (default: the machine's)")
@@ -100,6 +105,7 @@ extension Arguments {
             setText(flag, to: value)
         }
         var declaration = Declaration(own: own.node, list: list)
+        if CurrentProcess.environment(Declaration.foundsAtOnceVariable) == "1" { declaration.foundingDelay = .zero }
         declaration.stopWait = try duration("stop-wait") ?? .zero
         guard declaration.stopWait <= .seconds(3_600) else { throw CommandError(.usage, "--stop-wait takes up to 1h") }
         return declaration

@@ -273,6 +273,7 @@ package struct RestoredNode {
             ("cluster", plan.header.cluster.description), ("first index", "\(plan.firstIndex)"),
             ("quarantine", quarantine), ("leases", "\(backup.machine.leaseCount)"),
             ("claims", "\(backup.machine.claimCount)"),
+            ("old cluster", backup.header.cluster.description),
             ("from", "entry \(backup.header.lastIndex) of \(calendarTime(backup.header.wallTime)) UTC"),
         ]
         let proposal = QuarantineProposal(backup)

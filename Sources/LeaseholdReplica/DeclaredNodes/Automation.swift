@@ -16,6 +16,7 @@ struct Automation: Sendable {
     private(set) var declaration: Declaration
     /// See ``NodeReport/process``.
     let process: Incarnation
+    private let startedAt: MonotonicTime
     let reportLifetime: Nanoseconds
     let hasSmallTokens: Bool
     /// The sequence number of the last report.
@@ -40,6 +41,7 @@ struct Automation: Sendable {
     init(_ declaration: Declaration, _ configuration: ReplicaConfiguration, process: Incarnation, now: MonotonicTime) {
         self.declaration = declaration
         self.process = process
+        startedAt = now
         reportLifetime = AutomationTimes.reportLifetime(electionTimeout: configuration.electionTimeout)
         hasSmallTokens = configuration.hasSmallTokens
         discovery = Discovery(electionTimeout: configuration.electionTimeout)
@@ -93,7 +95,7 @@ struct Automation: Sendable {
 
     func enrollment(_ context: AutomationContext) -> Enrollment {
         Enrollment(
-            declaration: declaration, own: ownReport(context),
+            declaration: declaration, own: ownReport(context), uptime: context.now - startedAt,
             leaderless: context.leaderless, discovery: discovery, now: context.now)
     }
 

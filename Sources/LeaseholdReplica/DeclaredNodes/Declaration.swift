@@ -60,6 +60,9 @@ package struct Declaration: Sendable {
     package var list: NodeList
     /// How long a voter that was asked to stop keeps serving while the live majority needs it.
     package var stopWait = Nanoseconds.zero
+    /// How long a node runs before it takes part in founding a cluster. In that time, an existing cluster that declares
+    /// the node dials it several times.
+    package var foundingDelay = Nanoseconds.seconds(3)
     /// The ``Replica/addressHints`` of the last run. In a rolling restart, DNS caches may have old addresses of all nodes.
     package var hints: [AddressHint] = []
 

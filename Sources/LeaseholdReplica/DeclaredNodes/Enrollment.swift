@@ -26,6 +26,8 @@ struct Enrollment {
     let declaration: Declaration
     /// This node's own report.
     let own: NodeReport
+    /// For how long this process has run.
+    let uptime: Nanoseconds
     /// For how long this node has not heard from a leader.
     let leaderless: Nanoseconds
     let discovery: Discovery
@@ -63,7 +65,7 @@ struct Enrollment {
     /// Whether this node may take part in a bootstrap.
     var mayBootstrap: Bool {
         own.cluster == .uninitialized && declaration.list.contains(own.peerAddress)
-            && nodeWithData == nil && own.seenCluster == .uninitialized
+            && nodeWithData == nil && own.seenCluster == .uninitialized && uptime >= declaration.foundingDelay
     }
 
     // MARK: Empty directories
@@ -146,6 +148,7 @@ struct Enrollment {
         guard decision == .awaitInitialization, own.stopStage == .running else {
             return .wait("\(own.peerAddress) is stopping or restarting")
         }
+        guard mayBootstrap else { return .wait("\(own.peerAddress) has just started, and listens for a cluster") }
         guard let ticket = request.ticket, ticket.process == own.process, ticket.issuedAt <= now,
             now - ticket.issuedAt <= AutomationTimes.ticketLifetime
         else { return .confirm(InitializeRequest.Ticket(process: own.process, issuedAt: now)) }

@@ -65,7 +65,11 @@ class Node:
         with open(self.log, "ab") as log:
             self._log_end = log.tell()
             self.process = processes.start(
-                [*self.machine.prefix, *before, *self.arguments(**other)], stdout=log, stderr=log, start_new_session=True
+                [*self.machine.prefix, *before, *self.arguments(**other)],
+                env=os.environ | self.cluster.variables,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
             )
         self.starts += 1
 
@@ -128,6 +132,9 @@ class Cluster:
     With `identity`, a certificate folder, its statuses are read over TLS. With `http`, its nodes serve HTTP. With
     `lan`, each node has a machine of its own.
     """
+
+    #: Added to the environment of the nodes. This saves three seconds for each cluster.
+    variables = {"LEASE_FOUND_AT_ONCE_FOR_TESTS": "1"}
 
     def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, **options):
         self.identity, self.http, self.lan = identity, http, lan

@@ -106,7 +106,7 @@ def test_nodes_warn_30_7_and_1_days_before_their_certificates_expire(stage):
     for node, days in zip(cluster.running, WARNING_DAYS):
         assert log_lines(node, "certificate_expires") == [], "warnings about a certificate that lasts for years"
         known, end = len(log_lines(node, "certificate_loaded")), threshold + datetime.timedelta(days=days)
-        folder, names = f"{cluster.certs}/node-{node.host}", f"leasehold:node/{node.host},IP:127.0.0.1"
+        folder, names = f"{cluster.certs}/node-{node.host}", f"leasehold:node/{node.host},IP:{node.host}"
         sign(cluster.certs, folder, names, "20200101000000Z", end.strftime("%Y%m%d%H%M%SZ"), "serverAuth,clientAuth")
         reload_files(node, "certificate_loaded", known)
         # The node answers after the turn in which it may have warned.

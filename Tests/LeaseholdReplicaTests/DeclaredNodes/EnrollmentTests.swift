@@ -14,7 +14,7 @@ struct EnrollmentTests {
     ) -> Enrollment.Decision {
         let declaration = Declaration(own: DeclaredNode(peerAddress: "a", clientAddress: "client-a"), list: scene.list)
         return Enrollment(
-            declaration: declaration, own: scene.own, leaderless: leaderless,
+            declaration: declaration, own: scene.own, uptime: .seconds(60), leaderless: leaderless,
             discovery: scene.discovery, now: DeclaredScene.now
         ).decision
     }

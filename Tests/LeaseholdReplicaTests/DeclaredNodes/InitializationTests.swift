@@ -19,7 +19,7 @@ struct InitializationTests {
         _ scene: DeclaredScene, _ ticket: InitializeRequest.Ticket?, after delay: Nanoseconds = .zero
     ) -> InitializeResponse? {
         Enrollment(
-            declaration: Declaration(own: Self.own, list: scene.list), own: scene.own,
+            declaration: Declaration(own: Self.own, list: scene.list), own: scene.own, uptime: .seconds(60),
             leaderless: .zero, discovery: scene.discovery, now: DeclaredScene.now + delay
         ).response(to: InitializeRequest(ticket: ticket))
     }
@@ -40,6 +40,14 @@ struct InitializationTests {
         var stopping = scene
         stopping["c"]?.mayBootstrap = false
         #expect(respond(stopping, ticket()) == .confirm(ticket()))
+    }
+
+    @Test func nodeThatHasJustStartedNeitherFoundsNorAgrees() {
+        let enrollment = Enrollment(
+            declaration: Declaration(own: Self.own, list: scene.list), own: scene.own, uptime: .seconds(2),
+            leaderless: .zero, discovery: scene.discovery, now: DeclaredScene.now)
+        let response = enrollment.response(to: InitializeRequest(ticket: ticket()))
+        #expect(response == .wait("a has just started, and listens for a cluster") && !enrollment.mayBootstrap)
     }
 
     @Test func ticketOverridesNoCondition() {
@@ -85,6 +93,18 @@ struct InitializationTests {
         let responses = [confirm(at: &node), confirm(at: &node)]
         let isReady = node.now.monotonic < node.replica.readyUntil
         #expect(responses == [.founding(node.replica.cluster), .exists(node.replica.cluster, isReady: isReady)])
+    }
+
+    @Test func operatorsCannotRenameADeclaredNode() throws {
+        let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
+        var node = try SingleNode { $0.declaration = declaration }
+        _ = confirm(at: &node)
+        node = try SingleNode(on: node.disk) { $0.declaration = declaration }
+        try #require(node.replica.isLeader)
+        var body: [UInt8] = []
+        MembershipChangeRequest(.setAddresses(NodeID(1), peer: "b:1", client: "b:2")).encode(into: &body)
+        let response = try #require(try node.request(.changeMembers, body))
+        #expect(response.header.kind != .members)
     }
 
     @Test func unsetClockFoundsNoCluster() throws {

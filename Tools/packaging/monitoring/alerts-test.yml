@@ -143,7 +143,7 @@ tests:
       - {series: 'leasehold_nodes_declared{job="growing"}', values: 3x19 5x20}
       - {series: 'leasehold_voters{job="growing"}', values: 3x40}
       - {series: 'leasehold_failures_tolerated{job="growing"}', values: 1x40}
-      # A cluster with explicit IDs loses a voter.
+      # A cluster that reports no list loses a voter.
       - {series: 'leasehold_raft_is_leader{job="explicit"}', values: 1x40}
       - {series: 'leasehold_voters{job="explicit"}', values: 3x40}
       - {series: 'leasehold_failures_tolerated{job="explicit"}', values: 1x19 0x20}

@@ -142,7 +142,7 @@ struct ClusterStatusTests {
             return NodeHealth(status: status)
         }
         #expect(health(.ready).notReadyReason == nil)
-        #expect(NodeHealth(status: nil).notReadyReason?.contains("not bootstrapped") == true)
+        #expect(NodeHealth(status: nil).notReadyReason?.contains("no cluster yet") == true)
         #expect(health(.noRoundTrip, leader: nil).notReadyReason == "it knows no leader")
         #expect(health(.noRoundTrip).notReadyReason?.hasSuffix("with the leader, node 2, within 2s") == true)
         #expect(health(.noRoundTrip, .leader).notReadyReason?.hasSuffix("with a majority within 2s") == true)

@@ -57,7 +57,9 @@ struct DevCluster: ~Copyable {
             case .failed:
                 // A node that exited by itself has logged the reason.
                 let node = nodes.first { !$0.isRunning }?.id ?? 1
-                StandardStream.error.write("leasehold: the cluster did not become ready; see \(plan.logFile(node))\n")
+                StandardStream.error.write(
+                    "leasehold: the cluster did not become ready; see \(plan.logFile(node)). "
+                        + "To start afresh, delete \(plan.directory)\n")
                 _ = try stop()
                 return 1
             }

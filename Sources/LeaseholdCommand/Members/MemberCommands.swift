@@ -37,7 +37,9 @@ extension Subcommand {
         flags: Flag.client + [Flag.force],
         summary: "Remove a learner or a voter, including the leader.",
         details: """
-            For emergencies. Take the node off --nodes first, or it joins again. The command is refused if the remaining
+            For emergencies. NODE is an ID from leasehold member list.
+
+            Take the node off --nodes first, or it joins again. The command is refused if the remaining
             voters that answer are no majority. With --force the cluster stops until a majority is back.
             """,
         prerequisite: "while leasehold dev runs",

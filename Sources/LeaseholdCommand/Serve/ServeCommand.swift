@@ -72,7 +72,10 @@ extension Subcommand {
             slightly behind. The data directory needs about twice --snapshot-log plus two snapshots. A small value makes
             restarts fast; a large one makes snapshots rare.
             """,
-        example: "leasehold serve --nodes 127.0.0.1:7801 --data /tmp/leasehold-one"
+        example: """
+            leasehold serve --nodes 127.0.0.1:7801 --data /tmp/leasehold-one &
+            leasehold init --nodes 127.0.0.1:7801
+            """
     ) { (arguments) throws(CommandError) -> Int32 in
         SignalPolicy.blockReloadSignal()
         var arguments = arguments

@@ -72,7 +72,7 @@ package struct NodeHealth: Sendable {
     }
 
     private static let unknownReason =
-        "the cluster is not bootstrapped yet (see leasehold init), or the node has reached its client limit or is stopping"
+        "it belongs to no cluster yet, has reached its client limit, or is stopping; its log says which"
 
     /// Why the node should not get traffic; nil if it should.
     package var notReadyReason: String? {

@@ -136,7 +136,8 @@ struct Automation: Sendable {
     {
         guard own.hasLeader else {
             let isLasting = context.leaderless >= AutomationTimes.promotionDelay
-            let message = "this node has no leader, and waits for a majority; \(Enrollment.restoreAdvice)"
+            let message =
+                "this node has no leader, and waits for a majority" + (isLasting ? "; \(Enrollment.restoreAdvice)" : "")
             return report(.waiting, message, isLogged: isLasting, now: context.now, &output)
         }
         let (members, list) = (context.membership.members, declaration.list)

@@ -122,7 +122,7 @@ struct Enrollment {
             }
         }
         guard obstacles.isEmpty else {
-            return .wait("leasehold init needs every declared node empty: \(obstacles.joined(separator: ", "))")
+            return .wait("leasehold init needs all nodes running and empty: \(obstacles.joined(separator: ", "))")
         }
         // The list has changed since the directory was created.
         guard id == own.identity.node else {

@@ -55,7 +55,8 @@ struct InitializationTests {
         silent["c"] = nil
         witness["c"]?.seenCluster = DeclaredScene.cluster
         member["c"] = DeclaredScene(list: "abc", voters: "abc")["c"]
-        #expect(respond(silent, ticket()) == .wait("leasehold init needs every declared node empty: c does not answer"))
+        #expect(
+            respond(silent, ticket()) == .wait("leasehold init needs all nodes running and empty: c does not answer"))
         #expect(respond(witness, ticket()) == .seen(DeclaredScene.cluster, by: "c"))
         #expect(respond(member, ticket()) == .exists(DeclaredScene.cluster, isReady: true))
         #expect(respond(DeclaredScene(list: "0ab"), ticket()) == .redirect(clientAddress: "client-0"))

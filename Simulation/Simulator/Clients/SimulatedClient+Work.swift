@@ -283,10 +283,10 @@ extension SimulatedClient {
         }
     }
 
-    /// Acquires every lease once. Returns how many there are.
-    func acquireEveryName(_ world: World) -> Int {
+    /// Acquires the leases with these numbers once.
+    func acquireNames(_ numbers: Range<Int>, _ world: World) {
         let now = reading(at: world.now).monotonic
-        for number in 0..<workload.names {
+        for number in numbers {
             // A lock-delay may keep a slot occupied for a while.
             let name = "name-\(number)"
             let expected = Acquire(
@@ -299,6 +299,5 @@ extension SimulatedClient {
             }
         }
         world.scheduleTurn(self)
-        return workload.names
     }
 }

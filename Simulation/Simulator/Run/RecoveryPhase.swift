@@ -205,14 +205,17 @@ struct RecoveryPhase {
 
     /// Every lease can be acquired.
     private mutating func acquireEveryLease() {
-        guard let client = world.clients.first, !hasFailed, !world.isDiskLow() else { return }
-        let before = client.counters.granted
-        let count = client.acquireEveryName(world)
-        expect("free leases are not granted") { [world] in
-            client.counters.granted >= before + count || world.isDiskLow()
+        guard let client = world.clients.first else { return }
+        let (count, batch) = (client.workload.names, SimulatedClient.minConcurrentRequests / 2)
+        for first in stride(from: 0, to: count, by: batch) where !hasFailed && !world.isDiskLow() {
+            let numbers = first..<min(first + batch, count)
+            let expected = client.counters.granted + numbers.count
+            client.acquireNames(numbers, world)
+            expect("free leases are not granted") { [world] in client.counters.granted >= expected || world.isDiskLow()
+            }
+            client.stopNewWork(world)
+            expect("clients cannot release their leases") { client.isIdle }
         }
-        client.stopNewWork(world)
-        expect("clients cannot release their leases") { client.isIdle }
     }
 
     /// A client can save a snapshot of the cluster.

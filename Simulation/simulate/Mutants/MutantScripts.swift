@@ -17,6 +17,7 @@ extension PlantedBug {
         case .readerJoinsWriter, .writerJoinsReaders, .readerOvertakesWriter, .transferIgnoresHolders,
             .transferOvertakesWriter, .lockDelayForgetsCapacity:
             Self.readersAndWriters(plan)
+        case .partialSnapshotKept: Self.interruptedSnapshot(plan)
         case .fullLeaderRefuses: Self.fullDiskOfLeader(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
@@ -36,6 +37,16 @@ extension PlantedBug {
 
     /// Whether the bug needs such a plan.
     var hasScript: Bool { script(Plan(profile: .swarm, seed: 1)) != nil }
+
+    /// A node is isolated while it receives a snapshot. Turns are slow, because the bug makes that node spin.
+    private static func interruptedSnapshot(_ plan: Plan) -> Plan {
+        var (plan, snapshots) = (plain(plan, nodes: 3), SnapshotPlan())
+        (snapshots.logBytes, snapshots.pieceBytes, snapshots.bytesPerSecond) = (4_096, 128, 512)
+        (plan.snapshots, plan.disk.segmentBytes) = (snapshots, 4_096)
+        (plan.core, plan.process.turnDelayAtMost) = ([0, 1], 5_000)
+        plan.faults.append(fault(plan, .crash, at: 3_000, lasts: 55_000, .processIndices([2])))
+        return plan
+    }
 
     /// A write to every client of a node takes longer than an election timeout.
     private static func manyIdleClients(_ plan: Plan) -> Plan {

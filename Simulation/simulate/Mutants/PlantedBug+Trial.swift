@@ -175,7 +175,7 @@ extension PlantedBug {
             Trial([18], "swarm", "membership", seeds: 200, "a client that saves a snapshot gets an old one")
         case .partialSnapshotKept:
             Trial(
-                [18, 22, 24], "membership", "swarm", seeds: 1000,
+                [24], "swarm", seeds: 100,
                 "an interrupted snapshot transfer occupies its memory forever")
         case .frameChecksumSkipped:
             Trial([4, 17, 20], "swarm", seeds: 500, "the checksum of a network frame is ignored")

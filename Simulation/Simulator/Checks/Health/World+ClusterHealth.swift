@@ -91,6 +91,11 @@ extension World {
             guard let replica = node.running?.replica else { continue }
             found += ResourceLimits.inFlight(in: replica).map { "\(node.label) has \($0)" }
         }
+        // A node that receives nothing must abandon its snapshot transfer too.
+        for node in nodes where node.running?.inPlace({ $0.journal.receivingSnapshot != nil }) == true {
+            let isCutOff = nodes.allSatisfy { $0 === node || isBlocked(from: $0.processIndex, to: node.processIndex) }
+            if isCutOff { found.append("\(node.label) has a partial snapshot") }
+        }
         for client in clients {
             guard let core = client.core else { continue }
             found += ResourceLimits.inFlight(in: core).map { "\(client.label) has \($0)" }

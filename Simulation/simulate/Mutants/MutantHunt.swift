@@ -142,7 +142,10 @@ struct MutantHunt {
     private mutating func take(_ job: Job, _ ending: JobResult) -> String? {
         let index = job.number
         searches[index].isUnderWay = false
-        let failure = Self.failure(of: ending)
+        var failure = Self.failure(of: ending)
+        if let property = failure?.property, searches[index].bug.unpromisedProperties.contains(property) {
+            failure = nil
+        }
         if searches[index].suspicion != nil {
             searches[index].handleControl(failure: failure?.what)
         } else {

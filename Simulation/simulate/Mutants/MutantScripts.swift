@@ -35,6 +35,17 @@ extension PlantedBug {
         }
     }
 
+    /// Properties of progress that the program does not promise under the plan of this bug.
+    var unpromisedProperties: [Int] {
+        switch self {
+        // The cluster has lost its quorum.
+        case .wipedQuorumBootstrapsAgain: [16, 22]
+        // The second leader is killed while the nodes are overloaded.
+        case .dialTimeoutFixed: [47]
+        default: []
+        }
+    }
+
     /// Whether the bug needs such a plan.
     var hasScript: Bool { script(Plan(profile: .swarm, seed: 1)) != nil }
 

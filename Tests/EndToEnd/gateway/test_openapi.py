@@ -20,8 +20,17 @@ import re, schemathesis
 
 @schemathesis.hook
 def before_call(context, case, kwargs):
-    if isinstance(case.body, dict) and re.fullmatch(r"forever|([0-9.]+[a-zµ]+)+", str(case.body.get("wait"))):
-        case.body["wait"] = "20ms"
+    for values in (case.body, case.query):
+        if isinstance(values, dict) and re.fullmatch(r"forever|([0-9.]+[a-zµ]+)+", str(values.get("wait"))):
+            values["wait"] = "20ms"
+
+# With allowEmptyValue, Schemathesis takes the text "true" for an invalid Boolean, although a query has only texts.
+@schemathesis.hook
+def before_load_schema(context, description):
+    for operations in description["paths"].values():
+        for parameter in (each for operation in operations.values() for each in operation.get("parameters", [])):
+            if parameter.pop("allowEmptyValue", False):
+                parameter["schema"] = {"type": "string", "enum": ["true", "false", ""]}
 """
 
 #: Many requests name a lease that has a holder, a record and a history.

@@ -267,5 +267,6 @@ if let onlyTestTarget {
         for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
     }
     package.targets.removeAll { !needed.contains($0.name) }
-    package.products = []
+    // Tests start the programs that they depend on.
+    package.products.removeAll { ($0 as? Product.Executable)?.targets.allSatisfy(needed.contains) != true }
 }

@@ -3,9 +3,6 @@
 
 import PackageDescription
 
-/// Set by `Tools/test`. The package then consists of this test target and its dependencies.
-let onlyTestTarget = Context.environment["ONLY_LEASEHOLD_TEST_TARGET"]
-
 /// What every Swift target of this package is compiled with.
 let strict: [SwiftSetting] = [
     .swiftLanguageMode(.v6),
@@ -50,8 +47,7 @@ let withoutOrigin: [LinkerSetting] = [
     .unsafeFlags(["-ld-path=\(Context.packageDirectory)/Tools/scripts/link-without-origin"], .when(platforms: [.linux]))
 ]
 
-/// A single target is compiled incrementally, so that an edit recompiles only the files that it affects.
-let forTests = relaxed + lineTablesOnly + (onlyTestTarget == nil ? quickDebugBuild : [])
+let forTests = relaxed + quickDebugBuild + lineTablesOnly
 
 /// The pure targets, lowest first: each may import those before it and nothing else.
 let pure: [Target] = [
@@ -260,7 +256,9 @@ let package = Package(
     ],
     targets: instructions + page + pure + impure + simulation + tests)
 
-if let onlyTestTarget {
+// `Tools/test` reduces the package to one test target and its dependencies. Their flags must stay the same: objects of
+// different compilation modes in one build folder do not link.
+if let onlyTestTarget = Context.environment["ONLY_LEASEHOLD_TEST_TARGET"] {
     var needed: Set = [onlyTestTarget]
     // Each target is listed after its dependencies.
     for target in package.targets.reversed() where needed.contains(target.name) {

@@ -43,7 +43,7 @@ struct ArchitectureTests {
     @Test func replicaDoesNotGrow() throws {
         let files = try Repository.files(below: "Sources/LeaseholdReplica").filter { !$0.contains("PlantedBugs") }
         let count = try files.map { Self.replicaMethodCount(in: try Code(path: $0)) }.reduce(0, +)
-        let limit = 235
+        let limit = 225
         #expect(count <= limit, "put new behavior into a component that owns its state")
         #expect(count > limit - 20, "lower the limit")
     }

@@ -73,7 +73,7 @@ extension Subcommand {
             restarts fast; a large one makes snapshots rare.
             """,
         example: """
-            leasehold serve --nodes 127.0.0.1:7801 --data /tmp/leasehold-one &
+            leasehold serve --nodes 127.0.0.1:7801 --data /tmp/leasehold-one & sleep 1
             leasehold init --nodes 127.0.0.1:7801
             """
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -105,8 +105,7 @@ def start_leasehold(data, program, name, kind):
 
     def start(native, http, client_identity="", **options):
         cluster = Cluster(stage, http.lower(), http=True, election_timeout=f"{ELECTION_TIMEOUT_MS}ms", **options)
-        for node in cluster.nodes.values():
-            node.start()
+        cluster.start()
 
         def system(label, protocol, field):
             pids = [node.pid for node in cluster.running]

@@ -8,6 +8,8 @@ package struct DeclaredPlan: Codable, Hashable, Sendable {
         package var at: Int
         package var node: Int
         package var list: [Int]
+
+        package init(at: Int, node: Int, list: [Int]) { (self.at, self.node, self.list) = (at, node, list) }
     }
 
     /// A node loses its disk, and returns with an empty one. Skipped if a majority could be lost with it.

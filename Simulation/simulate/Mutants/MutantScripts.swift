@@ -18,6 +18,7 @@ extension PlantedBug {
             .transferOvertakesWriter, .lockDelayForgetsCapacity:
             Self.readersAndWriters(plan)
         case .partialSnapshotKept: Self.interruptedSnapshot(plan)
+        case .removalWithoutMajority: Self.listOfDeadNodes(plan)
         case .fullLeaderRefuses: Self.fullDiskOfLeader(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
@@ -56,6 +57,15 @@ extension PlantedBug {
         (plan.snapshots, plan.disk.segmentBytes) = (snapshots, 4_096)
         (plan.core, plan.process.turnDelayAtMost) = ([0, 1], 5_000)
         plan.faults.append(fault(plan, .crash, at: 3_000, lasts: 55_000, .processIndices([2])))
+        return plan
+    }
+
+    /// Two of five nodes are down. Then the list shrinks to these two and one other.
+    private static func listOfDeadNodes(_ plan: Plan) -> Plan {
+        var (plan, declared) = (plain(plan, nodes: 5), DeclaredPlan(list: Array(0..<5), nodes: 5))
+        declared.changes = (0..<5).map { DeclaredPlan.ListChange(at: 30_000, node: $0, list: [2, 3, 4]) }
+        plan.declared = declared
+        plan.faults.append(fault(plan, .crash, at: 10_000, lasts: 45_000, .processIndices([3, 4])))
         return plan
     }
 

@@ -439,7 +439,7 @@ extension PlantedBug {
         case .removalByOwnList:
             Trial([45], "declared", seeds: 500, "a leader removes members without comparing the lists of the others")
         case .removalWithoutMajority:
-            Trial([44], "declared", seeds: 1000, "members are removed although most remaining voters are down")
+            Trial([44], "declared", seeds: 20, "members are removed although most remaining voters are down")
         case .stoppingVoterCounted:
             Trial([44], "declared", seeds: 200, "a voter exits because others answer that are stopping too")
         case .auditedAtProposal:

@@ -495,6 +495,14 @@ WRONG_CLIENTS = [
         "rule22_continues_abandoned_handshakes",
         "rule22_abandoned_handshakes_are_closed",
         "the end of the handshakes",
-        [("_transport.py", "if exchange.connection:\n", "if exchange.connection and exchange.connection.is_established:\n")],
+        [
+            ("_transport.py", "if exchange.connection:\n", "if exchange.connection and exchange.connection.is_established:\n"),
+            # The abandoned attempt ends when the test closes its listeners.
+            (
+                "_transport.py",
+                "del self._exchanges[exchange.attempt]",
+                "if not self._exchanges.pop(exchange.attempt, None): return",
+            ),
+        ],
     ),
 ]

@@ -92,7 +92,7 @@ def test_removed_node_has_no_influence(stage):
         assert refusal_of_proxy(node, identity) == "not_ready", "refusal of a removed node that acts for others"
         before = node.status(10)
         # A node stops if a member says that the cluster needs a newer program.
-        connection, (kind, _) = greet(node, identity, sender, levels=(99, 99), address=removed.peer_address)
+        connection, (kind, _) = greet(node, identity, sender, levels=(99, 99))
         assert kind == wire.PEER_HELLO_ANSWER, "response to a removed node"
         # The response to the ping shows that the node has read everything before it.
         connection.send(b"".join(usurping_frames(sender, before)) + wire.peer_ping(1))

@@ -453,30 +453,6 @@ struct LeaseTests {
         #expect(harness.core.isHeld(second, at: harness.now))
     }
 
-    @Test func trap66_expiredGrantIsReportedLostAndReleased() throws {
-        var harness = ClientHarness(endpoints: ["n1:7401"])
-        _ = try harness.acquire(ttl: .milliseconds(500))
-        let accepted = harness.accept("n1:7401")
-        harness.welcome(try #require(accepted), node: 1, leader: 1)
-        let request = try #require(harness.requests.last)
-        harness.requests.removeAll()
-        harness.now = harness.now + .milliseconds(600)
-        harness.answer(
-            request, .acquired(claim: ClaimID(10), .holding(token: FencingToken(10), validFor: .milliseconds(500))))
-        guard case .done(.acquired(let acquired)) = harness.results.last?.result, let lease = acquired.lease else {
-            Issue.record("not acquired")
-            return
-        }
-        // The loss is reported after the grant, and the claim is released.
-        #expect(harness.order == [false, true] && harness.losses(of: lease) == [.expiredLocally])
-        guard case .release(let claim) = harness.requests.last?.command else {
-            Issue.record("no release")
-            return
-        }
-        #expect(claim.id == ClaimID(10))
-        #expect(harness.core.managedLeaseCount == 0)
-    }
-
     @Test func clusterMaySlowRenewalsDownToHalfTheTTL() throws {
         for (asked, least, most) in [(6_000, 6_000, 6_000), (12_000, 7_500, 7_500), (1_000, 4_500, 5_500)] {
             var (harness, _, _) = try holding()

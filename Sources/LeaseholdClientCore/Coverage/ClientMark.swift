@@ -12,8 +12,8 @@ package enum ClientMark: UInt8, CoverageMark {
     case pauseDetected
     /// A lease was lost because the cluster has ended it.
     case endedByCluster
-    /// A grant arrived too late to be used, and was released.
-    case lateGrantReleased
+    /// A grant arrived too late to be used, and its acquire was repeated.
+    case lateGrantRetried
     /// An acquire with an unknown outcome is cancelled.
     case acquireUndone
     /// A request that had expired was sent again under another number.

@@ -31,7 +31,6 @@ extension ClientCore {
     mutating func loseUnused(_ lease: LeaseHandle) {
         guard let index = leases.index(of: lease) else { return }
         let details = leases[index].details
-        context.marks.hit(.lateGrantReleased)
         lose(index, .expiredLocally)
         release(details.claim, of: details.name, ttl: details.ttl)
     }

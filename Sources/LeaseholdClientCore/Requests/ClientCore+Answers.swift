@@ -274,7 +274,7 @@ extension ClientCore {
         // The acquire waited until the work was done. This answers a retry.
         case .ended(_, .alreadyDone(let completion)): return complete(index, alreadyDone: completion)
         // The claim expired before the client knew of it.
-        case .ended(.expired, _) where waitsHere && !isCancelled: return requeue(index)
+        case .ended(.expired, _) where (waitsHere || requests[index].isManaged) && !isCancelled: return requeue(index)
         // The wait ended before the client knew of the claim. Earlier, another client has cancelled the acquire.
         case .ended(.cancelled, _) where waitsHere && !isCancelled:
             requests.setWaitEnd(index, for: acquire.wait, now: context.now)
@@ -286,6 +286,7 @@ extension ClientCore {
         if let granted = context.grantedRecords.first { result.record = granted.record }
         var mustRelease = false
         if requests[index].isManaged, case .holding(let token, _) = status {
+            guard end > context.now else { return retryLateGrant(index) }
             let details = HeldLease(
                 name: acquire.name, claim: claim, token: token, ttl: acquire.ttl, heldUntil: end, requestID: request,
                 clusterID: cluster.id)
@@ -301,9 +302,16 @@ extension ClientCore {
         }
         complete(index, with: .done(.acquired(result)))
         if mustRelease { release(claim, of: acquire.name, ttl: acquire.ttl) }
-        if let lease = result.lease, end <= context.now { loseUnused(lease) }
         // The caller's cancel may have failed. Then the claim would hold the lease, and nobody would use it.
         if mustCancel { undo(.cancel(Cancel(target: request, name: acquire.name)), ttl: acquire.ttl) }
+    }
+
+    /// Repeats an acquire whose grant has arrived after its validity, to learn the claim's current state. If the request
+    /// times out instead, its outcome is unknown, and the claim is cancelled (trap 66).
+    private mutating func retryLateGrant(_ index: Int) {
+        context.marks.hit(.lateGrantRetried)
+        requests[index].recordUnusedOutcome()
+        if requests[index].phase == .inFlight, requests[index].attempts.isEmpty { retry(index, at: context.now) }
     }
 
     // MARK: Completion

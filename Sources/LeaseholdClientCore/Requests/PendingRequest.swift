@@ -170,6 +170,9 @@ struct PendingRequest: Sendable {
         if isOutcomeUnknown { lostAttempts += 1 }
     }
 
+    /// Records that an attempt has taken effect, although its answer does not complete the request.
+    mutating func recordUnusedOutcome() { lostAttempts += 1 }
+
     /// Loses the attempts on a connection that has ended. Returns whether the newest attempt was among them.
     mutating func loseAttempts(on connection: ConnectionID) -> Bool {
         let isNewestLost = attempts.last?.connection == connection

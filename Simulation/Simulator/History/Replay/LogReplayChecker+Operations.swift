@@ -48,7 +48,7 @@ extension LogReplayChecker {
         case .notDone:
             // A position in the queue, or a claim that expired before its client knew of it, is not a lasting effect.
             // The client asks again with a new request and may cancel that one.
-            let hasRunOut = operation.canWait && requestAttempts.contains { $0.outcome.isExpiration }
+            let hasRunOut = operation.isRepeatedAfterExpiry && requestAttempts.contains { $0.outcome.isExpiration }
             if let effect = effects.first, !indeterminate.contains(number), !effect.outcome.isQueued, !hasRunOut {
                 reportViolation(
                     20, number, "entry \(effect.index) executed it: \(Operation.Output.describe(effect.outcome))")
@@ -219,9 +219,9 @@ extension LogReplayChecker {
 }
 
 extension Operation {
-    /// Whether it is an acquire that may wait.
-    fileprivate var canWait: Bool {
-        if case .acquire(let acquire, _) = input { acquire.wait != .none } else { false }
+    /// Whether it is an acquire that the client sends again if its claim has expired unused.
+    fileprivate var isRepeatedAfterExpiry: Bool {
+        if case .acquire(let acquire, let isManaged) = input { isManaged || acquire.wait != .none } else { false }
     }
 }
 

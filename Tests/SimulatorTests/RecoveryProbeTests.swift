@@ -51,7 +51,7 @@ struct RecoveryProbeTests {
     @Test(arguments: NodeIsolation.allCases) func isolatedNodeReturns(way: NodeIsolation) throws {
         let (world, client) = working(3)
         let lost = try #require(world.nodes.first { $0.running?.replica.isLeader == true })
-        world.isolate(lost, way, for: .seconds(5), isPermanent: false)
+        world.isolate(lost, way)
         world.run(for: .seconds(5))
         world.reconnect([lost])
         client.startProbe(RecoveryProbe.Step.allCases, world)

@@ -67,8 +67,6 @@ final class Intruder: SimulatedProcess {
             (self.connection, isDialing) = (connection, false)
             var bytes: [UInt8] = []
             ClientHello(instance: Self.instance).encodeFrame(into: &bytes)
-            // The term of every node is checked after each turn. Only this message can make that check fail.
-            world.findings.countEvaluation(of: 30)
             world.send(from: processIndex, connection, bytes)
         case .dialFailed: isDialing = false
         case .received(let connection, let bytes):
@@ -164,7 +162,7 @@ extension World {
         case _ where process === probeClient: name = "admin/probe"
         case let client as SimulatedClient: return identities.principal(ofClient: client.number)
         case let gateway as SimulatedGateway: return gateway.node.map { principal(of: $0) } ?? .anonymous
-        case is SimulatedRunner: name = "admin/runner"
+        case is SimulatedRunner, is FormerHolder: name = "admin/runner"
         case is LibraryClient: name = "admin/library"
         case is HTTPProcess: name = "admin/http"
         case is BearerTokenClient: name = BearerTokenClient.certificate

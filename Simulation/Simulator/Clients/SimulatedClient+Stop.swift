@@ -37,6 +37,9 @@ extension SimulatedClient {
         mutating func recordReleaseFailure(_ claim: ClaimID) { recordEnd(claim) }
     }
 
+    /// The lease of ``acquireUntilStopped(_:)``.
+    var lastLeaseName: String { "\(label)'s last" }
+
     /// Requests a graceful shutdown.
     func stop(_ world: World) {
         guard isUp, !isStopping else { return }
@@ -49,7 +52,7 @@ extension SimulatedClient {
         reseed(.stop, 0)
         // Some clients have little time, and some work takes long.
         let longest: Nanoseconds = random.chance(1, in: 3) ? .milliseconds(20) : .seconds(6)
-        stopDeadline = now + (holdsUntilStopped ? .seconds(10) : random.duration(in: .zero...longest))
+        stopDeadline = now + (holdsUntilStopped ? RecoveryPhase.timeLimit : random.duration(in: .zero...longest))
         // At the end of a run this would be wrong: releases that find no slot are dropped, and the leases expire.
         if !holdsUntilStopped, random.chance(2, in: 3) { exhaustRequestSlots(world, now) }
         let orders = core?.mutate { core in tenureManager.stop(&core, now: now) } ?? []
@@ -159,7 +162,7 @@ extension SimulatedClient {
     func acquireUntilStopped(_ world: World) {
         holdsUntilStopped = true
         let now = steadyNow(world)
-        let expected = Acquire(name: "\(label)'s last", holder: label, ttl: .seconds(60))
+        let expected = Acquire(name: lastLeaseName, holder: label, ttl: .seconds(60))
         submitRecorded(.acquire(expected, isManaged: true), .acquire(name: expected.name), world) {
             core throws(SubmissionError) in
             try core.acquire(expected, isManaged: true, timeout: RecoveryPhase.timeLimit, now: now)

@@ -21,9 +21,8 @@ package struct CoverageException: Hashable, Sendable {
         unreachable(
             ["replica.stoppedAsTooOld", "replica.oldProgramRefused"],
             "programs are not rolled back after a raise of the level, and old ones never join")
-        + unreachable(
-            ["machine.renewalOfRestored", "machine.quarantineEnded"],
-            "after a restore, clients renew no old claims, and operators let the quarantine pass")
+        + unreachable(["machine.quarantineEnded"], "after a restore, operators let the quarantine pass")
+        + rare(5_000, ["machine.renewalOfRestored"], "a backup must have a claim, and its holder must be quick")
         + unreachable(["replica.readsDeferred"], "no turn reads that much data")
         + unreachable(
             ["raft.snapshotKeptLogSuffix", "raft.snapshotObsolete"], "a node first asks whether it needs the data"

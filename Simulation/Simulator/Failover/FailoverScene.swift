@@ -8,6 +8,8 @@ final class FailoverScene {
     var figures: FailoverFigures
     /// The figures of the periods that are over.
     private(set) var finished: [FailoverFigures] = []
+    /// Clients that have got their lease, whether they still hold it or not.
+    var everGranted = 0
     private var earlierElections = 0
 
     /// How often a run reports its progress, in nanoseconds of true time.
@@ -30,6 +32,10 @@ final class FailoverScene {
             for client in clients { client.dialCount = 0 }
         }
         finishPeriod(before: world.plan.faultDuration, world, progress)
+        // Clients without a lease cannot lose one, and would pass all other checks.
+        let isServed = world.run(for: RecoveryPhase.timeLimit) { everGranted == plan.clients }
+        guard !isServed, world.violations.isEmpty else { return }
+        world.violate(22, by: "the cluster", "has granted \(everGranted) leases", "\(plan.clients) clients ask for one")
     }
 
     private func finishPeriod(before milliseconds: Int, _ world: World, _ progress: Run.Progress?) {

@@ -37,6 +37,7 @@ final class HoldingClient: CoreProcess {
             heldUntil = claim.heldUntil
             world.statistics.tenures += 1
             scene.figures.holders += 1
+            scene.everGranted += 1
         case .completed: needsLease = true
         case .leaseChanged(_, .held(let until)):
             if heldUntil > .zero, until > heldUntil { scene.figures.recordRenewal(margin: heldUntil - now) }

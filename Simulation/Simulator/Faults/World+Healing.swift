@@ -56,7 +56,7 @@ extension World {
         updatePaths()
         let degradedDuration = DegradedPhase.duration(for: plan)
         for node in nodes where !core.contains(node.processIndex) {
-            isolate(node, Self.permanentIsolation(node.processIndex, choices), for: degradedDuration, isPermanent: true)
+            isolate(node, Self.permanentIsolation(node.processIndex, choices), disconnectingAfter: degradedDuration)
         }
         for process in processes where core.contains(process.processIndex) || process.processIndex >= nodes.count {
             process.pausedUntil = min(process.pausedUntil, now)
@@ -84,12 +84,13 @@ extension World {
     /// Isolates a node from the other nodes. Clients still reach it.
     ///
     /// - Parameters:
-    ///   - time: The duration.
-    ///   - isPermanent: Whether it stays isolated afterwards. An intermittent or partly connected node is then fully
-    ///     disconnected, because others may depend on it.
-    func isolate(_ node: SimulatedNode, _ way: NodeIsolation, for time: Nanoseconds, isPermanent: Bool) {
+    ///   - way: How.
+    ///   - time: After this time, an intermittent or partly connected node is fully disconnected, because others may
+    ///     depend on it. Without a time, nothing changes until ``reconnect(_:)``.
+    func isolate(_ node: SimulatedNode, _ way: NodeIsolation, disconnectingAfter time: Nanoseconds? = nil) {
         let others = nodes.indices.filter { $0 != node.processIndex }
-        let end = now + UInt64(max(0, time.rawValue))
+        let end = time.map { now + UInt64(max(0, $0.rawValue)) } ?? .max
+        node.isIsolated = true
         record(.log, node.processIndex) { "\(node.label) is isolated: \(way)" }
         checks.recordDisturbance(of: [node.processIndex], at: now)
         switch way {
@@ -99,30 +100,32 @@ extension World {
         case .outboundBlocked: blockOneWay([node.processIndex], others)
         case .inboundBlocked: blockOneWay(others, [node.processIndex])
         case .disconnected: cut([node.processIndex], others)
-        case .diskStalled:
-            let end = isPermanent ? now + 3_600_000_000_000 : end
-            node.disk.faults.stalledUntil = max(node.disk.faults.stalledUntil, end)
+        case .diskStalled: keepDiskStalled(of: node)
         case .diskFull: node.disk.faults.capacityBytes = 0
         case .flapping:
             let period = Nanoseconds.milliseconds(
                 Int64(150 + choices.below(1_500, .plan, node.processIndex, 78)))
-            flap(node, others, isCut: true, every: period, until: end, isCutThen: isPermanent)
+            flap(node, others, isCut: true, every: period, until: end)
         case .bridged:
             cut([node.processIndex], [others[Int(choices.below(UInt64(others.count), .plan, node.processIndex, 79))]])
-            guard isPermanent else { return }
+            guard time != nil else { return }
             eventQueue.schedule(.action { [unowned self] in cut([node.processIndex], others) }, at: end)
         }
     }
 
-    private func flap(
-        _ node: SimulatedNode, _ others: [Int], isCut: Bool, every period: Nanoseconds, until end: UInt64,
-        isCutThen: Bool
-    ) {
-        guard now < end else { return isCutThen ? cut([node.processIndex], others) : () }
+    /// Extends the stall in steps, because an operation that has begun cannot end sooner than planned.
+    private func keepDiskStalled(of node: SimulatedNode) {
+        guard node.isIsolated else { return }
+        node.disk.faults.stalledUntil = max(node.disk.faults.stalledUntil, now + 2_000_000_000)
+        schedule(after: .seconds(1)) { [unowned self] in keepDiskStalled(of: node) }
+    }
+
+    private func flap(_ node: SimulatedNode, _ others: [Int], isCut: Bool, every period: Nanoseconds, until end: UInt64)
+    {
+        guard node.isIsolated else { return }
+        guard now < end else { return cut([node.processIndex], others) }
         cut([node.processIndex], others, isCut)
-        schedule(after: period) { [unowned self] in
-            flap(node, others, isCut: !isCut, every: period, until: end, isCutThen: isCutThen)
-        }
+        schedule(after: period) { [unowned self] in flap(node, others, isCut: !isCut, every: period, until: end) }
     }
 
     func blockOneWay(_ senders: [Int], _ receivers: [Int]) {
@@ -139,8 +142,7 @@ extension World {
         updatePaths()
         for node in lost {
             record(.log, node.processIndex) { "\(node.label) is reconnected" }
-            node.downHoldCount = 0
-            node.disk.faults.stalledUntil = min(node.disk.faults.stalledUntil, now)
+            (node.isIsolated, node.downHoldCount) = (false, 0)
             node.disk.faults.capacityBytes = nil
             start(node)
         }

@@ -48,6 +48,8 @@ package final class SimulatedNode: SimulatedProcess {
     var clusterList: [ListedNode]
     /// Whether its data belongs to ``World/formerCluster``.
     var isOfFormerCluster = false
+    /// Whether a ``NodeIsolation`` is in effect.
+    var isIsolated = false
     /// Number of address changes.
     var relocationCount = 0
     /// Received bytes that are not consumed, by connection.

@@ -49,7 +49,7 @@ struct DegradedPhase {
         for node in lost {
             let isolations = NodeIsolation.allCases
             let isolation = isolations[Int(world.choices.below(UInt64(isolations.count), .plan, node.processIndex, 85))]
-            world.isolate(node, isolation, for: duration, isPermanent: false)
+            world.isolate(node, isolation)
         }
         return lost
     }
@@ -61,7 +61,7 @@ struct DegradedPhase {
         guard nodes.count == 5, let leader = nodes.first(where: { $0.isLeading }) else { return nil }
         let others = (1...4).map { nodes[(leader.processIndex + $0) % 5] }
         world.cut([leader.processIndex], others.dropFirst().map(\.processIndex))
-        world.isolate(others[3], .poweredOff, for: duration, isPermanent: false)
+        world.isolate(others[3], .poweredOff)
         return [leader, others[3]]
     }
 
@@ -76,13 +76,13 @@ struct DegradedPhase {
         world.resetConnections(of: leader.processIndex)
         let isSeen = world.run(for: .seconds(1)) { nodes.contains { $0.isCandidate } }
         guard isSeen, let candidate = nodes.first(where: { $0.isCandidate }) else { return nil }
-        world.isolate(candidate, .disconnected, for: duration, isPermanent: false)
+        world.isolate(candidate, .disconnected)
         world.run(for: .seconds(1))
         let followers = nodes.filter {
             $0.processIndex != candidate.processIndex && $0.processIndex != leader.processIndex
         }
         let lost = [leader] + followers.dropFirst(quorum - 1)
-        for node in lost { world.isolate(node, .poweredOff, for: duration, isPermanent: false) }
+        for node in lost { world.isolate(node, .poweredOff) }
         world.reconnect([candidate])
         return lost
     }

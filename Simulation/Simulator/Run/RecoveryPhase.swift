@@ -14,6 +14,8 @@ struct RecoveryPhase {
     /// The limit for everything that must happen eventually. A step ends as soon as it succeeds, so a generous limit
     /// costs nothing. The times that the manual promises have properties of their own.
     static let timeLimit = Nanoseconds.seconds(600)
+    /// A journal looks for free space at least every 32 s.
+    private static let spaceTimeLimit = Nanoseconds.seconds(40)
 
     let world: World
     /// What did not happen.
@@ -97,7 +99,7 @@ struct RecoveryPhase {
         }
         announceMovedLearners()
         // The journal asks again for space that it could not allocate, and the repaired disks have it.
-        expect("a journal has no space") { [healed] in
+        expect("a journal has no space", within: Self.spaceTimeLimit) { [healed] in
             healed.allSatisfy { $0.running?.inPlace { !$0.journal.isOutOfSpace } ?? true }
         }
         if let operating = world.clients.first, world.raisableLevel != nil {
@@ -181,7 +183,7 @@ struct RecoveryPhase {
     }
 
     /// The clients perform one operation of each kind, all at the same time.
-    private mutating func probe(
+    mutating func probe(
         _ clients: [SimulatedClient], without lost: [SimulatedNode] = [], unless isImpossible: () -> Bool = { false }
     ) {
         for client in clients { client.startProbe(RecoveryProbe.Step.allCases, world) }
@@ -248,6 +250,13 @@ struct RecoveryPhase {
             let cause = client.lastReleaseFailure.map { ": \($0)" } ?? ""
             livenessFailures.append("\(client.label) could not release its leases when it was stopped\(cause)")
         }
+        // Without disk space, an acquire may still have been in flight.
+        guard !world.isDiskLow() else { return }
+        let ledger = world.checks.claims
+        for client in clients {
+            let lease = ledger.leaseIndex(of: client.lastLeaseName)
+            if !ledger.leases[lease].claims.isEmpty { fail("\(client.label) has stopped, and its lease is still held") }
+        }
     }
 
     /// No request or connection is left (property 24).
@@ -266,9 +275,9 @@ struct RecoveryPhase {
     }
 
     /// Runs until the condition holds. Does nothing after a failure.
-    mutating func expect(_ failure: String, _ condition: () -> Bool) {
-        guard !hasFailed, !world.run(for: Self.timeLimit, until: condition) else { return }
-        fail("\(failure) after \(Self.timeLimit)")
+    mutating func expect(_ failure: String, within limit: Nanoseconds = timeLimit, _ condition: () -> Bool) {
+        guard !hasFailed, !world.run(for: limit, until: condition) else { return }
+        fail("\(failure) after \(limit)")
     }
 
     private mutating func fail(_ message: String) {
@@ -282,7 +291,7 @@ extension World {
     func isDiskLow(without lost: [SimulatedNode] = []) -> Bool {
         !membership.isQuorum { voter in
             guard let node = node(voter), core.contains(node.processIndex) else { return false }
-            return !lost.contains { $0 === node } && node.running?.inPlace { $0.journal.isDiskLow } == false
+            return !lost.contains { $0 === node } && node.running?.inPlace { $0.journal.isDiskLow } != true
         }
     }
 }

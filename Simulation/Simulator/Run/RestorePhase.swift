@@ -1,4 +1,5 @@
 import DiskSimulator
+import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdJournal
@@ -38,6 +39,9 @@ struct RestorePhase {
             world.run(for: age)
             guard !recovery.hasFailed else { return [] }
             try restore(backup, age: age, quarantine: ttl)
+            for holder in backup.machine.lease(named: SimulatedRunner.leaseName).holders {
+                world.addAndStart(FormerHolder(of: holder.claimID, world))
+            }
         } catch { world.violate(9, by: "the operator", "cannot restore a backup: \(error)", "no disk is damaged") }
         guard !recovery.hasFailed else { return recovery.livenessFailures }
         let base = world.checks.committedIndex
@@ -45,13 +49,18 @@ struct RestorePhase {
         world.addRunner(runners)
         for _ in 0..<random.integer(in: 0...3) where !recovery.hasFailed { crashNode() }
         recovery.expect("the declared nodes have not joined the restored cluster") { [world, list] in
-            world.hasVoters(list)
+            world.hasVoters(list) && list.allSatisfy { world.nodes[$0].isUp }
         }
         recovery.expect("a runner gets no lease from the restored cluster") { [world] in
             world.runners.allSatisfy { $0.command?.token.rawValue ?? 0 > base.rawValue } || world.isDiskLow()
         }
-        world.findings.countEvaluation(of: .progressAfterRestore)
+        if !world.isDiskLow() { world.findings.countEvaluation(of: .progressAfterRestore) }
         if world.violations.isEmpty { world.stopRunners() }
+        if let client = world.probeClient, !recovery.hasFailed {
+            world.start(client)
+            recovery.probe([client])
+            world.crash(client)
+        }
         recovery.expectConvergence()
         if !recovery.hasFailed { world.checks.checkAtEnd(of: world) }
         return recovery.livenessFailures

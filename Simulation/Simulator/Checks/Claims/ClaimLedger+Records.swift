@@ -17,6 +17,15 @@ extension ClaimLedger {
         }
     }
 
+    /// The number of events in the entry that precede a write. The deletion of a missing record has no event of its own.
+    func position(of write: RecordWrite) -> Int {
+        let change = output.events.lastIndex {
+            if case .record = $0.kind { output.name(of: $0) == write.name } else { false }
+        }
+        let release = output.events.firstIndex { $0.kind == .ended(.released) && $0.claimID == write.namedClaim?.id }
+        return change ?? release ?? output.events.count
+    }
+
     /// Checks that the writer may change the record, at the position of the change among the events of its entry.
     func checkWriter(_ write: RecordWrite, _ header: RequestHeader, _ entry: StampedEntry, _ findings: inout Findings) {
         let action = "writes the record of \(write.name)"

@@ -250,14 +250,15 @@ final class ClaimLedger {
             checkWrite(write, header, entry, &findings)
             newWrite = (write, claim)
         }
-        var pendingWrite = newWrite?.write
-        for event in output.events {
+        let writePosition = newWrite.map { position(of: $0.write) }
+        for position in 0...output.events.count {
+            if position == writePosition, let newWrite, let command {
+                checkWriter(newWrite.write, command.header, entry, &findings)
+            }
+            guard position < output.events.count else { break }
+            let event = output.events[position]
             switch event.kind {
             case .record(let change):
-                if let write = pendingWrite, let command, write.name == output.name(of: event) {
-                    checkWriter(write, command.header, entry, &findings)
-                    pendingWrite = nil
-                }
                 recordVersions[output.name(of: event)] = change == .deleted ? nil : entry.index.rawValue
             case .queued: checkQueued(event.claimID, output.name(of: event), entry, command, &findings)
             case .granted: checkGrant(event.claimID, event.token, output.name(of: event), entry, command, &findings)

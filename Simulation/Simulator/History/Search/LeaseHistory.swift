@@ -17,6 +17,9 @@ struct LeaseHistory {
         var call: Int
     }
 
+    /// More than fit into the timeout of an acquire. One that was never answered has no end.
+    private static let maxUnusedTenures: UInt64 = 100
+
     /// The tokens of claims that were seen to hold.
     var tokenByClaim: [UInt64: UInt64] = [:]
     private(set) var calls: [LeaseCall] = []
@@ -67,6 +70,12 @@ struct LeaseHistory {
     mutating func acquire(
         _ acquire: Acquire, isManaged: Bool, wasCancelled: Bool, _ operation: Operation, _ number: Int
     ) {
+        if isManaged {
+            // The core asks again if its claim has expired unused. Log time runs at most twice as fast as true time.
+            let time = operation.completedAt - min(operation.invokedAt, operation.completedAt)
+            let count = min(time / max(1, acquire.ttl.rawValue.magnitude / 2), Self.maxUnusedTenures)
+            for _ in 0..<count { indeterminateAcquires.append((operation.invokedAt, acquire.holder, nil)) }
+        }
         if operation.isIndeterminate {
             indeterminateAcquires.append((operation.invokedAt, acquire.holder, operation.requestID))
             return

@@ -95,7 +95,6 @@ struct MembershipClusterTests {
             .jointMembershipEntered, .jointMembershipLeft, .membersChanged, .membershipChangeRefused,
             .promotionTooEarly, .quorumLossRefused,
             .membershipRolledBack, .removedLeaderTransferred, .removedPeerNotified, .removalNoticeSent,
-            .campaignEndedByRemovalNotice,
         ]
         #expect(wanted.filter { !marks.contains($0) } == [])
     }

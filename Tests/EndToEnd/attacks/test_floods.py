@@ -21,10 +21,11 @@ from harness.tls import openssl_client
 
 CLIENT_HANDSHAKE_SLOTS = 1_024
 PEER_HANDSHAKE_SLOTS = 64
-CONNECTIONS_PER_PRINCIPAL = 2_500
 RESERVED_CONNECTIONS = 64
 #: The node may open this many files. So it is full with fewer than its usual 10,000 connections.
 DESCRIPTORS = 3_300
+#: Three quarters of the files that the node does not need for itself.
+CONNECTIONS_PER_PRINCIPAL = (DESCRIPTORS - 512) * 3 // 4
 STORM, ROUNDS = 400, 3
 
 

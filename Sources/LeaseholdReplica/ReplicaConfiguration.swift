@@ -144,6 +144,7 @@ extension ReplicaConfiguration {
         var raft = RaftConfiguration(id: id, incarnation: incarnation)
         raft.heartbeatInterval = heartbeat
         raft.electionTimeout = electionTimeout
+        raft.maxUnsyncedBytes = max(uncommittedBytes, 16 << 10)
         raft.logMemoryBytes = logMemoryBytes
         raft.maxUncommittedBytes = uncommittedBytes
         return raft

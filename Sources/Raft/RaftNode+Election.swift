@@ -4,7 +4,7 @@ extension RaftNode {
     /// Whether this node may start an election.
     ///
     /// Learners, nodes that know about their removal, wiped data directories and nodes without a bootstrap entry may not
-    /// (traps 10, 36). Neither may a node with a stalled disk, because it could not persist its own vote.
+    /// (traps 10, 36). A node with a stalled disk first waits for it, so that a node with a faster disk wins.
     ///
     /// A node may campaign even if the newest membership in its log removes it, as long as that entry may be uncommitted.
     /// The other nodes may all lack the entry, and then only this node can win (thesis §4.2.2).
@@ -32,6 +32,12 @@ extension RaftNode {
 
     /// Starts a pre-vote, if this node may campaign.
     mutating func handleElectionTimeout(into effects: inout [RaftEffect]) {
+        if case .candidate(let election) = role {
+            // The next election would wait for the same disk.
+            guard let requestedAt = election.requestedAt else { return resetElectionTimer() }
+            adaptiveTimeout.recordExpiry(in: term, waitingSince: requestedAt)
+            expiredElection = (election, log.lastIndex, log.lastTerm)
+        }
         let isSkipped = canCampaign && skipElectionForClock()
         guard canCampaign, !isSkipped else {
             marks.hit(isSkipped ? .electionSkippedForClock : .campaignNotAllowed)
@@ -61,6 +67,8 @@ extension RaftNode {
     }
 
     /// Asks the other voters whether they would elect this node. Neither the term nor the vote changes (trap 8).
+    ///
+    /// The round needs no longer timeout on a slow network: the next one asks for the same term, and counts late answers.
     mutating func startPreVote(into effects: inout [RaftEffect]) {
         var election = ElectionRound(term: term.next)
         election.recordVote(from: id, granted: true)
@@ -90,7 +98,8 @@ extension RaftNode {
         for pendingElection: ElectionRound, now reading: TimeReading, into effects: inout [RaftEffect]
     ) {
         var election = pendingElection
-        election.hasRequestedVotes = true
+        election.requestedAt = now
+        awaitElectionResult()
         election.recordVote(from: id, granted: true)
         role = .candidate(election)
         let request = RaftMessage.Body.requestVote(
@@ -99,6 +108,19 @@ extension RaftNode {
             send(request, to: voter.id, into: &effects)
         }
         tallyVotes(now: reading)
+    }
+
+    /// Continues the election of this term after its timeout, because a vote has arrived after all.
+    ///
+    /// Votes do not expire, and pre-votes have promised nothing. With the same term and log, and no known leader, this node
+    /// is in the same state as a candidate with a longer timeout.
+    mutating func resumeExpiredElection() {
+        guard let expired = expiredElection.take(), expired.round.term == term, termLeader == nil, canCampaign,
+            (expired.lastIndex, expired.lastTerm) == (log.lastIndex, log.lastTerm)
+        else { return }
+        marks.hit(.electionResumedByLateVote)
+        role = .candidate(expired.round)
+        awaitElectionResult()
     }
 
     /// Enters a greater term as a follower without a leader and without a vote.

@@ -81,7 +81,7 @@ extension RaftNode {
         of next: Membership, isForced: Bool, heardSince: MonotonicTime
     ) throws(MembershipRefusal) {
         guard next.isJoint, let leader = role.leaderState else { return }
-        let timeout = configuration.electionTimeout
+        let timeout = responseTimeout
         for voter in next.voters where !next.outgoing.contains(voter) {
             guard let index = leader.peerIndex(of: voter) else { continue }
             let peer = leader.peers[index]
@@ -102,7 +102,7 @@ extension RaftNode {
     private mutating func appendMembership(_ next: Membership, requestedBy principal: String = "", wallTime: WallTime) {
         guard let logTime = leaderLogTime else { return }
         let payload = next.payload(requestedBy: principal)
-        let (previous, id, now, timeout) = (membership, id, now, configuration.electionTimeout)
+        let (previous, id, now, timeout) = (membership, id, now, responseTimeout)
         unsafe appendAsLeader(.membership, payload: payload.span.bytes, logTime: logTime, wallTime: wallTime)
         let index = log.lastIndex
         memberships.append(next, at: index)

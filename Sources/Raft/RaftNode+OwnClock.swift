@@ -39,14 +39,11 @@ extension RaftNode {
         #endif
         ownClock.nextStepDownAt = now + configuration.clockStepDownInterval
         marks.hit(.yieldedForClock)
-        let unresponsive = leader.unresponsiveVoters(
-            among: ownClock.disagreeingVoters, id: id, within: configuration.electionTimeout, at: now)
-        let candidates = ownClock.disagreeingVoters.filter {
-            !unresponsive.contains($0) && membership.voters.contains($0)
+        let target = mostCaughtUpVoter(leader) {
+            ownClock.disagreeingVoters.contains($0.id) && $0.isResponsive(within: responseTimeout, at: now)
         }
-        if let target = mostCaughtUpVoter(leader, among: candidates) {
-            transferLeadership(to: target, into: &effects)
-            role.updateLeaderState { $0.transfer?.stepsDownOnFailure = true }
+        if let target {
+            transferLeadership(to: target, because: .clock, into: &effects)
             return false
         }
         marks.hit(.steppedDownForClock)

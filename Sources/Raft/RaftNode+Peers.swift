@@ -34,7 +34,7 @@ extension RaftNode {
     /// A leader's view of the other members, ordered by ID. Empty on any other node.
     public var peers: [PeerProgress] {
         guard let leader = role.leaderState else { return [] }
-        let (timeout, now, membership) = (configuration.electionTimeout, now, membership)
+        let (timeout, now, membership) = (responseTimeout, now, membership)
         return leader.peers.filter { membership.member($0.id) != nil }.map {
             PeerProgress(
                 id: $0.id, matchIndex: $0.matchIndex, lastContactAt: $0.lastContactAt,
@@ -48,7 +48,7 @@ extension RaftNode {
     public func transferRefusal(for target: NodeID?) -> TransferRefusal? {
         guard let leader = role.leaderState else { return .notLeader }
         if let transfer = leader.transfer { return .transferring(to: transfer.target) }
-        let (timeout, now) = (configuration.electionTimeout, now)
+        let (timeout, now) = (responseTimeout, now)
         func isResponsive(_ id: NodeID) -> Bool {
             leader.unresponsiveVoters(among: [id], id: self.id, within: timeout, at: now).isEmpty
         }

@@ -10,16 +10,27 @@ extension RaftNode {
         if let request { effects.append(.persist(request)) }
     }
 
+    /// Handles that a request and all before it are durable.
+    mutating func handlePersisted(
+        _ number: PersistNumber, issuedIn term: Term, _ reading: TimeReading, into effects: inout [RaftEffect]
+    ) {
+        guard let issuedAt = persistQueue.oldestIssuedAt, persistQueue.complete(number, issuedIn: term) else { return }
+        adaptiveTimeout.recordWrite(now - issuedAt, at: now)
+        diskBehindSince = nil
+        resumeAfterPersist(reading, into: &effects)
+    }
+
     /// Does what had to wait until something was durable: grants a vote, requests votes, or commits entries.
     ///
     /// A pending vote is compared with the term and vote on disk, not with what the completed request was for. So a vote of
     /// an earlier term is neither sent nor counted (traps 3, 17, 19).
-    mutating func resumeAfterPersist(_ reading: TimeReading, into effects: inout [RaftEffect]) {
+    private mutating func resumeAfterPersist(_ reading: TimeReading, into effects: inout [RaftEffect]) {
         releaseLogMemory()
         switch role {
         case .follower(let follower):
             guard let candidate = follower.pendingVote, isVoteDurable(for: candidate) else { return }
             role.followerState?.pendingVote = nil
+            awaitElectionResult()
             send(.voteResponse(granted: true), to: candidate, into: &effects)
         case .candidate(let election):
             if !election.hasRequestedVotes, isVoteDurable(for: id) {
@@ -49,42 +60,5 @@ extension RaftNode {
         if memberships.currentIndex > index { marks.hit(.membershipRolledBack) }
         memberships.truncate(after: index)
         persistQueue.recordTruncation(after: index)
-    }
-}
-
-/// A leader with a stalled disk could still send heartbeats, and would never be replaced (trap 26).
-extension RaftNode {
-    /// When a leader must react to a disk that does not complete a request: it transfers leadership after half an election
-    /// timeout, and steps down after a whole one.
-    var diskStallDeadline: MonotonicTime? {
-        #if PLANTED_BUGS
-        if planted(.stalledLeaderStays) { return nil }
-        #endif
-        guard let oldest = persistQueue.oldestIssuedAt else { return nil }
-        return oldest + (isDiskStalled ? configuration.electionTimeout : configuration.electionTimeout / 2)
-    }
-
-    /// Whether the disk has not completed a request within half an election timeout.
-    package var isDiskStalled: Bool {
-        guard let oldest = persistQueue.oldestIssuedAt else { return false }
-        return now - oldest >= configuration.electionTimeout / 2
-    }
-
-    /// Transfers leadership or steps down if the disk is stalled. Returns whether this leader stepped down.
-    mutating func handleDiskStall(into effects: inout [RaftEffect]) -> Bool {
-        #if PLANTED_BUGS
-        if planted(.stalledLeaderStays) { return false }
-        #endif
-        guard isDiskStalled, let oldest = persistQueue.oldestIssuedAt else { return false }
-        if now - oldest >= configuration.electionTimeout {
-            marks.hit(.steppedDownForStalledDisk)
-            stepDown()
-            return true
-        }
-        if !isTransferring {
-            transferLeadership(to: nil, into: &effects)
-            if isTransferring { marks.hit(.transferBegunByStalledDisk) }
-        }
-        return false
     }
 }

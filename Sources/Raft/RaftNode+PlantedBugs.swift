@@ -18,6 +18,12 @@ extension RaftNode {
         return true
     }
 
+    mutating func checkDiskWithPlantedBug(into effects: inout [RaftEffect]) -> Bool {
+        guard planted(.slowLeaderAlwaysYields) else { return planted(.stalledLeaderStays) }
+        if isDiskStalled, !isTransferring { transferLeadership(to: nil, because: .disk, into: &effects) }
+        return true
+    }
+
     /// The replicated index of a leader that counts wrongly.
     private var miscountedIndex: LogIndex? {
         if planted(.leaderCountsItselfEarly) {

@@ -17,10 +17,14 @@ extension RaftNode {
     /// Updates which heartbeat round a quorum has acknowledged. That confirms reads, and satisfies the quorum check.
     mutating func confirmLeadership(into effects: inout [RaftEffect]) {
         guard let round = role.leaderState?.confirmedRound(membership, id: id) else { return }
+        var sentAt: MonotonicTime?
         let batch = role.updateLeaderState { leader in
-            leader.recordConfirmedRound(round)
+            sentAt = leader.recordConfirmedRound(round)
             return leader.reads.removeConfirmed(through: round)
         }
+        // A response that has waited for a paused leader must not save it from the quorum check. Other delays count
+        // twice, because each lost packet costs another round trip.
+        if let sentAt, now - sentAt < quorumTimeout { adaptiveTimeout.recordDelay((now - sentAt) * 2, at: now) }
         if let batch = batch ?? nil {
             effects.append(.readsReady(through: batch.through, index: batch.index))
         }

@@ -17,7 +17,10 @@ extension RaftNode {
         into effects: inout [RaftEffect]
     ) {
         observeTerm(answered)
-        guard answered == term, role.isLeader else { return marks.hit(.staleResponseIgnored) }
+        guard answered == term, role.isLeader else {
+            recordResponse(in: answered)
+            return marks.hit(.staleResponseIgnored)
+        }
         let (log, now) = (log, now)
         let effect = role.updateLeaderState {
             $0.handleResponse(response, round: round, from: sender, log: log, at: now)
@@ -50,12 +53,12 @@ extension RaftNode {
 
     /// Sends each peer the entries that it may get now. Starts a heartbeat round if one is due.
     mutating func sendAppendEntries(into effects: inout [RaftEffect]) {
-        let (context, log, now) = (sendContext, log, now)
+        let (context, log, now, timeout) = (sendContext, log, now, quorumTimeout)
         var marks = marks
         let isRound = role.updateLeaderState { leader in
             let isRound = leader.startRoundIfDue(
                 at: now, heartbeatInterval: context.configuration.heartbeatInterval,
-                electionTimeout: context.configuration.electionTimeout)
+                electionTimeout: timeout)
             leader.sendAppendEntries(context, isRound: isRound, from: log, marking: &marks, into: &effects)
             return isRound
         }
@@ -83,6 +86,8 @@ extension RaftNode {
     }
 
     private var sendContext: LeaderState.SendContext {
-        LeaderState.SendContext(term: term, commitIndex: commitIndex, now: now, configuration: configuration)
+        LeaderState.SendContext(
+            term: term, commitIndex: commitIndex, now: now, responseTimeout: responseTimeout,
+            configuration: configuration)
     }
 }

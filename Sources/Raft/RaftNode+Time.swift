@@ -1,15 +1,22 @@
 public import LeaseholdBase
 
 extension RaftNode {
+    /// How long this node waits for the responses of others, such as votes.
+    ///
+    /// It is the configured election timeout, but grows up to 4 s while writes or responses are slow.
+    public var responseTimeout: Nanoseconds { max(quorumTimeout, adaptiveTimeout.forWrites(at: now)) }
+
+    /// How long a leader waits for a quorum to answer its heartbeats.
+    var quorumTimeout: Nanoseconds { adaptiveTimeout.forHeartbeats(at: now) }
+
     /// The latest time at which the driver must send ``RaftEvent/tick``.
     public var deadline: MonotonicTime {
         switch role {
         case .follower, .preCandidate, .candidate: return electionDeadline
         case .leader(let leader):
             var deadline = min(
-                leader.value.heartbeatDeadline, leader.value.confirmedAt + configuration.electionTimeout)
+                leader.value.heartbeatDeadline, leader.value.confirmedAt + quorumTimeout)
             if let transfer = leader.value.transfer { deadline = min(deadline, transfer.deadline) }
-            if let stall = diskStallDeadline { deadline = min(deadline, stall) }
             return deadline
         case .stopped: return .never
         }
@@ -29,8 +36,9 @@ extension RaftNode {
         // The quorum check (thesis §6.2): without responses from a quorum for an election timeout, there may be a new
         // leader already, and clients must not keep waiting. This also detects a pause of the whole process, because
         // the clock kept running.
-        if now - leader.confirmedAt >= configuration.electionTimeout, !Quorum.isSoleVoter(id, in: membership) {
+        if now - leader.confirmedAt >= quorumTimeout, !Quorum.isSoleVoter(id, in: membership) {
             marks.hit(.steppedDownByQuorumCheck)
+            adaptiveTimeout.recordExpiry(in: term, waitingSince: leader.confirmedAt)
             stepDown()
             return
         }
@@ -39,13 +47,13 @@ extension RaftNode {
             marks.hit(.transferTimedOut)
             // A removed leader cannot continue (trap 33).
             if leader.isRemoved { return stepDown() }
-            if transfer.stepsDownOnFailure {
-                marks.hit(.steppedDownForClock)
+            if transfer.cause != .request {
+                marks.hit(transfer.cause == .clock ? .steppedDownForClock : .steppedDownForStalledDisk)
                 return stepDown()
             }
             role.updateLeaderState { $0.transfer = nil }
         }
-        if handleDiskStall(into: &effects) { return }
+        checkDiskLag(into: &effects)
         if handleClockOutlier(into: &effects) { return }
         if now >= leader.heartbeatDeadline { role.updateLeaderState { $0.isHeartbeatDue = true } }
     }
@@ -63,5 +71,16 @@ extension RaftNode {
     mutating func resetElectionTimer() {
         let timeout = configuration.electionTimeout
         electionDeadline = now + randomSource.duration(in: timeout...timeout * 2)
+    }
+
+    /// Gives the election in progress the time that it needs on the current disks and network.
+    mutating func awaitElectionResult() {
+        let spread = max(configuration.electionTimeout, responseTimeout / 2)
+        electionDeadline = now + responseTimeout + randomSource.duration(in: .zero...spread)
+    }
+
+    /// Lengthens the timeout if this node had given up waiting for a response of this term.
+    mutating func recordResponse(in term: Term) {
+        if adaptiveTimeout.recordResponse(in: term, at: now) { marks.hit(.timeoutGrownByLateResponse) }
     }
 }

@@ -5,13 +5,15 @@ extension RaftNode {
     /// Starts to transfer leadership to a voter; without a target, to the most caught-up voter. Does nothing if the target
     /// cannot lead.
     ///
-    /// The leader refuses proposals until the transfer is complete. If it takes longer than an election timeout, the
+    /// The leader refuses proposals until the transfer is complete. If it takes longer than ``responseTimeout``, the
     /// leader continues as before (trap 23).
-    mutating func transferLeadership(to wanted: NodeID?, into effects: inout [RaftEffect]) {
+    mutating func transferLeadership(
+        to wanted: NodeID?, because cause: LeaderState.Transfer.Cause = .request, into effects: inout [RaftEffect]
+    ) {
         guard let leader = role.leaderState, let target = wanted ?? mostCaughtUpVoter(leader) else { return }
         guard target != id, membership.voters.contains(target), leader.peerIndex(of: target) != nil else { return }
         guard leader.transfer?.target != target else { return }
-        let transfer = LeaderState.Transfer(target: target, deadline: now + configuration.electionTimeout)
+        let transfer = LeaderState.Transfer(target: target, cause: cause, deadline: now + responseTimeout)
         marks.hit(.transferBegun)
         role.updateLeaderState { $0.transfer = transfer }
         #if PLANTED_BUGS
@@ -40,15 +42,15 @@ extension RaftNode {
         becomeCandidate(isTransfer: true)
     }
 
-    /// The voter with the greatest match index, among all voters or the given ones. Among equals, the one that responded
+    /// The voter with the greatest match index, among the eligible ones. Among equals, the one that responded
     /// to the latest round.
-    func mostCaughtUpVoter(_ leader: LeaderState, among candidates: [NodeID]? = nil) -> NodeID? {
+    func mostCaughtUpVoter(_ leader: LeaderState, where isEligible: (Progress) -> Bool = { _ in true }) -> NodeID? {
         #if PLANTED_BUGS
         if planted(.transferToAnyoneNeverEnds) { return leader.peers.first?.id }
         #endif
         var best: Progress?
         for peer in leader.peers
-        where membership.voters.contains(peer.id) && candidates?.contains(peer.id) ?? true {
+        where membership.voters.contains(peer.id) && isEligible(peer) {
             guard let other = best else {
                 best = peer
                 continue

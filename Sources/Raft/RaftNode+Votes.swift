@@ -31,7 +31,9 @@ extension RaftNode {
         into effects: inout [RaftEffect]
     ) {
         let isUpToDate = isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm)
-        guard requestedTerm > term, !hasLiveLeader, isCurrentIncarnation, isUpToDate else {
+        // Each new term would discard the vote that a slow disk is still writing.
+        let isVoting = role.followerState?.pendingVote != nil
+        guard requestedTerm > term, !hasLiveLeader, !isVoting, isCurrentIncarnation, isUpToDate else {
             if hasLiveLeader {
                 marks.hit(.preVoteRefusedForLeader)
             } else if !isUpToDate {
@@ -48,6 +50,12 @@ extension RaftNode {
             } else {
                 marks.hit(.preVoteGrantedByPreCandidate)
             }
+        }
+        // On a slow disk, the sender needs long to request the votes, and a second candidate would split them. It gets
+        // that time once for each term, because it may be unable to receive this answer.
+        if requestedTerm > lastPreVoteTerm {
+            lastPreVoteTerm = requestedTerm
+            electionDeadline = electionDeadline + (adaptiveTimeout.forWrites(at: now) - configuration.electionTimeout)
         }
         send(.preVoteResponse(granted: true), in: requestedTerm, to: sender, into: &effects)
     }
@@ -116,6 +124,11 @@ extension RaftNode {
         if planted(.refusalTeachesNoTerm), !granted, answered > term { return }
         #endif
         observeTerm(answered)
+        if case .candidate(let election) = role, answered == term, let requestedAt = election.requestedAt {
+            adaptiveTimeout.recordDelay(self.now - requestedAt, at: self.now)
+        }
+        recordResponse(in: answered)
+        if granted, answered == term { resumeExpiredElection() }
         guard answered == term, case .candidate(var election) = role, election.hasRequestedVotes else { return }
         election.recordVote(from: sender, granted: granted)
         role = .candidate(election)

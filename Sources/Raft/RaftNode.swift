@@ -41,6 +41,13 @@ public struct RaftNode: Sendable {
     var randomSource: RandomSource
     /// When a node without a leader starts an election.
     var electionDeadline: MonotonicTime
+    var adaptiveTimeout: AdaptiveTimeout
+    /// The last election that has timed out, and the end of the log for which it has requested the votes.
+    var expiredElection: (round: ElectionRound, lastIndex: LogIndex, lastTerm: Term)?
+    /// The greatest term for which this node has granted a pre-vote.
+    var lastPreVoteTerm = Term.zero
+    /// Since when a follower has been ahead of this leader's disk, which has completed nothing meanwhile.
+    var diskBehindSince: MonotonicTime?
     /// The newest committed entry for which a peer reported that this node is not a member.
     var removalNotice: (index: LogIndex, term: Term) = (.zero, .zero)
     var lastReadNumber = ReadNumber(0)
@@ -70,6 +77,7 @@ public struct RaftNode: Sendable {
         randomSource = RandomSource(seed: seed)
         role = .follower(FollowerState())
         electionDeadline = now.monotonic
+        adaptiveTimeout = AdaptiveTimeout(minimum: configuration.electionTimeout)
         self.now = now.monotonic
         reportedState = (.follower, recovery.hardState.term, nil)
         resetElectionTimer()
@@ -86,8 +94,7 @@ public struct RaftNode: Sendable {
         case .tick: handleTick(now, into: &effects)
         case .received(let sender, let message, let entries):
             handleMessage(message, entries, from: sender, now: now, into: &effects)
-        case .persisted(let number, let term):
-            if persistQueue.complete(number, issuedIn: term) { resumeAfterPersist(now, into: &effects) }
+        case .persisted(let number, let term): handlePersisted(number, issuedIn: term, now, into: &effects)
         case .applied(let index):
             appliedIndex = max(appliedIndex, min(index, commitIndex))
             memberships.discardObsolete(through: appliedIndex)

@@ -8,18 +8,6 @@ import Raft
 import Testing
 
 struct LowDiskTests {
-    /// Many quick syncs on an overloaded machine can add up, so the driver may have no slow one to report.
-    @Test func leaderLogsWhyItGivesUpItsLeadership() throws {
-        var node = try SingleNode()
-        node.isDiskWorking = false
-        _ = try node.acquire("a", sequence: 1)
-        for _ in 0..<8 {
-            node.time += 100_000_000
-            node.runTurn()
-        }
-        #expect(node.logged.count { $0.event == "disk_slow" } == 1)
-    }
-
     /// The leader probes twice a second, and can fill a small segment in less time.
     @Test func followerReportsItsLowDiskWithoutAProbe() throws {
         var follower = try ScriptedFollower()

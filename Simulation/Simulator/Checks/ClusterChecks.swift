@@ -71,8 +71,7 @@ final class ClusterChecks {
         claims = ClaimLedger()
         health = MajorityHealth(nodeCount: plan.nodes)
         clockEvidence = ClockEvidenceCheck(nodeCount: plan.nodes)
-        leadershipTransfers = LeadershipTransferCheck(
-            nodeCount: plan.nodes, electionTimeout: .milliseconds(Int64(plan.process.longestElectionTimeout)))
+        leadershipTransfers = LeadershipTransferCheck(nodeCount: plan.nodes)
         logClocks = LogClockCheck(nodeCount: plan.nodes, heartbeat: .milliseconds(Int64(plan.process.heartbeat)))
     }
 

@@ -38,10 +38,11 @@ package struct CoverageException: Hashable, Sendable {
         + rare(
             5_000,
             [
-                "raft.steppedDownForStalledDisk", "raft.truncatedInFlight", "replica.pulseRefused",
+                "raft.truncatedInFlight", "replica.pulseRefused",
                 "replica.stoppedUnclean",
             ],
             "a disk must stall at one of a few moments")
+        + rare(5_000, ["raft.electionResumedByLateVote"], "a vote must outlast its election, but not its term")
         + rare(5_000, ["journal.readContinued"], "the entries to read must follow more data than one read returns")
         + rare(5_000, ["client.budgetEmpty"], "more attempts must fail than a client has in reserve")
         + rare(
@@ -53,7 +54,11 @@ package struct CoverageException: Hashable, Sendable {
             "a request must arrive after a later one from another connection")
         + rare(50_000, ["machine.cancelledAcquireRefused"], "an acquire must arrive after its cancellation")
         + rare(
-            50_000, ["raft.transferTimedOut", "raft.steppedDownForClock", "replica.stoppedWithoutTransfer"],
+            50_000,
+            [
+                "raft.transferTimedOut", "raft.steppedDownForStalledDisk", "raft.steppedDownForClock",
+                "replica.stoppedWithoutTransfer",
+            ],
             "the target of a leadership transfer must become silent while a quorum answers")
         + rare(
             50_000, ["journal.olderSnapshotRecovered"],

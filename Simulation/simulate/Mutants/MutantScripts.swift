@@ -144,7 +144,7 @@ extension PlantedBug {
         return plan
     }
 
-    /// A leader transfers leadership and learns late about its successor. Its disk stalls, and packets from the other
+    /// A leader transfers leadership and learns late about its successor. Packets from the other
     /// nodes are blocked after it has told another node to campaign. The successor has time to commit between two
     /// heartbeats. Some clients also miss the leader change and continue to read.
     private static func delayedResponses(_ plan: Plan) -> Plan {
@@ -159,16 +159,15 @@ extension PlantedBug {
             let (index, at) = (cycle % plan.nodes, 3_000 + 5_000 * cycle)
             let others = (0..<plan.nodes).filter { $0 != index }
             let offset = 4 + (cycle * 7 + Int(plan.seed % 24)) % 24
-            plan.faults.append(
-                fault(plan, .slowDisk, at: at - 1_500, lasts: 1_400, strength: 200, .processIndices([index])))
-            plan.faults.append(fault(plan, .stalledDisk, at: at, lasts: 900, .processIndices([index]), isOdd: false))
+            let transfer = MemberChange(at: at, client: 0, kind: .transfer, node: (index + 1) % plan.nodes)
+            plan.members = (plan.members ?? []) + [transfer]
             plan.faults.append(
                 fault(
-                    plan, .oneWay, at: at + plan.process.electionTimeout / 2 + offset, lasts: 400,
+                    plan, .oneWay, at: at + 12 + offset, lasts: 400,
                     .processIndices(others), from: [index], isOdd: true))
             plan.faults.append(
                 fault(
-                    plan, .split, at: at + plan.process.electionTimeout / 2 - 50, lasts: 450,
+                    plan, .split, at: at - 50, lasts: 450,
                     .processIndices(Array(plan.nodes + 2..<plan.nodes + plan.clients)), from: others, isOdd: true))
         }
         return plan
@@ -208,7 +207,7 @@ extension PlantedBug {
         return plan
     }
 
-    /// A leadership transfer fails, and nothing else happens. The leader's disk stalls, and the chosen node is paused
+    /// A leadership transfer fails, and nothing else happens. The chosen node is paused
     /// from before the transfer until the end.
     private static func lostTransfer(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
@@ -216,10 +215,8 @@ extension PlantedBug {
         plan.network.latencyAtLeast = 8_000
         plan.network.latencyAtMost = 16_000
         plan.faultDuration = 20_000
-        plan.faults.append(fault(plan, .slowDisk, at: 13_000, lasts: 4_000, strength: 100, .leader))
-        plan.faults.append(fault(plan, .stalledDisk, at: 15_000, lasts: 450, .leader, isOdd: false))
-        let at = 15_000 + plan.process.electionTimeout / 2 + Int(plan.seed % 40)
-        plan.faults.append(fault(plan, .pause, at: at, lasts: 60_000, .follower(0)))
+        plan.members = [MemberChange(at: 15_000, client: 0, kind: .transfer, node: 0)]
+        plan.faults.append(fault(plan, .pause, at: 14_990, lasts: 60_000, .processIndices([0])))
         return plan
     }
 

@@ -52,7 +52,7 @@ extension PlantedBug {
             Trial([16, 22, 24], "swarm", seeds: 200, "a failed leadership transfer blocks proposals forever")
         case .transferToAnyoneNeverEnds:
             Trial(
-                [16, 22, 24], "disks", "swarm", seeds: 1000,
+                [16, 22, 24], "membership", seeds: 1000,
                 "leadership is transferred to any voter, and a failed transfer blocks proposals forever")
         // Remaining the leader is harmless by itself, because a quorum of other disks is enough to commit. This leader
         // therefore also waits for its own disk.
@@ -60,6 +60,10 @@ extension PlantedBug {
             Trial(
                 [16, 22], "disks", "swarm", seeds: 500,
                 "a leader with a stalled disk stays, and commits nothing without it")
+        case .slowLeaderAlwaysYields:
+            Trial([51], "slowdown", seeds: 50, "a leader with a slow disk gives way to a node that is just as slow")
+        case .electionTimeoutFixed:
+            Trial([51], "slowdown", seeds: 500, "the timeout for responses never grows")
         case .deviatingClockKeepsLeading:
             Trial([28], "clocks", seeds: 300, "a leader whose clock deviates from a quorum keeps leading")
         case .stopIgnored:

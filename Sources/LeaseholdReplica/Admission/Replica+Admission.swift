@@ -22,14 +22,6 @@ extension Replica {
         return ticket
     }
 
-    /// Releases the tickets of applied commands up to an index.
-    mutating func releaseWrittenCommands(through index: LogIndex) {
-        while let first = proposals.unwritten.first, first.index <= index {
-            admission.release(first.ticket)
-            proposals.unwritten.removeFirst(1)
-        }
-    }
-
     /// Names the principal that is held back most, at a limited rate.
     mutating func logHeldBackPrincipal(now: TimeReading) {
         if let line = admission.heldBack.takeLogLine(now: now.monotonic) { log(.warning, "held_back", line) }
@@ -38,7 +30,7 @@ extension Replica {
     /// The invariants that do not hold. O(1).
     var admissionViolations: [String] {
         let queues: InlineArray<4, (Admission.Resource, Int)> = [
-            (.proposals, proposals.pendingCount + proposals.unwritten.count + proposals.renewals.requests.count),
+            (.proposals, proposals.pendingCount + proposals.renewals.requests.count),
             (.reads, reads.count), (.forwarding, forwarded.count), (.deferredRefusals, pendingRefusals.watchCount),
         ]
         for position in queues.indices where queues[position].1 == 0 && admission.used(queues[position].0) != 0 {

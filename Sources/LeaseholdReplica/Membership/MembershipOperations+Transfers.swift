@@ -11,17 +11,17 @@ extension MembershipOperations {
     /// - Returns: Nil if the operator waits. The caller then starts the transfer.
     mutating func handleTransferRequest(
         _ request: TransferRequest, _ requester: Requester, _ raft: borrowing RaftNode,
-        _ configuration: ReplicaConfiguration, now: MonotonicTime
+        now: MonotonicTime
     ) -> OperationResult? {
-        if request.target == configuration.id { return .transferred }
-        let voters = raft.membership.voters
-        guard request.target.map(voters.contains) ?? (voters != [configuration.id]) else {
+        if request.target == raft.id { return .transferred }
+        let (voters, own) = (raft.membership.voters, raft.id)
+        guard request.target.map(voters.contains) ?? (voters != [own]) else {
             let message = request.target.map { "node \($0) is no voter of this cluster" } ?? "there is no other voter"
             return .refused(Refusal(.memberUnknown, message: message))
         }
         guard transfer == nil, !raft.isTransferring else { return .retryLater(.overloaded, "a hand-over is under way") }
         // The election may take one timeout, and the new leader's first message another.
-        beginTransfer(requester, expiresAt: now + configuration.electionTimeout * 2)
+        beginTransfer(requester, expiresAt: now + raft.responseTimeout * 2)
         return nil
     }
 

@@ -31,7 +31,7 @@ extension Replica {
             proposeRenewalBatch(now: now)
             failure = operations.propose(
                 pending, isBlocked: isBlocked(pending.principal), to: &raft,
-                electionTimeout: configuration.electionTimeout, now: now, &output)
+                electionTimeout: raft.responseTimeout, now: now, &output)
         }
         guard let result = failure ?? operations.checkChange(raft, now: now.monotonic, &output) else { return }
         for requester in operations.finishChange() { respond(to: requester, with: result) }
@@ -42,7 +42,7 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
-        let result = operations.handleTransferRequest(request, requester, raft, configuration, now: now.monotonic)
+        let result = operations.handleTransferRequest(request, requester, raft, now: now.monotonic)
         if let result { respond(to: requester, with: result) } else { startTransfer(to: request.target, now: now) }
     }
 

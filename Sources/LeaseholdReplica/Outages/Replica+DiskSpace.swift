@@ -31,7 +31,7 @@ extension Replica {
     ///   to it.
     private func hasSpace(_ node: NodeID, _ progress: [PeerProgress], ifUnknown: Bool) -> Bool {
         guard let lastContact = progress.first(where: { $0.id == node })?.lastContactAt,
-            turn.endedAt - lastContact < configuration.electionTimeout, let link = peers[node]
+            turn.endedAt - lastContact < raft.responseTimeout, let link = peers[node]
         else { return false }
         return link.isDiskLow.map { !$0 } ?? ifUnknown
     }
@@ -44,11 +44,10 @@ extension Replica {
 
     /// Logs changes of the disk's state, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
-        if raft.isLeader, raft.isDiskStalled, health.diskSpace.stallLog.allow(now: now.monotonic) {
+        if raft.isYieldingForDisk, health.diskSpace.stallLog.allow(now: now.monotonic) {
             log(
                 .warning, "disk_slow",
-                "entries have waited for the journal for half an election timeout, so this leader lets another node "
-                    + "lead if there is one; the disk is slow, or the machine is overloaded")
+                "this leader's disk hangs, or is far behind those of its followers, so it lets another node lead")
         }
         let isLow = journal.isDiskLow
         if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }

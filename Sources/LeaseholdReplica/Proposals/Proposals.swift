@@ -33,15 +33,6 @@ struct Proposals: Sendable {
     /// The last entry in which this leader has proposed a change of bearer tokens.
     var lastBearerTokenChange = LogIndex.zero
 
-    /// The ticket of a command that is applied, but not on this leader's disk yet.
-    struct Unwritten: BitwiseCopyable, Sendable {
-        var index: LogIndex
-        var ticket: Admission.Ticket
-    }
-
-    /// Followers can commit without the leader's disk. These commands keep their share until it has caught up.
-    /// Otherwise a flood would grow the leader's batches until its disk counts as stalled.
-    var unwritten = Deque<Unwritten>()
     private var pending = PendingProposals()
     /// A cache, in which each client replaces another one.
     private var recentClients = [(client: ClientInstance, owner: FairShare.Owner, lowestUnanswered: RequestSequence)?](

@@ -82,11 +82,7 @@ extension Replica {
         var firstClaim = 0
         for position in proposals.completed.indices {
             let (request, isApplied) = proposals.completed[position]
-            if isApplied, appliedIndex > raft.durableIndex {
-                proposals.unwritten.append(Proposals.Unwritten(index: appliedIndex, ticket: request.ticket))
-            } else {
-                admission.release(request.ticket)
-            }
+            admission.release(request.ticket)
             guard isApplied else {
                 respondOutcomeUnknown(to: request.requester)
                 continue

@@ -4,7 +4,8 @@ internal import Raft
 
 extension Replica {
     /// Stops the node gracefully: transfers its leadership, closes the journal, and then asks the driver to stop with
-    /// the reason `requested`. Takes at most an election timeout and a sync, after ``Declaration/stopWait``.
+    /// the reason `requested`. Takes at most ``RaftNode/responseTimeout`` and a sync, after
+    /// ``Declaration/stopWait``.
     package mutating func stop(now: TimeReading) {
         guard stopState == .running else { return }
         #if PLANTED_BUGS
@@ -19,7 +20,7 @@ extension Replica {
 
     mutating func beginStop(now: TimeReading) {
         log(.info, "stopping", "transferring leadership and closing the journal")
-        stopState = .transferringLeadership(until: now.monotonic + configuration.electionTimeout)
+        stopState = .transferringLeadership(until: now.monotonic + raft.responseTimeout)
         if isInitialized, raft.isLeader { startTransfer(to: nil, now: now) }
     }
 

@@ -30,7 +30,11 @@ package enum RaftMark: UInt8, CoverageMark {
     case steppedDownForTerm
     /// A leader stepped down because no quorum responded.
     case steppedDownByQuorumCheck
-    /// A leader stepped down because its disk is stalled.
+    /// A response arrived after a candidate or leader had given up, and lengthened its timeout.
+    case timeoutGrownByLateResponse
+    /// A vote arrived after the timeout of its election, and was counted.
+    case electionResumedByLateVote
+    /// A leader with a stalled disk stepped down, because its transfer failed.
     case steppedDownForStalledDisk
     /// A leader started a transfer.
     case transferBegun

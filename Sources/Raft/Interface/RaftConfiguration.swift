@@ -10,6 +10,7 @@ public struct RaftConfiguration: Hashable, Sendable {
     /// The longest time between two heartbeats of a leader.
     public var heartbeatInterval: Nanoseconds
     /// The minimum election timeout. Each timeout is random, between one and two times this value.
+    /// See also ``RaftNode/responseTimeout``.
     public var electionTimeout: Nanoseconds
     /// How long a node waits at most after it lost the connection to its leader, before it starts an election.
     public var maxDisconnectDelay: Nanoseconds
@@ -31,6 +32,8 @@ public struct RaftConfiguration: Hashable, Sendable {
     public var clockStepDownInterval: Nanoseconds
     /// The size of uncommitted entries in bytes above which a leader refuses proposals.
     public var maxUncommittedBytes: Int
+    /// The size of committed entries that may wait for a leader's own disk, in bytes. Then it gives up leadership.
+    public var maxUnsyncedBytes: Int
 
     /// Creates the default configuration for a node.
     public init(id: NodeID, incarnation: Incarnation) {
@@ -45,6 +48,7 @@ public struct RaftConfiguration: Hashable, Sendable {
         maxAppendBytes = 256 << 10
         maxAppendEntries = 4096
         maxUncommittedBytes = 32 << 20
+        maxUnsyncedBytes = 32 << 20
         snapshotTimeout = .seconds(10)
         clockStepDownInterval = .seconds(30)
     }

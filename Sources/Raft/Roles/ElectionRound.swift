@@ -13,14 +13,16 @@ struct ElectionRound: Hashable, Sendable {
     let term: Term
     /// Whether the leader asked for this election. Then voters do not refuse because that leader is alive.
     let isTransfer: Bool
-    /// Whether the votes have been requested. A candidate does so once its own vote is durable.
-    var hasRequestedVotes = false
+    /// When the votes were requested. A candidate does so once its own vote is durable.
+    var requestedAt: MonotonicTime?
     private(set) var ballots: [Ballot] = []
 
     init(term: Term, isTransfer: Bool = false) {
         self.term = term
         self.isTransfer = isTransfer
     }
+
+    var hasRequestedVotes: Bool { requestedAt != nil }
 
     /// Records a voter's response. A grant stays, even if an older refusal arrives after it.
     mutating func recordVote(from voter: NodeID, granted: Bool) {

@@ -6,6 +6,7 @@ extension LeaderState {
         let term: Term
         let commitIndex: LogIndex
         let now: MonotonicTime
+        let responseTimeout: Nanoseconds
         let configuration: RaftConfiguration
     }
 

@@ -10,7 +10,7 @@ extension LeaderState {
         into effects: inout [RaftEffect]
     ) {
         let configuration = context.configuration
-        guard peers[peer].isResponsive(within: configuration.electionTimeout, at: context.now) else { return }
+        guard peers[peer].isResponsive(within: context.responseTimeout, at: context.now) else { return }
         switch peers[peer].state {
         case .snapshot(let progressedAt):
             guard isRound, context.now - progressedAt >= configuration.snapshotTimeout else { return }

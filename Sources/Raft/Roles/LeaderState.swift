@@ -4,11 +4,13 @@ import LeaseholdBase
 struct LeaderState: Sendable {
     /// A leadership transfer in progress (thesis §3.10).
     struct Transfer: Hashable, Sendable {
+        /// If a transfer for the leader's clock or disk fails, the leader steps down.
+        enum Cause { case request, clock, disk }
+
         var target: NodeID
+        var cause: Cause
         var deadline: MonotonicTime
         var isTimeoutNowSent = false
-        /// Whether the leader steps down if the transfer fails.
-        var stepsDownOnFailure = false
     }
 
     /// The index of the leader's first entry, which is empty.
@@ -89,12 +91,14 @@ struct LeaderState: Sendable {
         }
     }
 
-    /// Records that a quorum has acknowledged a round.
-    mutating func recordConfirmedRound(_ round: UInt64) {
+    /// Records that a quorum has acknowledged a round. Returns when the oldest newly confirmed sample was sent.
+    mutating func recordConfirmedRound(_ round: UInt64) -> MonotonicTime? {
+        guard let oldest = roundSamples.first, oldest.round <= round else { return nil }
         while let sample = roundSamples.first, sample.round <= round {
             confirmedAt = max(confirmedAt, sample.sentAt)
             _ = roundSamples.popFirst()
         }
+        return oldest.sentAt
     }
 
     /// The greatest index that a quorum has on disk, this node included.

@@ -109,6 +109,6 @@ struct ClockScripts {
         leader.step(.clockChecked(differingFrom: [NodeID(2), NodeID(3)]))
         tick(&leader, answeredBy: [3])
         #expect(leader.raft.role.leaderState?.transfer?.target == NodeID(2))
-        #expect(leader.raft.role.leaderState?.transfer?.stepsDownOnFailure == false)
+        #expect(leader.raft.role.leaderState?.transfer?.cause == .request)
     }
 }

@@ -11,15 +11,13 @@ struct LeadershipTransferCheck {
         var term: Term
         /// The leader's log time at the start. It hardly advances while the leader does not run.
         var startedAt: LogTime
+        /// The leader's longest timeout since then.
+        var timeout: Nanoseconds
     }
 
     private var inFlight: [Transfer?]
-    private let maxDuration: Nanoseconds
 
-    init(nodeCount: Int, electionTimeout: Nanoseconds) {
-        inFlight = [Transfer?](repeating: nil, count: nodeCount)
-        maxDuration = electionTimeout * 2 + .milliseconds(200)
-    }
+    init(nodeCount: Int) { inFlight = [Transfer?](repeating: nil, count: nodeCount) }
 
     mutating func check(
         _ replica: borrowing Replica, startCount: Int, of nodeIndex: Int, _ label: String, _ findings: inout Findings
@@ -28,10 +26,12 @@ struct LeadershipTransferCheck {
             return inFlight[nodeIndex] = nil
         }
         guard let known = inFlight[nodeIndex], known.startCount == startCount, known.term == replica.raft.term else {
-            inFlight[nodeIndex] = Transfer(startCount: startCount, term: replica.raft.term, startedAt: now)
+            inFlight[nodeIndex] = Transfer(
+                startCount: startCount, term: replica.raft.term, startedAt: now, timeout: replica.raft.responseTimeout)
             return
         }
-        guard now - known.startedAt > maxDuration else { return }
+        inFlight[nodeIndex]?.timeout = max(known.timeout, replica.raft.responseTimeout)
+        guard now - known.startedAt > known.timeout * 2 + .milliseconds(200) else { return }
         findings.add(
             16, by: label,
             "is transferring leadership for \(now - known.startedAt) of log time without appending entries",

@@ -87,8 +87,7 @@ package enum ReplicaLimits {
     static let recheckWork = 200
     /// The bytes of entries that a node leaves to later turns. It applies further ones at once, to bound its memory.
     static let unappliedBytes = 64 << 20
-    /// How often a driver ends a turn for completions of its own disk before it looks for input again. A single node
-    /// commits without any input, for example while many leases expire.
+    /// How often a driver ends a turn for the results of its effects before it looks for input again.
     package static let turnsPerPoll = 4
     /// The longest command, in bytes. A longer one is refused with `malformed`.
     ///

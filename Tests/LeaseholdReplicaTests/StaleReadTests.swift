@@ -66,6 +66,8 @@ struct StaleReadTests {
         let others = world.nodes.filter { $0 !== follower }
         follower.disk.faults.stalledUntil = world.now + 100_000_000_000
         world.start(world.addClient())
+        // It applies entries from memory, until the leader sends no more.
+        world.run(for: .seconds(80)) { others.contains { $0.replica?.raft.maxMessagesInFlight == 256 } }
         world.run(for: .seconds(10))
         var replica = try #require(follower.replica)
         let now = follower.reading(at: world.now).monotonic.rawValue
@@ -74,7 +76,7 @@ struct StaleReadTests {
         let staleness = try #require(try reportedStaleness(of: &replica, at: now))
         #expect(
             staleness >= .seconds(5) && staleness <= .seconds(11),
-            "a node reports \(staleness) after its disk was stalled for 10 s")
+            "a node reports \(staleness) after 10 s without entries")
     }
 
     @Test func singleNodeIsNeverStale() throws {

@@ -22,19 +22,20 @@ import Testing
     private func perform(_ operation: DiskEffect.Operation, on driver: inout DiskDriver) -> DiskCompletion.Result {
         number += 1
         let bytes = [UInt8](repeating: 7, count: 100)
-        driver.perform(DiskEffect(number: DiskEffectNumber(number), operation: operation), bytes: bytes.span.bytes)
-        for _ in 0..<1_000 where driver.completions.isEmpty {
+        driver.submit(DiskEffect(number: DiskEffectNumber(number), operation: operation), buffer: bytes)
+        driver.flush()
+        for _ in 0..<1_000 where driver.finished.isEmpty {
             SystemClocks.sleep(.milliseconds(5))
-            driver.collectThreadCompletions()
+            driver.collectFinished(now: .zero)
         }
-        let completion = driver.completions.first?.completion
-        driver.completions = []
+        let completion = driver.finished.first?.completion
+        driver.finished = []
         return completion?.number == DiskEffectNumber(number)
             ? completion?.result ?? .failed(code: 0) : .failed(code: 0)
     }
 
     private func driver() throws -> DiskDriver {
-        var driver = try DiskDriver(try DirectoryLock(path), electionTimeout: .seconds(10))
+        var driver = try DiskDriver(try DirectoryLock(path))
         #expect(perform(.create(FileID(1), name: "journal/spare.tmp"), on: &driver) == .success)
         #expect(perform(.write(FileID(1), offset: 0, bytes: 0..<100), on: &driver) == .success)
         #expect(perform(.sync(FileID(1)), on: &driver) == .success)

@@ -23,11 +23,11 @@ struct FileTests {
 
     @Test func filledFileContainsZeros() throws {
         let path = "\(directory.path)/segment"
-        try FileSystem.createFilled(path, size: (1 << 20) + 17)
+        try File(path, .create).fillWithZeros(0..<(1 << 20) + 17)
         let bytes = try FileSystem.readAll(path)
         #expect(bytes.count == (1 << 20) + 17)
         #expect(bytes.allSatisfy { $0 == 0 })
-        let error = #expect(throws: SystemError.self) { try FileSystem.createFilled(path, size: 1) }
+        let error = #expect(throws: SystemError.self) { _ = try File(path, .create) }
         #expect(error?.code == .fileExists)
     }
 
@@ -75,22 +75,5 @@ struct FileTests {
         }
         let again = try DirectoryLock(directory.path)
         _ = consume again
-    }
-
-    @Test func diskThreadRunsJobsInOrder() throws {
-        let wakeUp = try WakeUp()
-        let thread = try DiskThread(name: "disk", wakeUp: wakeUp)
-        let path = "\(directory.path)/filled"
-        #expect(thread.submit(.createFilled(path: path, size: 5_000), number: 1))
-        #expect(thread.submit(.rename(from: path, to: path + "2"), number: 2))
-        #expect(thread.submit(.synchronizeDirectory(path: directory.path), number: 3))
-        #expect(thread.submit(.remove(path: path), number: 4))
-        thread.stop()
-        var done: [DiskJobCompletion] = []
-        thread.takeCompletions(into: &done)
-        #expect(done.map(\.number) == [1, 2, 3, 4])
-        #expect(done.map { $0.failure?.code } == [nil, nil, nil, .notFound])
-        #expect(try FileSystem.readAll(path + "2").count == 5_000)
-        #expect(!thread.submit(.remove(path: path), number: 5))
     }
 }

@@ -57,8 +57,8 @@ struct RunTests {
         var without = plan
         without.faults.removeLast()
         let (one, other) = (TraceRecorder(), TraceRecorder())
-        _ = run(plan, until: 2_500, recorder: one)
-        _ = run(without, until: 2_500, recorder: other)
+        _ = run(plan, until: 5_000, recorder: one)
+        _ = run(without, until: 5_000, recorder: other)
         let before = UInt64(last.at) * 1_000_000
         #expect(one.events.contains { $0.at > before } && other.events.contains { $0.at > before })
         let first = one.events.filter { $0.at < before }.map(\.text)

@@ -32,35 +32,16 @@ struct SlowDiskTests {
         #expect(world.violations == [])
     }
 
-    /// A write to a stalled disk blocks the event loop. Only syncs move to a thread.
-    @Test(arguments: [true, false]) func stalledDiskBlocksTheLoopAtItsNextCall(isEverything: Bool) {
-        let (world, node) = world(32)
-        let end = world.now + 3_000_000_000
-        node.disk.faults.stalledUntil = end
-        if isEverything { node.disk.faults.hungUntil = end }
-        // A new leader sends entries to all nodes.
-        if let leader = world.nodes.first(where: { $0.replica?.isLeader == true }) {
-            world.crash(leader, losingPower: false)
-            world.start(leader)
-        }
-        world.run(for: .milliseconds(2_500))
-        let turns = node.turnCount
-        world.run(for: .milliseconds(400))
-        #expect(node.turnCount <= turns + 1)
-        #expect(world.run(for: .seconds(5)) { node.turnCount > turns + 10 })
-        #expect(world.violations == [])
-    }
-
-    @Test func stalledSyncMovesToAThread() {
-        let (world, node) = world(33)
-        node.disk.faults.stalledUntil = world.now + 400_000_000
-        #expect(node.driver.placement.isInline)
-        if let leader = world.nodes.first(where: { $0.replica?.isLeader == true }) {
-            world.crash(leader, losingPower: false)
-            world.start(leader)
-        }
-        #expect(world.run(for: .seconds(5)) { !node.driver.placement.isInline })
-        #expect(world.violations == [])
+    @Test func leaderWithAHungDiskCommitsUntilItGivesWay() throws {
+        let (world, _) = world(32)
+        let leader = try #require(world.nodes.first { $0.replica?.isLeader == true })
+        leader.disk.faults.hungUntil = world.now + 60_000_000_000
+        let client = world.addProbeClient()
+        client.startProbe([.acquire, .renew, .release], world)
+        #expect(world.run(for: .milliseconds(50)) { client.probe?.isFinished == true })
+        #expect(client.probe?.failure == nil && leader.replica?.isLeader == true)
+        #expect(world.run(for: .seconds(3)) { world.nodes.contains { $0 !== leader && $0.replica?.isLeader == true } })
+        #expect(world.logLines.count { $0.contains("disk_slow") } == 1 && world.violations == [])
     }
 
     @Test func killedProcessLeavesAPartialCall() {

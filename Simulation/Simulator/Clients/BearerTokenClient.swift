@@ -124,7 +124,7 @@ final class BearerTokenClient: SimulatedProcess {
             handleFrames(world)
         case .writable(let connection): world.resumeWriting(processIndex, connection)
         case .closed(let connection): if connection == session?.connection { session = nil }
-        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
+        case .accepted, .diskCompleted, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

@@ -100,7 +100,7 @@ class CoreProcess: SimulatedProcess {
             } else if unread[connection].take() != nil {
                 core.closed(connection, now: now)
             }
-        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
+        case .accepted, .diskCompleted, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

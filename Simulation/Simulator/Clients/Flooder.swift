@@ -58,7 +58,7 @@ final class Flooder: SimulatedProcess {
         case .received(let connection, let bytes): _ = world.read(processIndex, connection, bytes, unconsumed: 0)
         case .writable(let connection): world.resumeWriting(processIndex, connection)
         case .closed(let connection): connections = connections.map { $0 == connection ? nil : $0 }
-        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
+        case .accepted, .diskCompleted, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

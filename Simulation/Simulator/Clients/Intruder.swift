@@ -73,7 +73,7 @@ final class Intruder: SimulatedProcess {
             _ = world.read(processIndex, connection, bytes, unconsumed: 0)
         case .writable(let connection): world.resumeWriting(processIndex, connection)
         case .closed(let connection): if connection == self.connection { self.connection = nil }
-        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
+        case .accepted, .diskCompleted, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

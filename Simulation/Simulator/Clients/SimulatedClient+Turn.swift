@@ -107,7 +107,7 @@ extension SimulatedClient {
         case .closed(let connection):
             connections.removeAll { $0.connection == connection }
             core?.closed(connection, now: now)
-        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
+        case .accepted, .diskCompleted, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

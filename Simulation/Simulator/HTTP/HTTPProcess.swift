@@ -142,7 +142,7 @@ class HTTPProcess: SimulatedProcess {
             idle.removeAll { $0.connection == connection }
             fail { $0.connection == connection }
         case .writable(let connection): world.resumeWriting(processIndex, connection)
-        case .accepted, .disk, .listChanged, .stopRequested, .readingPaused: break
+        case .accepted, .diskCompleted, .listChanged, .stopRequested, .readingPaused: break
         }
     }
 

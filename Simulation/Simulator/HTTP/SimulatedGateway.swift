@@ -144,7 +144,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
             connections.remove(at: position)
             clients.closed(id, now: now)
         case .writable(let id): world.resumeWriting(processIndex, id)
-        case .disk, .listChanged, .stopRequested, .readingPaused: break
+        case .diskCompleted, .listChanged, .stopRequested, .readingPaused: break
         }
         return true
     }

@@ -80,7 +80,7 @@ package final class SimulatedNode: SimulatedProcess {
     private(set) var floodConnection: ConnectionID?
 
     override var deadline: MonotonicTime {
-        driver.completions.isEmpty && processor?.hasInput != true ? running?.inPlace { $0.deadline } ?? .never : .zero
+        processor?.hasInput != true ? running?.inPlace { $0.deadline } ?? .never : .zero
     }
 
     override func unconsumedBytes(on connection: ConnectionID) -> Int {
@@ -135,7 +135,7 @@ package final class SimulatedNode: SimulatedProcess {
         }
         configuration.electionTimeout = .milliseconds(Int64(world.plan.process.electionTimeout(of: processIndex)))
         configuration.heartbeat = .milliseconds(Int64(world.plan.process.heartbeat))
-        driver = NodeDriver(electionTimeout: configuration.electionTimeout, now: world.now)
+        driver = NodeDriver()
         // Check before the start, because a start that misses the damage may overwrite it.
         let damage = world.atlas.undetectedDamage(of: processIndex, on: disk)
         do throws(JournalError) {
@@ -201,7 +201,9 @@ package final class SimulatedNode: SimulatedProcess {
         guard isUp, !isInTurn, !isExiting, let running, running.replica.raft.persistRequestsInFlight == 0 else {
             return false
         }
-        guard !disk.hasRefusedSpace, disk.faults.capacityBytes == nil, driver.batchBusyUntil < world.now else {
+        guard !disk.hasRefusedSpace, disk.faults.capacityBytes == nil, driver.diskJobs.allSatisfy(\.isEmpty),
+            driver.completions.isEmpty
+        else {
             return false
         }
         let slack = UInt64(10_000_000)
@@ -218,7 +220,6 @@ package final class SimulatedNode: SimulatedProcess {
         // Read the clock after the bytes arrived, so that a timestamp is never older than its input.
         let now = reading(at: world.now)
         turnStartedAt = now.monotonic
-        driver.turnsSincePoll = 0
         #if PLANTED_BUGS
         if planted(.stampFromFirstReading), let first = firstReading {
             for input in inputs { handleInput(input, first, world) }
@@ -238,7 +239,6 @@ package final class SimulatedNode: SimulatedProcess {
     private func endTurn(_ now: TimeReading, _ world: World) {
         running?.replica.endTurn(now: now)
         if isStopRequested, running?.inPlace({ $0.acceptsConnections }) == false { isListening = false }
-        driver.turnsSincePoll += 1
         processor?.chargeTurn(appliedThrough: running?.inPlace { $0.appliedIndex } ?? .zero, world)
         world.checks.checkTurn(of: self, world)
         driver.nextEffect = 0
@@ -248,13 +248,6 @@ package final class SimulatedNode: SimulatedProcess {
     }
 
     override func resumeTurn(_ world: World) {
-        if let effect = driver.blockingEffect {
-            let until = disk.blockedUntil(effect)
-            guard until <= world.now else { return world.stall(self, for: until - world.now + 1_000) }
-            driver.blockingEffect = nil
-            completeOnLoop(effect, world)
-            guard isUp else { return }
-        }
         while let effect = nextEffect {
             if driver.stallBefore == driver.nextEffect {
                 driver.stallBefore = nil
@@ -262,16 +255,10 @@ package final class SimulatedNode: SimulatedProcess {
             }
             driver.nextEffect += 1
             perform(effect, world)
-            guard isUp, driver.blockingEffect == nil else { return }
+            guard isUp else { return }
         }
         running?.replica.clearEffects()
         writeAuditLines(world)
-        if exitReason == nil, !driver.completions.isEmpty, driver.turnsSincePoll < ReplicaLimits.turnsPerPoll {
-            // Read the clock again, because a sync may have blocked the loop.
-            let now = reading(at: world.now)
-            deliverCompletions(now)
-            return endTurn(now, world)
-        }
         sendPackets(world)
         checkCallers(world)
         checkBearerTokens(world)
@@ -316,12 +303,7 @@ package final class SimulatedNode: SimulatedProcess {
             if let list = world.declaration(of: self)?.list { running?.replica.declare(list, now: now) }
         case .stopRequested:
             running?.replica.stop(now: now)
-        case .disk(let completion):
-            if completion.number == driver.threadedSync {
-                driver.threadedSync = nil
-                driver.placement.recordSyncDuration(now.monotonic - driver.syncStartedAt)
-            }
-            driver.completions.append((completion, nil))
+        case .diskCompleted: break
         }
     }
 

@@ -59,8 +59,7 @@ package enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
 
     /// Makes all disk operations `strength` times slower.
     case slowDisk
-    /// No sync completes until the fault ends. With an odd number, no other operation completes either, and the event
-    /// loop stops at its next write.
+    /// No sync completes until the fault ends. With an odd number, no other operation completes either.
     case stalledDisk
     /// The next write fails.
     case writeError

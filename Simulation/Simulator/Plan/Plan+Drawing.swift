@@ -185,7 +185,6 @@ extension Plan {
             var fault = Fault(
                 number: 0, kind: rule.kind, at: at, lasts: lasts, target: .leader, strength: strength)
             chooseTargets(of: &fault, &own)
-            if rule.kind == .stalledDisk { faults += shortenStall(of: &fault, &own) }
             faults.append(fault)
             free = at + lasts + rule.cooldown
         }
@@ -204,22 +203,6 @@ extension Plan {
             strength: random.chance(1, in: 2) ? strength : -strength)
         if random.chance(1, in: 3) { fault.target = .processIndices([random.integer(in: 0...nodes - 1)]) }
         return [fault]
-    }
-
-    /// Half of the stalls last about as long as a leader waits for its disk before it transfers leadership or steps
-    /// down. The disk is slow for some seconds before, so that the event loop moves its work to a thread first.
-    private func shortenStall(of fault: inout Fault, _ random: inout RandomSource) -> [Fault] {
-        let (isShort, lasts, before) = (
-            random.chance(1, in: 2), random.integer(in: 200...900), random.integer(in: 1_000...4_000)
-        )
-        guard isShort else { return [] }
-        fault.lasts = lasts * process.electionTimeout / 500
-        var slow = fault
-        slow.kind = .slowDisk
-        slow.at = max(0, fault.at - before)
-        slow.lasts = fault.at + fault.lasts - slow.at
-        slow.strength = random.integer(in: 50...200)
-        return [slow]
     }
 
     /// Prefers short durations.

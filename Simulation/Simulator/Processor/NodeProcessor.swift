@@ -61,7 +61,7 @@ final class NodeProcessor {
             if !exchange(&hasRead, with: true) { charge(ProcessorCosts.read + encryptionCost, for: connection, world) }
             chargeFrames(in: bytes, from: connection, world)
         case .closed(let connection): chargeClose(of: connection, world)
-        case .dialed, .dialFailed, .listChanged, .writable, .readingPaused, .stopRequested, .disk: break
+        case .dialed, .dialFailed, .listChanged, .writable, .readingPaused, .stopRequested, .diskCompleted: break
         }
     }
 

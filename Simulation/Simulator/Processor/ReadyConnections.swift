@@ -47,7 +47,7 @@ extension ProcessInput {
         case .accepted(let connection, _, _), .dialed(_, let connection, _), .received(let connection, _),
             .writable(let connection), .readingPaused(let connection, _), .closed(let connection):
             connection
-        case .dialFailed, .listChanged, .stopRequested, .disk: nil
+        case .dialFailed, .listChanged, .stopRequested, .diskCompleted: nil
         }
     }
 }

@@ -23,7 +23,7 @@ enum ProcessInput {
     /// The operator stops the process.
     case stopRequested
     /// A disk thread has finished an operation.
-    case disk(DiskCompletion)
+    case diskCompleted
 }
 
 /// An event of the simulation.

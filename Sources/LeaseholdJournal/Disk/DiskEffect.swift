@@ -18,8 +18,8 @@ internal import LeaseholdBase
 
 /// A disk operation for the driver. The driver answers each effect with one ``DiskCompletion`` of the same number.
 ///
-/// Effects on the same file must be performed in order, each after the previous one has completed. Effects on different
-/// files may be reordered: where order matters, the journal waits for the completion. If an effect fails, the driver
+/// Effects of the same ``Queue`` must be performed and reported in order. Effects of different queues may be reordered:
+/// where order matters, the journal waits for the completion. If an effect fails, the driver
 /// may perform or fail the following effects on the same file. Names have the same form as for ``Disk``.
 @frozen package struct DiskEffect: Hashable, Sendable {
     /// The operation.
@@ -52,16 +52,37 @@ internal import LeaseholdBase
         /// Checks that the data directory, its lock and the given file have not been replaced since this process opened
         /// them.
         case verify(FileID?)
+
+        /// Whether the journal does nothing until the next effect of the queue has completed too. The driver then need not
+        /// wake the event loop.
+        package var isPreparation: Bool {
+            switch self {
+            case .fill, .write, .writeSnapshot: true
+            case .open, .create, .sync, .rename, .syncDirectory, .read, .close, .remove, .verify: false
+            }
+        }
+    }
+    /// Effects of one queue must not wait for those of another.
+    @frozen package enum Queue: Int, CaseIterable, Sendable {
+        /// The current segment, for which clients wait.
+        case batches
+        /// Reads for followers and backups.
+        case reads
+        /// Snapshots, the next segment, and the removal of files.
+        case background
     }
     /// The sequence number, which the completion repeats.
     package var number: DiskEffectNumber
     /// The operation.
     package var operation: Operation
+    /// The queue.
+    package var queue: Queue
 
     /// Creates an effect.
-    package init(number: DiskEffectNumber, operation: Operation) {
+    package init(number: DiskEffectNumber, operation: Operation, queue: Queue = .batches) {
         self.number = number
         self.operation = operation
+        self.queue = queue
     }
 }
 

@@ -10,13 +10,15 @@ extension Journal {
     ///   - reader: The peer that needs the entries. It is returned with the result.
     ///   - index: The first entry.
     ///   - maxBytes: The maximum size of all payloads. At least one entry is returned.
-    /// - Returns: False if the journal has no such durable entry.
+    /// - Returns: False if the journal has no such durable entry, or too many reads are in progress.
     package mutating func readEntries(
         for reader: NodeID, from index: LogIndex, maxBytes: Int, into effects: inout [DiskEffect]
     ) -> Bool {
         // An entry that is not durable may belong to a truncation that is not durable either.
         let last = min(durableLastIndex, terms.lastIndex)
-        guard failure == nil, index <= last, let (item, end) = batchIndex.find(index) else { return false }
+        guard failure == nil, hasRoomForRead, index <= last, let (item, end) = batchIndex.find(index) else {
+            return false
+        }
         let segmentIndex = Int(item.segment) - removedSegmentCount
         guard segmentIndex >= 0, segmentIndex > 0 || !isRemovingSegment else { return false }
         let read = EntryRead(
@@ -38,14 +40,7 @@ extension Journal {
         let segment = segments[read.segment - removedSegmentCount]
         read.count = min(read.count, segment.end - read.offset)
         let (offset, count) = (read.offset + read.bytesRead.count, read.count - read.bytesRead.count)
-        if let file = segment.file {
-            read.number = emit(.read(file, offset: offset, count: count), into: &effects)
-        } else {
-            let file = makeFileID()
-            _ = emit(.open(file, name: segment.name), into: &effects)
-            read.number = emit(.read(file, offset: offset, count: count), into: &effects)
-            _ = emit(.close(file), into: &effects)
-        }
+        read.number = emitRead(of: segment.name, offset: offset, count: count, into: &effects)
         entryReads.append(read)
     }
 

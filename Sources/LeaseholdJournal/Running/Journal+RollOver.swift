@@ -111,7 +111,7 @@ extension Journal {
         case .failed: break
         case .none:
             let file = makeFileID()
-            preallocationIO.insert(emit(.create(file, name: SegmentName.preallocated), into: &effects))
+            preallocationIO.insert(emit(.create(file, name: SegmentName.preallocated), on: .background, into: &effects))
             zeroFill(file, from: 0, target: preallocationTarget, into: &effects)
         case .preparing(let file, let filled, let target):
             zeroFill(file, from: filled, target: max(target, preallocationTarget), into: &effects)
@@ -147,8 +147,8 @@ extension Journal {
         let due = min(max(duePreallocationBytes - offset, step), step * JournalConfiguration.maxStepsAtOnce)
         let count = min(due, target - offset)
         nextSegment = .preparing(file, filled: offset + count, target: target)
-        preallocationIO.insert(emit(.fill(file, offset: offset, count: count), into: &effects))
-        preallocationIO.insert(emit(.sync(file), into: &effects))
+        preallocationIO.insert(emit(.fill(file, offset: offset, count: count), on: .background, into: &effects))
+        preallocationIO.insert(emit(.sync(file), on: .background, into: &effects))
     }
 
     /// Handles the completion of a preallocation step.
@@ -171,9 +171,9 @@ extension Journal {
             if result == .outOfSpace { isOutOfSpace = true }
             isSpaceCheckRequested = false
             nextSegment = .failed(at: now)
-            _ = emit(.close(file), into: &effects)
+            _ = emit(.close(file), on: .background, into: &effects)
             // The next preallocated segment has the same name, so wait for the removal.
-            preallocationIO.insert(emit(.remove(name: SegmentName.preallocated), into: &effects))
+            preallocationIO.insert(emit(.remove(name: SegmentName.preallocated), on: .background, into: &effects))
             return
         }
         guard preallocationIO.isEmpty else { return }

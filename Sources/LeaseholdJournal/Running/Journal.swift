@@ -206,11 +206,26 @@ package struct Journal: Sendable {
         return due
     }
 
-    mutating func emit(_ operation: DiskEffect.Operation, into effects: inout [DiskEffect]) -> DiskEffectNumber {
+    mutating func emit(
+        _ operation: DiskEffect.Operation, on queue: DiskEffect.Queue = .batches, into effects: inout [DiskEffect]
+    ) -> DiskEffectNumber {
         let number = nextNumber
         nextNumber = number.next
-        effects.append(DiskEffect(number: number, operation: operation))
+        effects.append(DiskEffect(number: number, operation: operation, queue: queue))
         return number
+    }
+
+    /// Whether another read may begin. A disk that hangs must not collect them.
+    var hasRoomForRead: Bool { entryReads.count + snapshotReads.count < 32 }
+
+    /// Reads from a file that is opened only for this. Returns the number of the read.
+    mutating func emitRead(of name: String, offset: Int, count: Int, into effects: inout [DiskEffect])
+        -> DiskEffectNumber
+    {
+        let file = makeFileID()
+        _ = emit(.open(file, name: name), on: .reads, into: &effects)
+        defer { _ = emit(.close(file), on: .reads, into: &effects) }
+        return emit(.read(file, offset: offset, count: count), on: .reads, into: &effects)
     }
 
     mutating func makeFileID() -> FileID {

@@ -8,7 +8,7 @@ extension Journal {
         guard segmentRemoval == .needed, failure == nil, !isStopping else { return }
         guard canRemoveFirstSegment else { return segmentRemoval = .idle }
         guard !entryReads.contains(where: { $0.segment == removedSegmentCount }) else { return }
-        segmentRemoval = .removing(emit(.remove(name: segments[0].name), into: &effects))
+        segmentRemoval = .removing(emit(.remove(name: segments[0].name), on: .background, into: &effects))
     }
 
     /// Whether the first segment is being removed. No read may start in it then.
@@ -46,7 +46,8 @@ extension Journal {
                 segmentRemoval = .idle
                 return nil
             }
-            segmentRemoval = .syncingDirectory(emit(.syncDirectory(SegmentName.directory), into: &effects))
+            segmentRemoval = .syncingDirectory(
+                emit(.syncDirectory(SegmentName.directory), on: .background, into: &effects))
         case .syncingDirectory(completion.number):
             guard completion.result == .success else { return poison(completion.result, at: SegmentName.directory) }
             marks.hit(.segmentRemoved)

@@ -27,7 +27,7 @@ extension Journal {
             return nil
         case .renaming:
             snapshotWrite?.stage = .syncingDirectory
-            snapshotIO.insert(emit(.syncDirectory(SegmentName.directory), into: &effects))
+            snapshotIO.insert(emit(.syncDirectory(SegmentName.directory), on: .background, into: &effects))
             return nil
         case .syncingDirectory: return finishSnapshotFile(into: &effects)
         }
@@ -36,7 +36,7 @@ extension Journal {
     /// Handles a snapshot whose file has become durable. It is not installed yet.
     private mutating func finishSnapshotFile(into effects: inout [DiskEffect]) -> JournalProgress? {
         guard let written = snapshotWrite.take(), let header = written.header, let id = written.id else { return nil }
-        _ = emit(.close(written.file), into: &effects)
+        _ = emit(.close(written.file), on: .background, into: &effects)
         if !written.isReceived { recycledBytes = 0 }
         let installed = DurableSnapshot(header: header, id: id)
         pendingInstall = PendingInstall(
@@ -86,7 +86,7 @@ extension Journal {
             inFlight.snapshotInstall?.id != received.snapshot.id
         else { return }
         pendingInstall = nil
-        cleanupIO.append(emit(.remove(name: received.snapshot.name), into: &effects))
+        cleanupIO.append(emit(.remove(name: received.snapshot.name), on: .background, into: &effects))
     }
 
     /// Handles an install record that has become durable. The previous snapshot and the log that the new one covers can
@@ -109,10 +109,11 @@ extension Journal {
     /// the file if that is not possible.
     private mutating func recycleSnapshotFile(_ old: DurableSnapshot, into effects: inout [DiskEffect]) {
         guard snapshotWrite == nil, cleanupIO.isEmpty, recycledBytes == 0 else {
-            _ = emit(.remove(name: old.name), into: &effects)
+            _ = emit(.remove(name: old.name), on: .background, into: &effects)
             return
         }
-        recyclingID = emit(.rename(makeFileID(), from: old.name, to: SnapshotName.taking), into: &effects)
+        recyclingID = emit(
+            .rename(makeFileID(), from: old.name, to: SnapshotName.taking), on: .background, into: &effects)
         recyclingBytes = old.id.byteCount
         if let recyclingID { cleanupIO.append(recyclingID) }
     }

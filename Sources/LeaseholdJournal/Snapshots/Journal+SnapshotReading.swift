@@ -40,16 +40,15 @@ extension Journal {
 
     /// Starts to read a piece of a snapshot file.
     /// - Returns: False if the snapshot is neither installed nor ``readableSnapshot``, or if the offset is beyond its
-    ///   end.
+    ///   end, or if too many reads are in progress.
     package mutating func readSnapshot(
         for reader: SnapshotRecipient, _ id: SnapshotID, from offset: Int, count: Int, into effects: inout [DiskEffect]
     ) -> Bool {
-        guard failure == nil, isReadable(id), offset >= 0, offset < id.byteCount, count > 0 else { return false }
-        let file = makeFileID()
+        guard failure == nil, hasRoomForRead, isReadable(id), offset >= 0, offset < id.byteCount, count > 0 else {
+            return false
+        }
         let count = min(count, id.byteCount - offset)
-        _ = emit(.open(file, name: SnapshotName.permanent(id.lastIndex)), into: &effects)
-        let number = emit(.read(file, offset: offset, count: count), into: &effects)
-        _ = emit(.close(file), into: &effects)
+        let number = emitRead(of: SnapshotName.permanent(id.lastIndex), offset: offset, count: count, into: &effects)
         snapshotReads.append(SnapshotRead(number: number, reader: reader, id: id, offset: offset, count: count))
         return true
     }

@@ -49,13 +49,13 @@ extension Journal {
             inFlight.snapshotInstall?.id != local.snapshot.id
         {
             pendingInstall = nil
-            cleanupIO.append(emit(.remove(name: local.snapshot.name), into: &effects))
+            cleanupIO.append(emit(.remove(name: local.snapshot.name), on: .background, into: &effects))
         }
         guard snapshotWrite == nil, pendingInstall == nil, cleanupIO.isEmpty else { return false }
         let write = SnapshotWrite(
             file: makeFileID(), reader: SnapshotFileReader(name: SnapshotName.receiving), id: id,
             appendedBytes: appendedBytes)
-        snapshotIO.insert(emit(.create(write.file, name: write.name), into: &effects))
+        snapshotIO.insert(emit(.create(write.file, name: write.name), on: .background, into: &effects))
         snapshotWrite = write
         return true
     }

@@ -30,7 +30,7 @@ extension Journal {
         // Reuse the space of the previous snapshot file.
         let operation: DiskEffect.Operation =
             recycledBytes > 0 ? .open(write.file, name: write.name) : .create(write.file, name: write.name)
-        snapshotIO.insert(emit(operation, into: &effects))
+        snapshotIO.insert(emit(operation, on: .background, into: &effects))
         snapshotWrite = write
         return true
     }
@@ -103,9 +103,9 @@ extension Journal {
         guard let write = snapshotWrite.take() else { return }
         snapshotIO.removeAll()
         if !write.isReceived { recycledBytes = 0 }
-        _ = emit(.close(write.file), into: &effects)
+        _ = emit(.close(write.file), on: .background, into: &effects)
         // The next snapshot has the same name, so wait for the removal.
-        cleanupIO.append(emit(.remove(name: write.name), into: &effects))
+        cleanupIO.append(emit(.remove(name: write.name), on: .background, into: &effects))
     }
 
     /// Starts the next step of the snapshot if it is due. After the last one, renames the file.
@@ -117,7 +117,7 @@ extension Journal {
             guard let id = write.id else { return }
             write.stage = .renaming
             let name = SnapshotName.permanent(id.lastIndex)
-            snapshotIO.insert(emit(.rename(write.file, from: write.name, to: name), into: &effects))
+            snapshotIO.insert(emit(.rename(write.file, from: write.name, to: name), on: .background, into: &effects))
             return
         }
         swap(&write.pending, &write.inFlight)
@@ -125,8 +125,10 @@ extension Journal {
         let count = write.inFlight.count
         write.stage = .writing
         snapshotIO.insert(
-            emit(.writeSnapshot(write.file, offset: write.writtenCount, bytes: 0..<count), into: &effects))
-        snapshotIO.insert(emit(.sync(write.file), into: &effects))
+            emit(
+                .writeSnapshot(write.file, offset: write.writtenCount, bytes: 0..<count), on: .background,
+                into: &effects))
+        snapshotIO.insert(emit(.sync(write.file), on: .background, into: &effects))
         write.writtenCount += count
         let pause = Int64(count) * 1_000_000_000 / Int64(max(1, configuration.snapshotBytesPerSecond))
         write.nextStep = now + Nanoseconds(pause)
@@ -140,6 +142,16 @@ extension Journal {
             guard let snapshotWrite else { return RawSpan() }
             // The bytes are part of the journal, so they cannot change while it is borrowed.
             return unsafe _overrideLifetime(snapshotWrite.inFlight.span.bytes, borrowing: self)
+        }
+    }
+
+    /// Returns the whole buffer that the range of a write refers to, for another thread. Empty for other effects. Release
+    /// it before you report the completion, or the journal has to copy it.
+    package func buffer(of effect: DiskEffect) -> [UInt8] {
+        switch effect.operation {
+        case .write: inFlight.bytes
+        case .writeSnapshot: snapshotWrite?.inFlight ?? []
+        default: []
         }
     }
 

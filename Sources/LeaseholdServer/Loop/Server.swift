@@ -108,7 +108,7 @@ package struct Server: ~Copyable {
         let id = hasID ? "\(replica.configuration.id)" : "without an ID yet,"
         let isDirectoryLocked = lock.isDirectoryLocked
         do throws(SystemError) {
-            let disk = try DiskDriver(lock, electionTimeout: configuration.replica.electionTimeout)
+            let disk = try DiskDriver(lock)
             var loop = try ConnectionLoop(maxConnections: maxAccepted + ReplicaLimits.peerConnections)
             let acceptsPlaintext = configuration.acceptsPlaintext
             try loop.listen(

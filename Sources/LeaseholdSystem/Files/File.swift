@@ -105,7 +105,7 @@ package struct File: ~Copyable, Sendable {
     ///
     /// If this fails, all writes since the last successful sync may be lost. Never retry: the kernel may have marked
     /// the pages as clean, and the retry would succeed without writing them (trap 42).
-    package func synchronizeData() throws(SystemError) { try DiskJob.synchronizeData(number) }
+    package func synchronizeData() throws(SystemError) { _ = try syscall(.fsync) { leasehold_sync_data(number) } }
 
     /// Like ``synchronizeData()``, with all metadata.
     package func synchronize() throws(SystemError) { _ = try syscall(.fsync) { leasehold_sync(number) } }

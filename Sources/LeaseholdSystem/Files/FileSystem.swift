@@ -90,14 +90,6 @@ package enum FileSystem {
         _ = try syscall(.fsync) { leasehold_sync(descriptor.number) }
     }
 
-    /// Creates a file of zeros and makes its contents durable. This takes as long as the device needs to write them.
-    /// The name is durable after the directory is synchronized.
-    package static func createFilled(_ path: String, size: Int) throws(SystemError) {
-        let file = try File(path, .create)
-        try file.fillWithZeros(0..<size)
-        try file.synchronize()
-    }
-
     package static func readAll(_ path: String) throws(SystemError) -> [UInt8] {
         let file = try File(path, .read)
         var bytes: [UInt8] = []

@@ -2,11 +2,21 @@ package import LeaseholdBase
 package import LeaseholdWire
 package import Raft
 
+/// For how long leaders have seen a member silent, or caught up.
+package struct MemberTimer: Hashable, Sendable {
+    package let id: NodeID
+    package var silent = Nanoseconds.zero
+    package var caughtUp = Nanoseconds.zero
+
+    package init(id: NodeID) { self.id = id }
+}
+
 /// What a declared node says about itself. Nodes exchange it by name, whatever their IDs and clusters are.
 ///
 ///     | protocols | peer address | client address | process u64 | sequence u64 | identity | cluster | levels |
 ///     | count u8 | declared addresses | application | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
-///     | has membership u8 | membership | length u32 | first entry | optional fields |
+///     | has membership u8 | membership | length u32 | first entry |
+///     | count u8 | timers: ID u64, silent and caught up in ms | optional fields |
 package struct NodeReport: Hashable, Sendable {
     /// How far a node is in stopping.
     package enum StopStage: UInt8, Sendable {
@@ -53,6 +63,8 @@ package struct NodeReport: Hashable, Sendable {
     package var membership: Membership?
     /// The payload of the cluster's first entry, for a founder that may not have it yet. Otherwise empty.
     package var firstEntry: [UInt8] = []
+    /// The sender's timers of the members. Empty in the first frame of a connection.
+    package var timers: [MemberTimer] = []
 
     package init(peerAddress: String, clientAddress: String, process: Incarnation, identity: NodeIdentity) {
         self.peerAddress = peerAddress
@@ -83,6 +95,12 @@ package struct NodeReport: Hashable, Sendable {
         membership?.encode(into: &bytes)
         bytes.append(uint32: UInt32(firstEntry.count))
         bytes.append(contentsOf: firstEntry)
+        bytes.append(UInt8(timers.count))
+        for timer in timers {
+            bytes.append(uint64: timer.id.rawValue)
+            bytes.append(milliseconds: timer.silent)
+            bytes.append(milliseconds: timer.caughtUp)
+        }
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -111,6 +129,11 @@ package struct NodeReport: Hashable, Sendable {
         if try reader.flag() { membership = try Membership(decoding: &reader) }
         guard membership?.clusterID ?? cluster == cluster else { throw .invalid }
         firstEntry.append(bytes: try reader.slice(Int(try reader.uint32())))
+        for _ in 0..<(try reader.byte()) {
+            var timer = MemberTimer(id: NodeID(try reader.uint64()))
+            (timer.silent, timer.caughtUp) = (try reader.milliseconds(), try reader.milliseconds())
+            timers.append(timer)
+        }
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -5,10 +5,19 @@ internal import Raft
 
 /// The membership changes of a leader.
 extension Automation {
+    mutating func updateTimers(_ raft: borrowing RaftNode, _ context: AutomationContext) {
+        if raft.isLeader, context.isReady { return timers.sample(raft.peers, in: raft.term, now: context.now) }
+        let leader = context.leader.flatMap(context.membership.member)
+        guard context.isReady, let leader, let contact = discovery.contact(named: leader.peerAddress),
+            contact.report.identity.incarnation == leader.incarnation, !contact.report.timers.isEmpty
+        else { return timers.rewind(until: context.now) }
+        timers.copy(contact.report.timers, now: contact.receivedAt)
+        timers.rewind(until: context.now, except: AutomationTimes.reportInterval)
+    }
+
     mutating func planMembership(
         _ own: NodeReport, _ raft: inout RaftNode, _ context: AutomationContext, _ output: inout TurnOutput
     ) -> AutomationAction? {
-        timers.sample(raft.peers, in: raft.term, now: context.now)
         // The setting and the level are current only once an entry of this term is applied.
         guard !context.isLevelChanging else { return nil }
         guard !context.isMembershipChanging else {

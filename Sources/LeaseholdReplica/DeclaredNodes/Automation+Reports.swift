@@ -79,7 +79,7 @@ extension Automation {
         }
         // A power loss can undo a first entry that is not durable. Nodes that had seen its cluster would refuse another.
         guard context.isInitialized else { return report }
-        report.cluster = context.cluster
+        (report.cluster, report.timers) = (context.cluster, timers.timers)
         report.hasLeader = context.leader != nil && context.leaderless <= reportLifetime
         (report.isReady, report.newestMembershipIndex) = (context.isReady, context.membershipIndex)
         if !context.committedMembership.members.isEmpty { report.membership = context.committedMembership }
@@ -94,7 +94,7 @@ extension Automation {
         var report = ownReport(context)
         report.sequence = sequence
         if isFirst {
-            report.membership = nil
+            (report.membership, report.timers) = (nil, [])
         } else if discovery.contact(named: name)?.report.cluster ?? .uninitialized == .uninitialized {
             report.firstEntry = context.firstEntry
         }

@@ -105,6 +105,7 @@ struct Automation: Sendable {
     ) -> AutomationAction? {
         nextCheck = context.now + AutomationTimes.checkInterval
         guard firstEntry == nil else { return nil }
+        updateTimers(raft, context)
         let (enrollment, previousApplication) = (enrollment(context), application.take())
         mayBootstrap = enrollment.mayBootstrap
         switch enrollment.decision {

@@ -3,41 +3,6 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// For how long a leader has seen each member silent, and each one caught up. A new leader begins at zero.
-struct MemberTimers: Sendable {
-    struct Timer: Sendable {
-        let id: NodeID
-        var lastContactAt: MonotonicTime?
-        var silent = Nanoseconds.zero
-        var caughtUp = Nanoseconds.zero
-    }
-
-    /// The most that one sample adds. A leader that was paused has observed nothing.
-    private static let maxStep = Nanoseconds.seconds(1)
-
-    private var term = Term.zero
-    private var sampledAt = MonotonicTime.zero
-    private var timers: [Timer] = []
-
-    /// The timer of a member. That of the leader itself is zero.
-    subscript(id: NodeID) -> Timer { timers.first { $0.id == id } ?? Timer(id: id) }
-
-    mutating func sample(_ peers: [PeerProgress], in term: Term, now: MonotonicTime) {
-        if term != self.term { (self.term, timers) = (term, []) }
-        let step = min(now - sampledAt, Self.maxStep)
-        sampledAt = now
-        timers = peers.map { peer in
-            guard var timer = timers.first(where: { $0.id == peer.id }) else {
-                return Timer(id: peer.id, lastContactAt: peer.lastContactAt)
-            }
-            timer.silent = peer.lastContactAt == timer.lastContactAt ? timer.silent + step : .zero
-            timer.caughtUp = peer.isCaughtUp ? timer.caughtUp + step : .zero
-            timer.lastContactAt = peer.lastContactAt
-            return timer
-        }
-    }
-}
-
 /// Decides a leader's next step towards a membership whose voters are the declared nodes.
 ///
 /// Adding a learner changes no quorum, so the leader's own list suffices. Removing a member needs the lists of the
@@ -96,7 +61,9 @@ struct MembershipPlanner {
         #if PLANTED_BUGS
         if planted(.liveMemberReplaced) { return true }
         #endif
-        return timers[id].silent >= AutomationTimes.replacementDelay && membership.member(id).flatMap(report) == nil
+        // The member may have returned after the last report of the previous leader.
+        return timers.unanswered(id) >= AutomationTimes.reportInterval
+            && timers[id].silent >= AutomationTimes.replacementDelay && membership.member(id).flatMap(report) == nil
     }
 
     private func describe(_ member: Member) -> String { "node \(member.id) at \(member.peerAddress)" }
@@ -114,7 +81,9 @@ struct MembershipPlanner {
             guard isGone(learner.id) else { return .later("\(reason), which is removed after \(silence) of silence") }
             return .change(.remove(learner.id), reason: "\(reason), which has been silent for \(silence)")
         }
-        guard timers[learner.id].silent < maxSilence else { return .blocked("\(describe(learner)) does not answer") }
+        guard timers.unanswered(learner.id) < maxSilence else {
+            return .blocked("\(describe(learner)) does not answer")
+        }
         guard timers[learner.id].caughtUp >= delay, report(of: learner)?.stopStage ?? .running == .running else {
             return .later("\(describe(learner)) votes once it has been caught up for \(delay)")
         }
@@ -181,7 +150,7 @@ struct MembershipPlanner {
         }
         var agreeing = 0
         for voter in remaining {
-            let (report, isReachable) = (report(of: voter), timers[voter.id].silent < maxSilence)
+            let (report, isReachable) = (report(of: voter), timers.unanswered(voter.id) < maxSilence)
             guard isReachable || report != nil else { continue }
             #if PLANTED_BUGS
             if planted(.removalByOwnList) { agreeing += 1; continue }

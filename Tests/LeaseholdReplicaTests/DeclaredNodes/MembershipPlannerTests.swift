@@ -84,14 +84,4 @@ struct MembershipPlannerTests {
         #expect(changes(down, after: 5, silent: [3]) == [])
         #expect(changes(DeclaredScene(list: "ab", voters: "abc"), after: 5) == [], "three voters must remain")
     }
-
-    @Test func pausedLeaderHasObservedNoSilence() {
-        var timers = MemberTimers()
-        let peer = PeerProgress(
-            id: NodeID(2), matchIndex: .zero, lastContactAt: nil, isCaughtUp: false, isReceivingSnapshot: false)
-        for second: Int64 in [0, 60] { timers.sample([peer], in: Term(1), now: DeclaredScene.now + .seconds(second)) }
-        #expect(timers[NodeID(2)].silent == .seconds(1))
-        timers.sample([peer], in: Term(2), now: DeclaredScene.now + .seconds(61))
-        #expect(timers[NodeID(2)].silent == .zero)
-    }
 }

@@ -1,0 +1,54 @@
+import LeaseholdBase
+import LeaseholdPeerWire
+import Testing
+
+@testable import LeaseholdReplica
+@testable import Raft
+
+struct MemberTimersTests {
+    private let member = NodeID(2)
+
+    private func time(_ second: Int64) -> MonotonicTime { DeclaredScene.now + .seconds(second) }
+
+    private func lead(
+        _ timers: inout MemberTimers, term: UInt64, _ seconds: ClosedRange<Int64>, answers: Bool = false,
+        lags: Bool = false
+    ) {
+        for second in seconds {
+            let peer = PeerProgress(
+                id: member, matchIndex: LogIndex(answers ? 1 : 0), lastContactAt: answers ? time(second) : nil,
+                isCaughtUp: answers && !lags, isReceivingSnapshot: false)
+            timers.sample([peer], in: Term(term), now: time(second))
+        }
+    }
+
+    @Test func nextLeaderContinuesTheSilence() {
+        var (first, second) = (MemberTimers(), MemberTimers())
+        lead(&first, term: 1, 0...20)
+        second.copy(first.timers, now: time(20))
+        lead(&second, term: 2, 20...25)
+        #expect(second[member].silent == .seconds(25) && second.unanswered(member) == .seconds(5))
+        lead(&second, term: 3, 26...26, answers: true)
+        #expect(second[member].silent == .zero)
+    }
+
+    @Test func learnerStaysCaughtUpUntilItLags() {
+        var timers = MemberTimers()
+        lead(&timers, term: 1, 0...5, answers: true)
+        lead(&timers, term: 2, 5...5)
+        lead(&timers, term: 2, 6...7, answers: true)
+        #expect(timers[member].caughtUp == .seconds(7))
+        lead(&timers, term: 2, 8...8, answers: true, lags: true)
+        #expect(timers[member].caughtUp == .zero)
+    }
+
+    /// The member may have returned meanwhile.
+    @Test func timeWithoutObservationCountsBackwards() {
+        var timers = MemberTimers()
+        lead(&timers, term: 1, 0...100)
+        timers.rewind(until: time(110))
+        #expect(timers[member].silent == .seconds(20))
+        lead(&timers, term: 1, 170...170)
+        #expect(timers[member].silent == .seconds(1), "the leader was paused")
+    }
+}

@@ -343,7 +343,10 @@ extension MessageKind {
             try LeaderNotice(decoding: $0.span.bytes)
         },
         MessageKind([
-            body { ServerPush.encodeFrame(granted: ClaimID(7), into: &$0) },
+            body {
+                ServerPush.encodeFrame(
+                    granted: GrantNotice(claim: ClaimID(7), token: FencingToken(9), ttl: .seconds(1)), into: &$0)
+            },
             body { ServerPush.encodeFrame(compacted: CorrelationID(7), floor: .zero, into: &$0) },
             body { WatchProgress(through: .zero, applied: LogIndex(4), staleness: .zero).encodeFrame(into: &$0) },
             body { bytes in

@@ -25,7 +25,7 @@ struct CleanupTimerTests {
     @Test func onlyAnAnsweredCommandExtendsTheWaits() {
         var timer = CleanupTimer()
         timer.recordTimeout(now: time(0))
-        for result in [RequestResult.unknown, .notDone(.abandoned), .done(.claimChanged)] {
+        for result in [RequestResult.unknown, .notDone(.abandoned), .done(.claimChanged(nil))] {
             timer.recordResult(result, now: time(50))
         }
         #expect(timer.end(ofWaitSince: time(0)) == time(100))

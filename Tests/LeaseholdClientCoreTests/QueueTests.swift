@@ -72,19 +72,70 @@ struct QueueTests {
         #expect(harness.core.managedLeaseCount == 1 && harness.core.requestsInFlight == 0)
     }
 
-    @Test func grantNoticeRenewsOnlyItsClaim() throws {
+    private func notice(_ claim: UInt64 = 10, ttl: Nanoseconds = .seconds(15)) -> GrantNotice {
+        GrantNotice(claim: ClaimID(claim), token: FencingToken(44), ttl: ttl)
+    }
+
+    @Test func trap67_noticeCountsFromTheLastAcknowledgedRenewal() throws {
+        var harness = client()
+        let request = try waiting(&harness)
+        let acknowledged = try nextRenewal(&harness)
+        harness.answer(acknowledged, .renewed, statuses: [.waiting(position: 1)])
+        _ = try nextRenewal(&harness)
+        _ = try waiting(&harness, 11)
+        harness.core.handleGrantNotice(notice(), now: harness.now)
+        harness.turn()
+        let until = ValidityRule().deadline(sentAt: acknowledged.sentAt, validFor: .seconds(15))
+        #expect(answer(harness, request)?.heldUntil == until && harness.requests.isEmpty)
+    }
+
+    @Test func trap67_noticeCountsFromTheFirstAttemptOfTheAcquire() throws {
+        var harness = client()
+        let request = try harness.acquire(ttl: .seconds(15), wait: .forever)
+        let first = try #require(harness.takeRequests().last)
+        harness.runAnsweringPings(.seconds(2))
+        harness.answer(try #require(harness.takeRequests().last), .acquired(claim: ClaimID(10), .waiting(position: 1)))
+        harness.core.handleGrantNotice(notice(), now: harness.now)
+        harness.turn()
+        let until = ValidityRule().deadline(sentAt: first.sentAt, validFor: .seconds(15))
+        #expect(answer(harness, request)?.heldUntil == until)
+    }
+
+    @Test(arguments: [true, false]) func noticeIsIgnoredAfterACancelOrRelease(isCancel: Bool) throws {
+        var harness = client()
+        let request = try waiting(&harness)
+        harness.core.handleGrantNotice(notice(), now: harness.now)
+        if isCancel {
+            harness.core.abandon(request, now: harness.now)
+        } else {
+            _ = try harness.core.release(ClaimReference(id: ClaimID(10), name: "jobs/10"), now: harness.now)
+        }
+        harness.turn()
+        #expect(harness.results.count == 1 && harness.core.managedLeaseCount == 0)
+    }
+
+    @Test func noticeNeedsHalfOfTheTTLAndTheRecord() {
+        var harness = client()
+        var (incomplete, start) = (notice(), harness.now)
+        incomplete.granted = GrantedRecord(position: 0, record: nil)
+        #expect(harness.core.acceptGrant(incomplete, renewedAt: start, now: start) == nil)
+        #expect(harness.core.acceptGrant(notice(), renewedAt: start, now: start + .seconds(7)) != nil)
+        #expect(harness.core.acceptGrant(notice(), renewedAt: start, now: start + .milliseconds(7_500)) == nil)
+    }
+
+    @Test func lateNoticeRenewsOnlyItsClaim() throws {
         var harness = client()
         let request = try waiting(&harness)
         for claim in UInt64(11)...30 { _ = try waiting(&harness, claim) }
         harness.run(.seconds(2))
         #expect(harness.takeRequests().isEmpty)
-        harness.core.handleGrantNotice(for: ClaimID(10), now: harness.now)
-        harness.core.handleGrantNotice(for: ClaimID(99), now: harness.now)
+        harness.core.handleGrantNotice(notice(ttl: .seconds(3)), now: harness.now)
+        harness.core.handleGrantNotice(notice(99), now: harness.now)
         harness.turn()
         let renewal = try #require(harness.takeRequests().last)
         #expect(claims(renewal) == [10])
         // Another notice arrives during the renewal, which may have been sent before the grant.
-        harness.core.handleGrantNotice(for: ClaimID(10), now: harness.now)
+        harness.core.handleGrantNotice(notice(ttl: .seconds(3)), now: harness.now)
         harness.turn()
         #expect(harness.requests.isEmpty)
         harness.answer(renewal, .renewed, statuses: [.waiting(position: 1)])

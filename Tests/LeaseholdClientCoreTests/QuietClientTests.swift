@@ -139,7 +139,8 @@ struct QuietClientTests {
             scene.harness.turn()
             for request in scene.harness.takeRequests() {
                 var bytes: [UInt8] = []
-                FollowedClaims.changed.encodeFrame(scene.harness.makeHeader(request, .followedClaims), into: &bytes)
+                FollowedClaims.changed(nil).encodeFrame(
+                    scene.harness.makeHeader(request, .followedClaims), into: &bytes)
                 scene.harness.receive(request.connection, bytes)
             }
             scene.run(.milliseconds(400), answer: Scene.knowNoLeader)

@@ -26,6 +26,6 @@ struct UnexpectedAnswerTests {
 
     @Test func onlyARefusalPromisesThatNothingWasChanged() {
         #expect(LeaseholdError(unexpected: .outcome(.refused(.claimUnknown))) == .refused(.claimUnknown))
-        #expect(LeaseholdError(unexpected: .claimChanged) == .unknown(.unexpectedAnswer))
+        #expect(LeaseholdError(unexpected: .claimChanged(nil)) == .unknown(.unexpectedAnswer))
     }
 }

@@ -50,7 +50,10 @@ struct WatchMessageTests {
                     .encodeFrame(into: &$0)
             },
             { ServerPush.encodeFrame(compacted: CorrelationID(6), floor: .end(of: LogIndex(7)), into: &$0) },
-            { ServerPush.encodeFrame(granted: ClaimID(8), into: &$0) },
+            {
+                ServerPush.encodeFrame(
+                    granted: GrantNotice(claim: ClaimID(8), token: FencingToken(9), ttl: .seconds(1)), into: &$0)
+            },
         ] as [(inout [UInt8]) -> Void] {
             var frame: [UInt8] = []
             make(&frame)
@@ -92,7 +95,7 @@ struct WatchMessageTests {
                 #expect(mark == expected)
             case .compacted(let watch, let floor):
                 #expect(watch == CorrelationID(6) && floor == .end(of: LogIndex(7)))
-            case .granted(let claim): #expect(claim == ClaimID(8))
+            case .granted(let notice): #expect(notice.token == FencingToken(9) && notice.claim == ClaimID(8))
             }
         }
         let later: [UInt8] = [99, 0, 0]

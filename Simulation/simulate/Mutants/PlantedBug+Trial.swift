@@ -348,6 +348,13 @@ extension PlantedBug {
             Trial(
                 [11, 12, 14], "swarm", "clocks", seeds: 1000,
                 "a client counts its lease from the response instead of the request")
+        case .validityFromNotice:
+            Trial([11], "swarm", seeds: 300, "a waiter counts the validity of its lease from the notice of the grant")
+        case .waiterExtendedByRetry:
+            Trial(
+                [11], "swarm", seeds: 3000,
+                "a waiter counts the validity from a repeated acquire, which extends nothing")
+        case .noticeWithoutRecord: Trial([35], "swarm", seeds: 300, "the notice of a grant lacks the record")
         case .validityIgnoresSuspension:
             Trial([11, 12, 14], "swarm", "clocks", seeds: 1000, "a client's clock does not count time in suspension")
         case .validityIgnoresDrift:

@@ -54,11 +54,6 @@ package struct ApplyOutput: Sendable {
         return unsafe texts.span.bytes.extracting(start..<start + event.principalCount)
     }
 
-    /// Whether the claim of an event belongs to a principal, whose name is empty without identities.
-    package func belongs(_ event: AppliedEvent, to principal: [UInt8]) -> Bool {
-        unsafe principalBytes(of: event).hasSameBytes(as: principal.span.bytes)
-    }
-
     /// Appends the encoded outcome, including the statuses of a renewal. Appends nothing if there is no outcome.
     package func encodeOutcome(into bytes: inout [UInt8]) {
         outcome?.encode(statuses: statuses.span, into: &bytes)

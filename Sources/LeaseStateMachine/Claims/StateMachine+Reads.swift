@@ -22,6 +22,16 @@ extension StateMachine {
         return claimStore.claims[slot].ttl
     }
 
+    /// The token and TTL of a claim that holds its lease, belongs to a principal, and can be renewed. Nil for any other.
+    /// - Complexity: O(1), and a check of the principal's rights.
+    package func tenure(ofHolder claim: ClaimID, principal: RawSpan) -> (token: FencingToken, ttl: Nanoseconds)? {
+        guard let slot = claimStore.claim(claim), claimStore.claims[slot].phase == .holding,
+            claimStore.matches(slot, name: RawSpan(), principal: principal), !hasLostRight(slot),
+            case .holding(let token, _) = status(of: claim)
+        else { return nil }
+        return (token, claimStore.claims[slot].ttl)
+    }
+
     /// Whether a few milliseconds do not matter to a renewal: each claim holds its lease, was last renewed at least a
     /// second ago, and has at least half of its TTL left.
     /// - Complexity: O(claims of the renewal).

@@ -160,6 +160,9 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case noPulseWhileIdle = "no-pulse-while-idle"
     case pulseOnlyWhenDue = "pulse-only-when-due"
     case validityFromReply = "validity-from-reply"
+    case validityFromNotice = "validity-from-notice"
+    case waiterExtendedByRetry = "waiter-extended-by-retry"
+    case noticeWithoutRecord = "notice-without-record"
     case validityIgnoresSuspension = "validity-ignores-suspension"
     case validityIgnoresDrift = "validity-ignores-drift"
 

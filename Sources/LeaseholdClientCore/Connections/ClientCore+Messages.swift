@@ -103,7 +103,7 @@ extension ClientCore {
         }
         let byteCount = body.byteCount + FrameHeader.byteCount
         switch push {
-        case .granted(let claim): handleGrantNotice(for: claim, now: context.now)
+        case .granted(let notice): handleGrantNotice(notice, now: context.now)
         case .events(let events):
             connections.recordWatchBytes(byteCount, from: index)
             connections.acknowledgeWatchBytes(from: index, atLeast: ClientLimits.pushReceiptBytes, &context)

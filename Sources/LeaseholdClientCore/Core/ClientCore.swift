@@ -61,7 +61,7 @@ package struct ClientCore: Sendable {
     /// - Complexity: O(requests sent + endpoints), and O(requests + leases) when a timer is due.
     package mutating func endTurn(now: MonotonicTime) {
         guard !isShutDown else { return }
-        leases.followGrantNotices(&context)
+        followGrantNotices(now: now)
         // One timer can make another one due at once: an attempt that fails, the next renewal.
         for _ in 0..<4 {
             advance(to: now)

@@ -72,6 +72,8 @@ package enum ClientMark: UInt8, CoverageMark {
     case acquireQueued
     /// The client renewed a queued claim because of a grant notice.
     case grantNoticeFollowed
+    /// The notice of a grant has proved enough, so that no renewal was needed.
+    case grantNoticeAccepted
     /// A late answer reported the old queue position of a held lease.
     case staleQueuePositionIgnored
     /// A renewal confirmed that a queued claim holds the lease.

@@ -1,14 +1,14 @@
 import LeaseModel
 package import LeaseholdBase
-import LeaseholdWire
+package import LeaseholdWire
 
 /// Acquires that wait in the queue of a lease.
 ///
 /// The cluster answers such an acquire with a position in the queue. From then on the claim is renewed together with
 /// the managed leases, and a renewal completes the acquire: with the lease, or with the reason why there is none.
 ///
-/// A node's notice of a grant is only a hint, which makes the client renew the claim at once. The validity of the lease
-/// counts from that renewal (trap 67). A lost notice costs at most one renewal interval. After a change of the leader
+/// A ``GrantNotice`` completes the acquire sooner, if enough of the claim's TTL is left. Otherwise the client renews the
+/// claim at once. A lost notice costs at most one renewal interval. After a change of the leader
 /// it costs less, because all queued claims are then renewed soon, at a different time in each client (trap 57).
 ///
 /// A claim that expired because it could not be renewed is queued again. When the wait has ended, the acquire is sent
@@ -18,9 +18,47 @@ extension ClientCore {
     private static let maxLateGrants = 3
 
     /// Reports a node's notice that a queued claim holds the lease now. Other claims are ignored.
-    package mutating func handleGrantNotice(for claim: ClaimID, now: MonotonicTime) {
+    package mutating func handleGrantNotice(_ notice: GrantNotice, now: MonotonicTime) {
         advance(to: now)
-        if requests.queuedCount > 0 { leases.recordGrantNotice(claim) }
+        if requests.queuedCount > 0 { leases.grantNotices[notice.claim] = notice }
+    }
+
+    /// Handles the notices of a turn in one pass. A claim that the caller has cancelled or released no longer waits.
+    /// - Complexity: O(leases)
+    mutating func followGrantNotices(now: MonotonicTime) {
+        guard !leases.grantNotices.isEmpty else { return }
+        advance(to: now)
+        for lease in leases.indices where leases[lease].isWaiting {
+            guard let notice = leases.grantNotices[leases[lease].details.claim] else { continue }
+            guard let extendedAt = leases[lease].extendedAt,
+                let claim = provenState(notice, extendedAt: extendedAt, needsRecord: leases[lease].wantsRecord)
+            else {
+                context.marks.hit(.grantNoticeFollowed)
+                leases.renewNow(lease, now: context.now)
+                continue
+            }
+            #if PLANTED_BUGS
+            if planted(.validityFromNotice) {
+                handleQueueStatus(claim.status, claim.granted, of: lease, sentAt: context.now)
+                continue
+            }
+            #endif
+            handleQueueStatus(claim.status, claim.granted, of: lease, sentAt: extendedAt)
+        }
+        leases.grantNotices.removeAll(keepingCapacity: true)
+    }
+
+    /// What a notice proves about a claim. Nil if less than half of the TTL is left, or if a needed record is missing.
+    /// - Parameter extendedAt: The cluster has given the claim its whole TTL after this time.
+    mutating func provenState(_ notice: GrantNotice, extendedAt: MonotonicTime, needsRecord: Bool) -> RenewedClaim? {
+        let status = ClaimStatus.holding(token: notice.token, validFor: notice.ttl)
+        var claim = RenewedClaim(
+            status: status, heldUntil: cluster.validityEnd(of: status, sentAt: extendedAt, now: context.now))
+        if needsRecord { claim.granted = notice.granted }
+        guard claim.heldUntil > context.now + notice.ttl / 2, claim.granted == nil || claim.granted?.record != nil
+        else { return nil }
+        context.marks.hit(.grantNoticeAccepted)
+        return claim
     }
 
     /// Returns the last known position of an acquire in the queue; 1 is next. Nil if it is not queued.
@@ -48,6 +86,11 @@ extension ClientCore {
             name: acquire.name, claim: claim, token: FencingToken(0), ttl: acquire.ttl, heldUntil: .zero,
             requestID: request, clusterID: cluster.id)
         let lease = leases.add(details, .waiting, expiresAt: sentAt + acquire.ttl, sentAt: sentAt, &context)
+        // Any attempt may have created the claim, and a repeated one does not extend it.
+        leases[lease].extendedAt = requests[index].firstSentAt
+        #if PLANTED_BUGS
+        if planted(.waiterExtendedByRetry) { leases[lease].extendedAt = sentAt }
+        #endif
         leases[lease].waitEndsAt = requests[index].waitEndsAt
         leases[lease].wantsRecord = acquire.wantsRecord
         leases[lease].waitingRequest = requests.handle(index)
@@ -67,7 +110,7 @@ extension ClientCore {
         leases.renewNow(lease, now: now)
     }
 
-    /// Handles what a renewal reports about a queued claim.
+    /// Handles what a renewal or a notice reports about a queued claim.
     mutating func handleQueueStatus(
         _ status: ClaimStatus, _ granted: GrantedRecord?, of lease: Int, sentAt: MonotonicTime
     ) {

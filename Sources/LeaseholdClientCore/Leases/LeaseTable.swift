@@ -1,5 +1,6 @@
 import LeaseModel
 import LeaseholdBase
+import LeaseholdWire
 
 /// The claims that the client renews, and when: held leases, and acquires in the queue.
 struct LeaseTable: Sendable {
@@ -16,8 +17,8 @@ struct LeaseTable: Sendable {
     private(set) var reservedCount = 0
     /// The interval between renewals that the cluster asks for.
     var requestedRenewalInterval = Nanoseconds.zero
-    /// Claims that were reported as granted since the last turn.
-    private var grantNotices: [ClaimID] = []
+    /// Claims that were reported as granted since the last turn. Never iterated.
+    var grantNotices: [ClaimID: GrantNotice] = [:]
     /// Reused by each renewal.
     private var renewalItems: [Renewal] = []
 
@@ -277,6 +278,7 @@ struct LeaseTable: Sendable {
     /// Records that a claim is still in the queue, and schedules its next renewal.
     mutating func recordWaiting(_ index: Int, sentAt: MonotonicTime, _ context: inout ClientContext) {
         leases[index].expiresAt = Swift.max(leases[index].expiresAt, sentAt + leases[index].details.ttl)
+        leases[index].extendedAt = Swift.max(leases[index].extendedAt ?? sentAt, sentAt)
         if context.now < leases[index].waitEndsAt { leases[index].failures = 0 }
         guard !leases[index].isRenewing else { return }
         if leases[index].isUrgent {
@@ -318,33 +320,6 @@ struct LeaseTable: Sendable {
             leases[index].nextRenewalAt = Swift.min(leases[index].nextRenewalAt, time)
             updateDeadline(index, now: context.now)
         }
-    }
-
-    /// Records a node's notice that a queued claim holds the lease now.
-    mutating func recordGrantNotice(_ claim: ClaimID) { grantNotices.append(claim) }
-
-    /// Renews the claims with grant notices, in one pass for all notices of a turn.
-    /// - Complexity: O((leases + notices) × log notices)
-    mutating func followGrantNotices(_ context: inout ClientContext) {
-        guard !grantNotices.isEmpty else { return }
-        grantNotices.sort { $0.rawValue < $1.rawValue }
-        for index in leases.indices where leases[index].isWaiting && hasGrantNotice(leases[index].details.claim) {
-            context.marks.hit(.grantNoticeFollowed)
-            // A renewal in flight may have been sent before the grant. Then another one follows.
-            leases[index].isUrgent = true
-            if !leases[index].isRenewing { leases[index].nextRenewalAt = context.now }
-            updateDeadline(index, now: context.now)
-        }
-        grantNotices.removeAll(keepingCapacity: true)
-    }
-
-    private func hasGrantNotice(_ claim: ClaimID) -> Bool {
-        var (low, high) = (0, grantNotices.count)
-        while low < high {
-            let middle = (low + high) / 2
-            if grantNotices[middle].rawValue < claim.rawValue { low = middle + 1 } else { high = middle }
-        }
-        return low < grantNotices.count && grantNotices[low] == claim
     }
 
     // MARK: Invariants

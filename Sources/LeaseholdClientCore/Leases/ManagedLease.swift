@@ -26,6 +26,8 @@ struct ManagedLease: Sendable {
         requestID: RequestID(instance: ClientInstance(0), sequence: RequestSequence(0)))
     /// When the lease is lost unless a renewal is confirmed. For a queued claim this is an estimate.
     var expiresAt = MonotonicTime.zero
+    /// The cluster has given the queued claim its whole TTL after this time. Nil if no such time is known.
+    var extendedAt: MonotonicTime?
     var nextRenewalAt = MonotonicTime.never
     /// The claim is renewed on time, without waiting for others. If it is set during a renewal, another one follows:
     /// the first may have been sent too early to report the change.

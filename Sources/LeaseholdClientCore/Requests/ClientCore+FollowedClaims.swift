@@ -1,6 +1,6 @@
 internal import LeaseModel
 package import LeaseholdBase
-internal import LeaseholdWire
+package import LeaseholdWire
 
 /// Waiting for claims that the client does not renew.
 extension ClientCore {
@@ -11,7 +11,7 @@ extension ClientCore {
 
     /// Waits until one of some waiting claims holds its lease or has ended. Nothing is renewed.
     ///
-    /// The answer is a hint: only a renewal shows the state of a claim. The request completes as *not done* after its
+    /// Pass a notice in the answer to ``acceptGrant(_:renewedAt:now:)``. The request completes as *not done* after its
     /// timeout, or when a third of the shortest TTL has passed. It also does so if no node has reported that TTL within
     /// ``ClientConfiguration/attemptTimeout``.
     /// - Parameters:
@@ -29,10 +29,21 @@ extension ClientCore {
         return requests.handle(index)
     }
 
+    /// Returns the state of a followed claim after its grant, with the record. Nil if a renewal must confirm it first.
+    /// - Parameter renewedAt: When a renewal of that claim was sent that has found it waiting.
+    package mutating func acceptGrant(_ notice: GrantNotice, renewedAt: MonotonicTime, now: MonotonicTime)
+        -> RenewedClaim?
+    {
+        advance(to: now)
+        let claim = provenState(notice, extendedAt: renewedAt, needsRecord: true)
+        if let claim { cluster.recordCallerClaim(until: claim.heldUntil) }
+        return claim
+    }
+
     /// Handles a node's answer about followed claims. The attempt stays unresolved, because a notice may follow.
     mutating func handleFollowedClaims(_ claims: FollowedClaims, of index: Int, isNewest: Bool) {
-        guard case .waiting(let ttl) = claims else { return complete(index, with: .done(.claimChanged)) }
-        guard isNewest else { return }
+        if case .changed(let notice) = claims { return complete(index, with: .done(.claimChanged(notice))) }
+        guard isNewest, case .waiting(let ttl) = claims else { return }
         let deadline = Self.rounded(Swift.min(requests[index].waitEndsAt, requests[index].followedSince + ttl / 3))
         (requests[index].deadline, requests[index].failures) = (deadline, 0)
         requests.awaitNotice(index, until: Swift.min(deadline, nextFollowTime))

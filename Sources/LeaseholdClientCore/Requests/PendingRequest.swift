@@ -63,6 +63,8 @@ struct PendingRequest: Sendable {
     var attemptTimeout = Nanoseconds.zero
     /// Attempts that may still be answered, the newest last.
     private(set) var attempts: [Attempt] = []
+    /// When the first attempt was sent.
+    private(set) var firstSentAt: MonotonicTime?
     /// Attempts whose outcome will never be known.
     private(set) var lostAttempts = 0
     var failures = 0
@@ -161,6 +163,7 @@ struct PendingRequest: Sendable {
             lostAttempts += 1
         }
         attempts.append(attempt)
+        firstSentAt = firstSentAt ?? attempt.sentAt
     }
 
     /// Removes an attempt that was answered.
@@ -189,6 +192,6 @@ struct PendingRequest: Sendable {
     mutating func forgetAttempts() {
         attempts.removeAll(keepingCapacity: true)
         (lostAttempts, failures, redirects) = (0, 0, 0)
-        (isRenumbered, lastRefusal) = (false, nil)
+        (isRenumbered, lastRefusal, firstSentAt) = (false, nil, nil)
     }
 }

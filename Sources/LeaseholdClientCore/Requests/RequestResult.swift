@@ -32,7 +32,7 @@ package enum RequestAnswer: Sendable, Equatable {
     /// To a renewal: the claims in the order of the request, as a range of ``ClientCore/renewedClaims``.
     case renewed(Range<Int>)
     /// To ``ClientCore/followClaims(_:renewedAt:timeout:now:)``: a claim has left its queue.
-    case claimChanged
+    case claimChanged(GrantNotice?)
     /// To any other command, and to an acquire that was refused.
     case outcome(Outcome)
     /// To ``ClientCore/get(name:stale:after:timeout:now:)``.
@@ -103,7 +103,7 @@ package struct AcquiredClaim: Sendable, Hashable {
 package struct RenewedClaim: Sendable, Hashable {
     /// The state of the claim when the cluster answered.
     package var status: ClaimStatus
-    /// Until when the caller holds the lease.
+    /// Until when the caller holds the lease. For a claim that does not hold it, when the renewal was sent.
     package var heldUntil: MonotonicTime
     /// The record of the lease, if the renewal has asked for it and it exists. The first one of an answer always has
     /// its content.

@@ -16,7 +16,7 @@ struct AcquireCall: HTTPCall {
     private enum Step {
         case acquiring
         case renewing(ClaimReference, since: MonotonicTime)
-        case following(ClaimReference)
+        case following(ClaimReference, renewedAt: MonotonicTime)
     }
 
     var channel: CallChannel
@@ -62,9 +62,12 @@ struct AcquireCall: HTTPCall {
                 throw unknownOutcome
             }
             return try handle(renewed.status, of: claim, renewed.granted?.record, until: renewed.heldUntil, &core, now)
-        case (.result, .following(let claim)):
+        case (.result(let result), .following(let claim, let renewedAt)):
             if hasLostLeader { throw unknownOutcome }
-            return try renew(claim, &core, now)
+            guard case .done(.claimChanged(let notice?)) = result, notice.claim == claim.id,
+                let held = core.acceptGrant(notice, renewedAt: renewedAt, now: now)
+            else { return try renew(claim, &core, now) }
+            return try handle(held.status, of: claim, held.granted?.record, until: held.heldUntil, &core, now)
         case (.watch, _), (.timer, _): break
         }
         return .wait
@@ -109,7 +112,7 @@ struct AcquireCall: HTTPCall {
             reported = claim
             return .respond(HTTPResponse(channel.json(waiting: claim, position: position), status: .accepted))
         case (.waiting, .renewing(_, let since)):
-            step = .following(claim)
+            step = .following(claim, renewedAt: since)
             guard !hasLostLeader,
                 (try? channel.follow([claim], renewedAt: since, for: HTTPLimits.renewalWait, &core, now: now)) != nil
             else { throw unknownOutcome }

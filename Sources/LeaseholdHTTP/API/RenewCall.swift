@@ -6,13 +6,13 @@ internal import LeaseholdWire
 
 /// Renews claims for a caller of the JSON API, and may hold the response while all of them wait.
 ///
-/// It renews when the request arrives, and once more when a claim leaves its queue. So only the caller keeps a claim
-/// alive, even if a proxy hides that the caller is gone.
+/// It renews when the request arrives, and once more if a claim leaves its queue without a sufficient notice. So only the
+/// caller keeps a claim alive, even if a proxy hides that the caller is gone.
 struct RenewCall: HTTPCall {
     var channel: CallChannel
     private let request: RenewRequest
-    /// The response that says that all claims wait, while the call follows them.
-    private var waiting: HTTPResponse?
+    /// The result of the renewal that has found all claims waiting, while the call follows them.
+    private var waiting: [RenewedClaim]?
     private var hasFollowed = false
 
     init(_ request: RenewRequest, _ channel: CallChannel) { (self.request, self.channel) = (request, channel) }
@@ -20,23 +20,29 @@ struct RenewCall: HTTPCall {
     mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
     {
         switch (event, waiting.take()) {
+        case (.result(.done(.claimChanged(let notice?))), var renewed?):
+            guard let position = request.claims.firstIndex(where: { $0.id == notice.claim }),
+                let granted = core.acceptGrant(notice, renewedAt: renewed[position].heldUntil, now: now)
+            else { fallthrough }
+            renewed[position] = granted
+            return try handle(renewed, &core, now)
         case (.begin, _), (.result(.done(.claimChanged)), _?):
             try channel.renew(request.claims, wantsRecords: request.wait != nil, &core, now: now)
-        case (.result, let response?):
+        case (.result, let renewed?):
             #if PLANTED_BUGS
             if planted(.serverKeepsWaiterAlive) {
                 (hasFollowed, channel.context.receivedAt) = (false, now)
                 return try handle(.begin, &core, now: now)
             }
             #endif
-            return .respond(response)
+            return try handle(renewed, &core, now)
         case (.result(let result), nil):
             let answer = try channel.answer(result, advice: "repeat it, which does no harm")
             guard case .renewed(let range) = answer, range.count == request.claims.count else {
                 throw .unexpectedAnswer
             }
             return try handle(Array(core.renewedClaims[range]), &core, now)
-        case (.watch, let response), (.timer, let response), (.leaderLost, let response): waiting = response
+        case (.watch, let renewed), (.timer, let renewed), (.leaderLost, let renewed): waiting = renewed
         }
         return .wait
     }
@@ -44,19 +50,18 @@ struct RenewCall: HTTPCall {
     private mutating func handle(
         _ renewed: [RenewedClaim], _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
+        let areWaiting = renewed.allSatisfy { if case .waiting = $0.status { true } else { false } }
+        let since = channel.context.receivedAt
+        if areWaiting, !hasFollowed, let wait = request.wait, now - since < wait,
+            (try? channel.follow(request.claims, renewedAt: since, for: wait, &core, now: now)) != nil
+        {
+            (waiting, hasFollowed) = (renewed, true)
+            return .wait
+        }
         var results: [Result<JSON, HTTPError>] = []
         for (claim, renewed) in zip(request.claims, renewed) { results.append(result(for: claim, renewed, core, now)) }
-        let areWaiting = renewed.allSatisfy { if case .waiting = $0.status { true } else { false } }
-        let response =
-            request.isList
-            ? HTTPResponse(.object([("claims", .array(results.map(\.json)))]))
-            : HTTPResponse(try results[0].get(), status: areWaiting ? .accepted : .ok)
-        let since = channel.context.receivedAt
-        guard areWaiting, !hasFollowed, let wait = request.wait, now - since < wait,
-            (try? channel.follow(request.claims, renewedAt: since, for: wait, &core, now: now)) != nil
-        else { return .respond(response) }
-        (waiting, hasFollowed) = (response, true)
-        return .wait
+        if request.isList { return .respond(HTTPResponse(.object([("claims", .array(results.map(\.json)))]))) }
+        return .respond(HTTPResponse(try results[0].get(), status: areWaiting ? .accepted : .ok))
     }
 
     private func result(

@@ -124,10 +124,31 @@ extension Replica {
     private mutating func appendRecord(
         heldBy claim: ClaimID, at position: Int, for owner: FairShare.Owner, after start: Int
     ) {
-        guard let record = machine.record(heldBy: claim) else { return }
+        let fits = output.bytes.count - start < ReplicaLimits.recordBytesPerResponse
+        grantedRecord(of: claim, at: position, for: owner, fits: fits)?.encode(into: &output.bytes)
+    }
+
+    /// The record of a holder's lease, if it has one. Its content is missing if the owner has had its share of this turn.
+    private mutating func grantedRecord(
+        of claim: ClaimID, at position: Int = 0, for owner: FairShare.Owner, fits: Bool = true
+    ) -> GrantedRecord? {
+        guard let record = machine.record(heldBy: claim) else { return nil }
         let ticket = Admission.Ticket(owner: owner, units: record.maxEncodedBytes, resource: .grantedRecords)
-        let hasRoom = output.bytes.count - start < ReplicaLimits.recordBytesPerResponse && admission.admits(ticket)
+        let hasRoom = fits && admission.admits(ticket)
         if hasRoom { admission.take(ticket) }
-        GrantedRecord(position: position, record: hasRoom ? record : nil).encode(into: &output.bytes)
+        return GrantedRecord(position: position, record: hasRoom ? record : nil)
+    }
+
+    /// The notice that a claim holds its lease. Nil if it does not, or belongs to another principal than the connection.
+    mutating func grantNotice(of claim: ClaimID, for connection: ConnectionID) -> GrantNotice? {
+        guard let principal = sessions[connection]?.principal.bytes,
+            let (token, ttl) = unsafe machine.tenure(ofHolder: claim, principal: principal.span.bytes)
+        else { return nil }
+        #if PLANTED_BUGS
+        if planted(.noticeWithoutRecord) { return GrantNotice(claim: claim, token: token, ttl: ttl) }
+        #endif
+        let owner = unsafe admission.owner(principal.span.bytes)
+        let granted = grantedRecord(of: claim, for: owner, fits: !hasBackpressure(connection))
+        return GrantNotice(claim: claim, token: token, ttl: ttl, granted: granted)
     }
 }

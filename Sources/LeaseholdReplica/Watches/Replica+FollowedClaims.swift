@@ -22,7 +22,7 @@ extension Replica {
         var shortestTTL = Limits.ttl.upperBound
         for claim in claims {
             guard let ttl = machine.ttl(ofWaiter: claim, principal: principal) else {
-                return respond(to: requester, with: .changed)
+                return respond(to: requester, with: .changed(grantNotice(of: claim, for: requester.connection)))
             }
             shortestTTL = min(shortestTTL, ttl)
         }
@@ -41,7 +41,7 @@ extension Replica {
             if planted(.followedClaimNotAnnounced) { continue }
             #endif
             for requester in watches.removeFollowers(of: event.claimID) where sessions[requester.connection] != nil {
-                respond(to: requester, with: .changed)
+                respond(to: requester, with: .changed(grantNotice(of: event.claimID, for: requester.connection)))
             }
         }
     }

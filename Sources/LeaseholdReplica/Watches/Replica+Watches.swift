@@ -96,9 +96,9 @@ extension Replica {
                 let session = sessions[connection], raft.isLeader || session.usesForwarding
             else { continue }
             // A client chooses its instance, and may have chosen that of another principal.
-            guard turn.applyOutput.belongs(event, to: session.principal.bytes) else { continue }
+            guard let notice = grantNotice(of: event.claimID, for: connection) else { continue }
             output.hit(.grantNotified)
-            output.send(to: connection) { ServerPush.encodeFrame(granted: event.claimID, into: &$0) }
+            output.send(to: connection) { ServerPush.encodeFrame(granted: notice, into: &$0) }
         }
     }
 

@@ -5,7 +5,7 @@ package import LeaseholdBase
 ///
 ///     | count u16 | claim u64 … | optional …
 ///
-/// It changes nothing, and proves nothing: only a renewal shows that a claim holds its lease.
+/// It changes nothing.
 package struct FollowClaimsRequest: Hashable, Sendable {
     /// From 1 to 1,000 claims.
     package var claims: [ClaimID]
@@ -31,18 +31,21 @@ package struct FollowClaimsRequest: Hashable, Sendable {
 
 /// The response to a ``FollowClaimsRequest``.
 ///
-///     | shortest TTL u64, zero if a claim has left its queue | optional …
+///     | shortest TTL u64, zero if a claim has left its queue | then: has grant u8 | grant | optional …
 package enum FollowedClaims: Hashable, Sendable {
     /// All claims wait. The node responds again when that changes.
     case waiting(shortestTTL: Nanoseconds)
-    /// A claim holds its lease, or has ended.
-    case changed
+    /// A claim holds its lease. Without a notice, it has ended or is about to.
+    case changed(GrantNotice?)
 
     package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
         let start = header.begin(in: &bytes)
         switch self {
         case .waiting(let ttl): bytes.append(nanoseconds: ttl)
-        case .changed: bytes.append(nanoseconds: .zero)
+        case .changed(let notice):
+            bytes.append(nanoseconds: .zero)
+            bytes.append(flag: notice != nil)
+            notice?.encode(into: &bytes)
         }
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
@@ -51,8 +54,10 @@ package enum FollowedClaims: Hashable, Sendable {
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let ttl = try reader.nanoseconds()
+        var notice: GrantNotice?
+        if ttl <= .zero, try reader.flag() { notice = try GrantNotice(decoding: &reader) }
         try reader.skipOptionalFields()
         try reader.expectEnd()
-        self = ttl > .zero ? .waiting(shortestTTL: ttl) : .changed
+        self = ttl > .zero ? .waiting(shortestTTL: ttl) : .changed(notice)
     }
 }

@@ -16,8 +16,8 @@ package enum ServerPush: ~Escapable {
     case progress(WatchProgress)
     /// A watch has ended, because its next events have been discarded. Only events after `floor` are available.
     case compacted(watch: CorrelationID, floor: EventPosition)
-    /// A waiting claim of this client was probably granted. The client confirms it with a renewal.
-    case granted(ClaimID)
+    /// A waiting claim of this client was granted.
+    case granted(GrantNotice)
 
     /// Decodes a frame's body. Throws ``ByteDecodingError/unsupported`` for a kind that this build does not know. The
     /// client can ignore such a frame.
@@ -41,7 +41,7 @@ package enum ServerPush: ~Escapable {
         case .compacted:
             let watch = CorrelationID(try reader.uint64())
             self = .compacted(watch: watch, floor: try EventPosition(decoding: &reader))
-        case .granted: self = .granted(ClaimID(try reader.uint64()))
+        case .granted: self = .granted(try GrantNotice(decoding: &reader))
         }
         try reader.skipOptionalFields()
         try reader.expectEnd()
@@ -144,11 +144,11 @@ extension ServerPush {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Appends the hint that a claim was granted as a complete frame.
-    package static func encodeFrame(granted claim: ClaimID, into bytes: inout [UInt8]) {
+    /// Appends the notice that a claim was granted as a complete frame.
+    package static func encodeFrame(granted notice: GrantNotice, into bytes: inout [UInt8]) {
         let start = FrameWriter.begin(.push, in: &bytes)
         bytes.append(PushKind.granted.rawValue)
-        bytes.append(uint64: claim.rawValue)
+        notice.encode(into: &bytes)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }

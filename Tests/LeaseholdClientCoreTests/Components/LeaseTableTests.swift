@@ -67,16 +67,6 @@ struct LeaseTableTests {
         #expect(table[index].nextRenewalAt <= end + .milliseconds(20))
     }
 
-    @Test mutating func grantNoticeRenewsOnlyItsClaim() {
-        let (first, second) = (add(1, .waiting), add(2, .waiting))
-        table.recordGrantNotice(ClaimID(2))
-        table.recordGrantNotice(ClaimID(9))
-        table.followGrantNotices(&context)
-        #expect(table[first].nextRenewalAt > context.now && !table[first].isUrgent)
-        #expect(table[second].nextRenewalAt == context.now && table[second].isUrgent)
-        #expect(table.nextDeadline == context.now)
-    }
-
     @Test mutating func renewalOmitsLostLeases() {
         let (first, second) = (add(1), add(2))
         var request = PendingRequest()

@@ -94,8 +94,8 @@ extension LogReplayChecker {
         }
     }
 
-    /// Whether the answer to an acquire that waited came from a renewal of its claim, or the client ended the claim
-    /// meanwhile.
+    /// Whether the answer to an acquire that waited came from the grant or a renewal of its claim, or the client
+    /// ended the claim meanwhile.
     private func isQueueOutcome(_ operation: Operation, _ requestAttempts: [Attempt], reported: Outcome) -> Bool {
         if case .refused(.alreadyDone(let completion)) = reported {
             return wasAlreadyDone(operation, requestAttempts, by: completion)
@@ -105,6 +105,11 @@ extension LogReplayChecker {
             requestAttempts.contains(where: { $0.outcome.acquiredClaim == claim })
         else { return false }
         let window = operation.invokedAt...operation.completedAt
+        if let grant = grants[claim], window.contains(grant.appliedAt),
+            status == .holding(token: grant.token, validFor: acquire.ttl)
+        {
+            return true
+        }
         let isRenewed = (renewals[claim] ?? []).contains { $0.status == status && window.contains($0.appliedAt) }
         if status == .unknown, isEndWithoutEntry(of: claim, nil, reportedAt: operation.completedAt) { return true }
         guard !isRenewed, case .ended(let reason, _) = status else { return isRenewed }

@@ -78,7 +78,9 @@ package struct LogReplayChecker {
     let log: CommittedLog
     var attempts: [RequestID: [Attempt]] = [:]
     var renewals: [ClaimID: [LoggedRenewal]] = [:]
-    /// For claims whose grant came with a record: the record after each entry that acquired or renewed the claim.
+    /// The grants, which clients may learn from a notice. Never iterated.
+    var grants: [ClaimID: (token: FencingToken, appliedAt: UInt64)] = [:]
+    /// For claims whose grant came with a record: the record after each entry that granted or renewed the claim.
     var recordsOfHolders: [ClaimID: [(appliedAt: UInt64, record: StoredRecord?)]] = [:]
     /// The claims that the log has created, each with its end if it has one. Never iterated.
     var claimEnds: [ClaimID: (index: LogIndex, reason: EndReason)?] = [:]
@@ -153,6 +155,7 @@ package struct LogReplayChecker {
             let payload = log.payload(of: entry)
             let applied = model.apply(entry.header, payload)
             recordOutcome(applied, payload, entry, model)
+            recordGrants(applied, model)
             recordClaimEnds(applied, at: model.index)
             checkRecordReads(&recordReads, model)
             if model.settings != settingsHistory[settingsHistory.count - 1].settings {
@@ -166,6 +169,14 @@ package struct LogReplayChecker {
         }
         for read in reads { reportViolation(18, read.number, "the log ends at \(log.lastIndex)") }
         for query in queries { reportViolation(query, "the log ends at \(log.lastIndex)") }
+    }
+
+    private mutating func recordGrants(_ result: ReferenceModel.Result, _ model: ReferenceModel) {
+        for event in result.events where event.kind == .granted {
+            let time = log.appliedAt(model.index) ?? 0
+            grants[event.claim] = (event.token, time)
+            recordsOfHolders[event.claim]?.append((time, model.record(heldBy: event.claim)))
+        }
     }
 
     /// Records the outcome of an entry for the operation that it belongs to.

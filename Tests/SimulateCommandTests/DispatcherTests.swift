@@ -40,7 +40,7 @@ struct DispatcherTests {
         (
             "run 1 --profile some",
             "unknown profile 'some'; profiles are smoke, swarm, clocks, disks, membership, declared, http, flood, "
-                + "failover, quiet"
+                + "failover, slowdown, quiet"
         ),
         ("run 1 --time 5s --time 5s", "--time is given twice"), ("run 1 --json=x", "--json takes no value"),
         ("run 1 --profile", "--profile needs a value: --profile P"),
@@ -96,7 +96,7 @@ struct DispatcherTests {
     @Test func fleetProfilesTakeTurns() {
         #expect(
             Profile.supported == [
-                .smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .failover, .quiet,
+                .smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .failover, .slowdown, .quiet,
             ])
         #expect(Dispatcher(commands: Subcommand.all).run(["run", "1", "--profile", "restores"]) == 1)
     }

@@ -44,6 +44,17 @@ struct SlowDiskTests {
         #expect(world.logLines.count { $0.contains("disk_slow") } == 1 && world.violations == [])
     }
 
+    @Test(arguments: [true, false]) func majorityThatNeedsOneSlowDiskHasALeader(isLeaderKilled: Bool) throws {
+        let (world, follower) = world(33)
+        let leader = try #require(world.nodes.first { $0.replica?.isLeader == true })
+        (isLeaderKilled ? follower : leader).disk.faults.syncTime = .seconds(3)...(.seconds(3))
+        world.crash(isLeaderKilled ? leader : follower, losingPower: false)
+        let (client, elections) = (world.addProbeClient(), world.checks.electionCount)
+        client.startProbe([.acquire], world)
+        #expect(world.run(for: .seconds(20)) { client.probe?.isFinished == true })
+        #expect(world.checks.electionCount == elections + (isLeaderKilled ? 1 : 0) && world.violations == [])
+    }
+
     @Test func killedProcessLeavesAPartialCall() {
         var disk = SimulatedDisk(choices: SeededChoices(seed: 9))
         _ = disk.perform(DiskEffect(number: DiskEffectNumber(1), operation: .create(FileID(1), name: "a")), bytes: [])

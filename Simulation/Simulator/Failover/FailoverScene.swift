@@ -32,7 +32,11 @@ final class FailoverScene {
             for client in clients { client.dialCount = 0 }
         }
         finishPeriod(before: world.plan.faultDuration, world, progress)
-        // Clients without a lease cannot lose one, and would pass all other checks.
+        awaitGrants(world)
+    }
+
+    /// Clients without a lease cannot lose one, and would pass all other checks.
+    func awaitGrants(_ world: World) {
         let isServed = world.run(for: RecoveryPhase.timeLimit) { everGranted == plan.clients }
         guard !isServed, world.violations.isEmpty else { return }
         world.violate(22, by: "the cluster", "has granted \(everGranted) leases", "\(plan.clients) clients ask for one")
@@ -50,7 +54,7 @@ final class FailoverScene {
     }
 
     /// Adds a client, and schedules the next. All share one machine, because each pair of machines has a path.
-    private func addClient(to world: World) {
+    func addClient(to world: World) {
         let client = HoldingClient(in: self, world)
         world.addAndStart(client, beside: clients.first)
         clients.append(client)

@@ -281,6 +281,7 @@ extension World {
         for path in network.paths.indices {
             network.paths[path] = PathState()
             network.paths[path].cloggedUntil = clogs[path]
+            network.paths[path].loss = UInt64(slowdown?.lossPerTenThousand ?? 0)
         }
         for position in faultEngine.active where faultEngine[position].isOn {
             let fault = plan.faults[position]

@@ -30,7 +30,7 @@ extension Plan {
         let drawn =
             switch profile {
             case .smoke: 8_000
-            case .quiet, .http: 60_000
+            case .quiet, .http, .slowdown: 60_000
             case .declared: 90_000
             default: random.chance(1, in: 8) ? random.integer(in: 60_000...180_000) : 60_000
             }
@@ -41,7 +41,8 @@ extension Plan {
         if profile == .declared { drawDeclared() }
         drawContention()
         if choices.below(4, .plan, 120) > 0 { clocks.wallError = [0, 1, 3_600][Int(choices.below(3, .plan, 121))] }
-        guard profile != .quiet else {
+        if profile == .slowdown { drawSlowdown() }
+        guard profile != .quiet, profile != .slowdown else {
             declareAllNodes()
             return
         }

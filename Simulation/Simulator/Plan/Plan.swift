@@ -59,6 +59,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var flood: FloodPlan?
     /// Many clients that hold one lease each. Nil means none.
     package var failover: FailoverPlan?
+    /// A lasting degradation of all nodes. Nil means none.
+    package var slowdown: SlowdownPlan?
     /// The processor time of nodes. Nil means that their work takes no time.
     package var processor: ProcessorPlan?
     /// Membership changes in order of time.

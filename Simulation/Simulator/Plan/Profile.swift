@@ -19,6 +19,8 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case flood
     /// Many clients with one lease each, nodes with little processor time, and leaders that are killed.
     case failover
+    /// Slow disks, slow processors, long round trips and packet loss, on all nodes at once and for a minute.
+    case slowdown
     /// No faults. Any disturbance is a bug of the program.
     case quiet
 }

@@ -58,7 +58,11 @@ package struct Run {
         world.addHTTP()
         world.addFlooder()
         if let runners = plan.runners { for _ in 0..<2 { world.addRunner(runners) } }
-        world.run(for: .milliseconds(Int64(plan.faultDuration)))
+        if let slowdown = plan.slowdown {
+            SlowdownPhase(plan: slowdown, world: world).run()
+        } else {
+            world.run(for: .milliseconds(Int64(plan.faultDuration)))
+        }
         if world.violations.isEmpty { world.stopRunners() }
         world.http?.stop()
         let backup = world.violations.isEmpty ? BackupCheck(world) : nil

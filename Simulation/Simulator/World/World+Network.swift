@@ -13,7 +13,9 @@ extension World {
         let plan = plan.network
         let width = UInt64(max(0, plan.latencyAtMost - plan.latencyAtLeast)) * 1_000 + 1
         var delay = UInt64(plan.latencyAtLeast) * 1_000 + choices.below(width, .latency, from, to, count)
-        if let distance = plan.distance, from < nodes.count, to < nodes.count { delay += UInt64(distance) * 1_000 }
+        if from < nodes.count, to < nodes.count {
+            delay += UInt64(plan.distance ?? 0) * 1_000 + UInt64(slowdown?.roundTrip ?? 0) * 500_000
+        }
         if plan.tailPerTenThousand > 0 || state.delay > 0 {
             let draw = choices.bits(.tail, from, to, count)
             if draw % 10_000 < UInt64(plan.tailPerTenThousand) {
@@ -52,7 +54,7 @@ extension World {
         var arrival =
             max(now, state.cloggedUntil, processes[process].busyUntil) + packetDelay(process, other, count, state)
         // The packet is lost once and retransmitted.
-        if isLostOnce { arrival += 200_000_000 }
+        if isLostOnce { arrival += 200_000_000 + UInt64(slowdown?.roundTrip ?? 0) * 1_000_000 }
         let overtakes =
             !isStream && state.reordering > 0
             && choices.below(10_000, .reordering, process, other, count) < state.reordering

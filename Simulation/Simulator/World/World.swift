@@ -53,6 +53,8 @@ package final class World {
     var clusterOperator: SimulatedOperator?
     /// The many clients of a plan with failovers.
     let failover: FailoverScene?
+    /// The degradation that is in effect.
+    var slowdown: SlowdownPlan?
     var faultEngine: FaultEngine
     /// The damage of disks, and where it is allowed.
     var atlas: FaultAtlas
@@ -179,8 +181,9 @@ package final class World {
         return client
     }
 
-    /// Adds and starts the probe client.
+    /// Adds and starts the probe client, unless there is one.
     func addProbeClient() -> SimulatedClient {
+        if let probeClient { return probeClient }
         let index = processes.count
         let client = SimulatedClient(
             processIndex: index, number: index - nodes.count + 1, workload: .init(), choices: choices,

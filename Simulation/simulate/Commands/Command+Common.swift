@@ -3,7 +3,7 @@ internal import CommandLineToolkit
 /// Flags that several commands have.
 extension Flag {
     /// Selects the profile.
-    static let profile = Flag.value("profile", "P", "smoke, swarm, clocks, disks or quiet (default swarm)")
+    static let profile = Flag.value("profile", "P", "one of those in simulate fleet --help (default swarm)")
     /// Duration of the fault phase.
     static let time = Flag.value(
         "time", "TIME", "simulated duration of the fault phase (default: chosen by the profile)")

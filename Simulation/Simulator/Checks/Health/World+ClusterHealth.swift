@@ -70,7 +70,7 @@ extension World {
     private func isHealthy(_ node: SimulatedNode, as member: Member?) -> Bool {
         // A node with an emptied data directory has the ID of a member, but the others refuse it.
         if let member, member.incarnation != node.running?.inPlace({ $0.journal.identity.incarnation }) { return false }
-        guard node.declared.nameIsStaleUntil <= now else { return false }
+        guard slowdown == nil, node.declared.nameIsStaleUntil <= now else { return false }
         // A node that ran out of disk space retries only after a while, even if space is available again.
         guard !(node.running?.inPlace { $0.journal.isDiskLow } ?? true) else { return false }
         return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now) && !node.clock.hasFaultRate

@@ -1,0 +1,41 @@
+import LeaseholdBase
+import LeaseholdReplica
+import Testing
+
+@testable import Simulator
+
+/// Lasting degradations of all nodes.
+struct SlowdownTests {
+    private func world() -> World {
+        var plan = Plan(seed: 7)
+        (plan.clients, plan.faultDuration) = (0, 24_000)
+        plan.declareAllNodes()
+        let world = World(plan)
+        world.startAll()
+        return world
+    }
+
+    @Test(arguments: [(600, [Int]()), (20_000, [51])]) func checkFailsOnlyIfTheClusterStops(sync: Int, failed: [Int]) {
+        let world = world()
+        SlowdownPhase(plan: SlowdownPlan(syncTime: sync, killsLeader: true), world: world).run()
+        #expect(world.violations.map(\.property) == failed)
+    }
+
+    @Test(arguments: [0, 600]) func lostDiskIsRepairedWhileLeadersRestart(sync: Int) {
+        let world = world()
+        #expect(world.run(for: .seconds(30)) { world.hasVoters([0, 1, 2]) && world.checks.areFoundersInitialized })
+        world.setSlowdown(SlowdownPlan(syncTime: sync))
+        world.loseDisk(of: world.nodes[2])
+        world.start(world.nodes[2])
+        // Neither timer can end under one leader on fast disks.
+        for _ in 0..<10 where !world.hasVoters([0, 1, 2]) {
+            guard !world.run(for: .seconds(sync == 0 ? 8 : 28), until: { world.hasVoters([0, 1, 2]) }),
+                let leader = world.nodes.first(where: { $0.replica?.isLeader == true })
+            else { continue }
+            world.checks.recordDisturbance(of: [leader.processIndex], at: world.now)
+            world.crash(leader, losingPower: false)
+            world.start(leader)
+        }
+        #expect(world.hasVoters([0, 1, 2]) && world.violations == [])
+    }
+}

@@ -37,6 +37,20 @@ struct ForwardingTests {
         return failed
     }
 
+    @Test func requestToAFrozenLeaderIsRepeatedAtItsSuccessor() throws {
+        var (harness, follower) = try follower { $0.prefersLeader = true }
+        let accepted = harness.accept("n2:7402")
+        harness.welcome(try #require(accepted), node: 2, leader: 2)
+        _ = try harness.acquire()
+        let first = try #require(harness.takeRequests().first)
+        #expect(first.connection == accepted)
+        var notice: [UInt8] = []
+        LeaderNotice(leader: ClientHarness.hint(1, 2)).encodeFrame(into: &notice)
+        harness.receive(follower, notice)
+        harness.run(.milliseconds(20))
+        #expect(harness.requests.map(\.connection) == [follower] && harness.requests.first?.body == first.body)
+    }
+
     @Test func followerForwardsWhenTheLeaderRefusesConnections() throws {
         var (harness, connection) = try follower()
         _ = refuseDials(&harness, for: .milliseconds(50))

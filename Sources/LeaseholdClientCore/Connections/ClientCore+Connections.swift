@@ -176,10 +176,33 @@ extension ClientCore {
 
     /// Handles a node's report about the leader.
     mutating func handleLeaderReport(_ hint: LeaderHint, from index: Int) {
+        let (formerLeader, formerTerm) = (connections.reportedLeader, connections.reportedTerm)
+        defer {
+            // A node that reports its successor is running, and answers its requests itself.
+            if let formerLeader, connections.reportedTerm > formerTerm, formerLeader != index,
+                formerLeader != connections.reportedLeader
+            {
+                resendRequests(sentTo: formerLeader)
+            }
+        }
         switch connections.handleReport(hint, from: index, isPinned: { requests.isPinned($0) }, &context) {
         case .unchanged: break
         case .leaderChanged: if requests.queuedCount > 0 { leases.confirmQueuedClaims(&context) }
         case .leaderUnknown: connections.scheduleReconnection(index, shortestTTL: leases.shortestTTL, &context)
+        }
+    }
+
+    /// Repeats the requests that wait for a former leader, which may be frozen. Its answers still count. Followers end the
+    /// requests that they have forwarded to it.
+    /// - Complexity: O(requests)
+    private mutating func resendRequests(sentTo endpoint: Int) {
+        for index in requests.indices where requests[index].attempts.last?.endpoint == endpoint {
+            guard requests[index].phase == .inFlight || requests[index].phase == .awaitingNotice,
+                // A second transfer of leadership would depose the new leader.
+                requests[index].pinnedEndpoint < 0, requests[index].kind != .transferLeadership
+            else { continue }
+            context.marks.hit(.resentToNewLeader)
+            retryAtNextLeader(index)
         }
     }
 

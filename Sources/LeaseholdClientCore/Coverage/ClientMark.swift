@@ -74,6 +74,8 @@ package enum ClientMark: UInt8, CoverageMark {
     case grantNoticeFollowed
     /// The notice of a grant has proved enough, so that no renewal was needed.
     case grantNoticeAccepted
+    /// A request was repeated before its timeout, because another node leads.
+    case resentToNewLeader
     /// A late answer reported the old queue position of a held lease.
     case staleQueuePositionIgnored
     /// A renewal confirmed that a queued claim holds the lease.

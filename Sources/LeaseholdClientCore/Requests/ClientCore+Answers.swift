@@ -44,7 +44,9 @@ extension ClientCore {
             requests[index].resolveAttempt(at: position)
             handleLeaderReport(hint, from: endpoint)
             if attempt.isForwarded { handleForwardingFailure(of: endpoint) }
-            if isNewest { handleRedirect(of: index, wasForwarded: attempt.isForwarded) }
+            if isNewest, requests[index].phase == .inFlight {
+                handleRedirect(of: index, wasForwarded: attempt.isForwarded)
+            }
             return
         case .attemptOutcomeUnknown:
             // The leader may have executed the request: from now on it is never reported as not done (trap 25).
@@ -52,7 +54,7 @@ extension ClientCore {
             requests[index].resolveAttempt(at: position, isOutcomeUnknown: true)
             context.marks.hit(.forwardedAttemptLost)
             handleLeaderReport(hint, from: endpoint)
-            if isNewest { retryForwarded(index) }
+            if isNewest, requests[index].phase == .inFlight { retryAtNextLeader(index) }
             return
         case .refused:
             let refusal = try Refusal(decoding: answer.body)
@@ -163,8 +165,8 @@ extension ClientCore {
         }
     }
 
-    /// The follower has lost the leader.
-    private mutating func retryForwarded(_ index: Int) {
+    /// Repeats a request whose leader was lost. That alone puts no lease at risk.
+    mutating func retryAtNextLeader(_ index: Int) {
         guard requests[index].kind != .keepAlive else {
             return handleFailedRenewal(index, isRisk: false, at: context.now)
         }

@@ -37,6 +37,19 @@ struct SnapshotTimeoutTests {
         #expect(node.replica.violations() == [])
     }
 
+    @Test func slowLinkGetsFewCopiesOfAPiece() {
+        let id = SnapshotID(lastIndex: LogIndex(9), lastTerm: Term(1), byteCount: 1_000, checksum: 0)
+        var transfer = OutgoingSnapshot(to: NodeID(2), id, now: .zero)
+        for _ in 0..<3 { transfer.recordSentPiece(100, now: transfer.nextSend, resendAfter: .seconds(1)) }
+        let now = transfer.nextSend
+        #expect(now == MonotonicTime.zero + Nanoseconds.seconds(1 + 2 + 4))
+        _ = transfer.recordProgress(100, now: now, bytesPerSecond: .max, pause: .zero)
+        transfer.recordSentPiece(100, now: now, resendAfter: .seconds(1))
+        // The responses to the other copies do not mean that the peer lacks room for the new piece.
+        for _ in 0..<2 { _ = transfer.recordProgress(100, now: now, bytesPerSecond: .max, pause: .zero) }
+        #expect(transfer.nextSend == now + .seconds(1))
+    }
+
     @Test func onlyNewBytesAreProgress() {
         func id(_ index: UInt64) -> SnapshotID {
             SnapshotID(lastIndex: LogIndex(index), lastTerm: Term(1), byteCount: 100, checksum: 1)

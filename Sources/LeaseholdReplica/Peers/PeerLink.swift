@@ -229,7 +229,7 @@ struct PeerLink: Sendable {
         guard let connection = openConnection else { return .wait }
         if let pendingProbe {
             let lastSign = max(pendingProbe.at, lastReceiptAt)
-            if now >= lastSign + timeouts.probeTimeout { return .close(connection) }
+            if now >= lastSign + probeTimeout { return .close(connection) }
             return now >= lastSign + responseTimeout(at: pendingProbe.at) && replacement == nil ? .redial : .wait
         }
         return now >= nextProbe ? .probe(connection) : .wait
@@ -267,6 +267,9 @@ struct PeerLink: Sendable {
         }
         roundTrip = roundTrip == .zero || time < roundTrip ? time : roundTrip + (time - roundTrip) / 8
     }
+
+    /// A new connection does not help if the path is merely long.
+    private var probeTimeout: Nanoseconds { max(timeouts.probeTimeout, roundTrip * 4) }
 
     private func probeInterval(now: MonotonicTime) -> Nanoseconds {
         now < lossyUntil ? timeouts.lossyProbeInterval : timeouts.probeInterval
@@ -332,7 +335,7 @@ struct PeerLink: Sendable {
         guard let pendingProbe else { return min(attemptDeadline, nextProbe) }
         let timeout =
             replacement == nil
-            ? min(responseTimeout(at: pendingProbe.at), timeouts.probeTimeout) : timeouts.probeTimeout
+            ? min(responseTimeout(at: pendingProbe.at), probeTimeout) : probeTimeout
         return min(attemptDeadline, max(pendingProbe.at, lastReceiptAt) + timeout)
     }
 }

@@ -100,7 +100,7 @@ extension Peers {
     /// Warns the operator once if the round trip to another node is too long for the election timeout.
     private mutating func warnIfDistant(_ index: Int, _ output: inout TurnOutput) {
         let (roundTrip, timeout) = (self[index].roundTrip, electionTimeout)
-        guard roundTrip * 2 > timeout, !self[index].isDistanceLogged else { return }
+        guard roundTrip > timeout * 9 / 10, !self[index].isDistanceLogged else { return }
         self[index].isDistanceLogged = true
         output.hit(.distanceWarned)
         output.log(

@@ -27,6 +27,10 @@ struct OutgoingSnapshot: Sendable {
     var isConnected = true
     private var sentAt = MonotonicTime.zero
     private var sentBytes = 0
+    /// How many copies of the current piece are unanswered.
+    private var unansweredCopies = 0
+    /// How many responses to copies of the previous piece may still arrive.
+    private var staleResponses = 0
     /// When the peer last confirmed more than before, or when the transfer began.
     private var progressedAt: MonotonicTime
 
@@ -59,6 +63,7 @@ struct OutgoingSnapshot: Sendable {
     mutating func pause(until time: MonotonicTime) {
         stage = .waiting
         nextSend = time
+        (unansweredCopies, staleResponses) = (0, 0)
     }
 
     /// Records that the piece at the offset is being read.
@@ -67,11 +72,13 @@ struct OutgoingSnapshot: Sendable {
         nextSend = .never
     }
 
-    /// Records that a piece was sent. Without a response it is sent again.
+    /// Records that a piece was sent. Without a response it is sent again, ever later: the copies may be what
+    /// slows the link.
     mutating func recordSentPiece(_ count: Int, now: MonotonicTime, resendAfter timeout: Nanoseconds) {
         stage = .waiting
         (sentAt, sentBytes) = (now, count)
-        nextSend = now + timeout
+        nextSend = now + timeout * (1 << Int64(min(unansweredCopies, 3)))
+        unansweredCopies += 1
     }
 
     /// Records how many bytes the peer has.
@@ -79,7 +86,12 @@ struct OutgoingSnapshot: Sendable {
     mutating func recordProgress(
         _ next: Int, now: MonotonicTime, bytesPerSecond: Int, pause: Nanoseconds
     ) -> Bool {
+        if next == offset, staleResponses > 0 {
+            staleResponses -= 1
+            return false
+        }
         guard next <= id.byteCount, stage != .reading else { return false }
+        (staleResponses, unansweredCopies) = (max(unansweredCopies - 1, 0), 0)
         let hasProgressed = next > offset
         if hasProgressed { progressedAt = now }
         if next == offset, sentBytes > 0 {

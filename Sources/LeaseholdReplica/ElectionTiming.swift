@@ -3,7 +3,7 @@ package import LeaseholdBase
 /// How often a leader sends heartbeats, and how long followers wait for them.
 ///
 /// The nodes of a cluster may use different values, so an operator can change them node by node. The default suits
-/// round trips of up to 250 ms. For slower networks, use an election timeout of six round trips. That leaves time for a
+/// round trips of up to 400 ms. For slower networks, use an election timeout of six round trips. That leaves time for a
 /// pre-vote, a vote, slow disks and a lost packet.
 ///
 /// With different values:

@@ -27,7 +27,7 @@ extension Subcommand {
             .value("backup-dir", "DIR", "save backups to this directory on a schedule (default: no backups)"),
             .value("backup-every", "TIME", "the time between backups: 1s to 30d (default 6h)"),
             .value("backup-keep", "N", "how many of its backups the node keeps (default 12)"),
-            .value("election-timeout", "TIME", "500ms to 30s; six round trips, if these exceed 250 ms (default 500ms)"),
+            .value("election-timeout", "TIME", "500ms to 30s; six round trips, if these exceed 400 ms (default 500ms)"),
             .value("heartbeat", "TIME", "the leader's heartbeat interval: 10ms to 100ms (default 50ms)"),
             .value("max-clients", "N", "client connections (default: what memory and open files allow)"),
             .value("max-clients-per-identity", "N", "client connections of one identity (default: three quarters)"),
@@ -64,7 +64,7 @@ extension Subcommand {
 
             The node also serves HTTP clients such as curl, and probes at /livez and /readyz.
 
-            The default timing suits round trips of up to 250 ms between nodes. For 500 ms, start every node with
+            The default timing suits round trips of up to 400 ms between nodes. For 500 ms, start every node with
             --election-timeout 3s, one node at a time: nodes with different timing work together. A dead leader is then
             replaced more slowly, and the shortest TTL that the cluster accepts grows to the election timeout.
 

@@ -1,4 +1,4 @@
-"""Compares Leasehold with other lock services: installs them, starts them on loopback, and loads them in turns."""
+"""Compares Leasehold with other lock services: installs them, starts them on loopback, and measures delays and throughput."""
 
 import argparse
 import contextlib
@@ -13,26 +13,57 @@ import subprocess
 import sys
 import time
 
+import clusters
 import report
+import scenario_report
+import scenarios
 import systems
 from harness import libraries, ports, processes
 from harness.paths import BUILD, TOP
+from scenarios import FOLDER, SCENARIOS
 
-FOLDER = BUILD / "compare"
+TOOL = TOP / "Tools/benchmarks/compare"
+PARTS = [*SCENARIOS, "throughput"]
 WORKLOADS = ("acquire", "cycle")
 
 
 def parse_arguments():
     parser = argparse.ArgumentParser(prog="Tools/benchmarks/compare/run", description=__doc__)
-    parser.add_argument("--leasehold", metavar="PROGRAM", help="the program to measure (default: build it)")
+    parser.add_argument(
+        "parts",
+        nargs="*",
+        default=PARTS,
+        metavar="PART",
+        help=f"{', '.join(PARTS)} (default: all); `scenarios` is all but the last",
+    )
+    parser.add_argument(
+        "--systems", default=",".join(systems.OTHERS), metavar="A,B", help="beside Leasehold, or `none` (default %(default)s)"
+    )
+    parser.add_argument(
+        "--leasehold", default=os.environ.get("LEASEHOLD"), metavar="PROGRAM", help="default: $LEASEHOLD, or build it"
+    )
     parser.add_argument("--before", metavar="PROGRAM", help="also measure this earlier build; not for the manual")
     parser.add_argument("--rounds", type=int, default=3, metavar="N", help="turns of each system (default 3)")
     parser.add_argument("--seconds", type=float, default=1.5, metavar="N", help="duration of a measurement (default 1.5)")
-    parser.add_argument("--clients", type=int, default=64, metavar="N", help="connections, at most 90 (default 64)")
-    parser.add_argument("--write", action="store_true", help="put the table and the chart into the manual")
+    parser.add_argument("--clients", type=int, default=64, metavar="N", help="for throughput, at most 90 (default 64)")
+    parser.add_argument("--slow-seconds", type=float, default=30, metavar="N", help="duration of slow-disks (default 30)")
+    parser.add_argument("--leases", type=int, default=1_000_000, metavar="N", help="for catch-up (default 1000000)")
+    parser.add_argument("--write", action="store_true", help="put the tables and the charts into the manual")
     arguments = parser.parse_args()
-    if arguments.rounds < 1 or arguments.seconds <= 0 or not 1 <= arguments.clients <= 90:
-        parser.error("--rounds, --seconds or --clients is out of range")
+    if (
+        min(arguments.rounds, arguments.seconds, arguments.slow_seconds, arguments.leases) <= 0
+        or not 1 <= arguments.clients <= 90
+    ):
+        parser.error("numbers must be positive, and --clients at most 90")
+    arguments.systems = set(arguments.systems.lower().split(",")) - {"none", "leasehold"}
+    if unknown := (set(arguments.parts) - {*PARTS, "scenarios"}) | (arguments.systems - set(systems.OTHERS)):
+        parser.error(f"unknown part or system: {', '.join(sorted(unknown))}; --help lists them")
+    arguments.scenarios = [name for name in SCENARIOS if {name, "scenarios"} & set(arguments.parts)]
+    is_partial = 0 < len(arguments.scenarios) < len(SCENARIOS) or arguments.systems != set(systems.OTHERS)
+    if arguments.write and (is_partial or arguments.before):
+        parser.error("--write replaces whole tables; omit --systems, --before and single scenarios")
+    if "throughput" not in arguments.parts:
+        arguments.systems &= {"etcd", "zookeeper"}
     return arguments
 
 
@@ -41,9 +72,11 @@ def build_leasehold():
     return BUILD / "release/leasehold"
 
 
-def build_load():
+def build_clients():
     command = ["go", "build", "-buildvcs=false", "-o", FOLDER / "load"]
-    subprocess.run(command, cwd=TOP / "Tools/benchmarks/compare/load", env=libraries.tool_environment(), check=True)
+    subprocess.run(command, cwd=TOOL / "load", env=libraries.tool_environment(), check=True)
+    subprocess.run([TOOL / "probe-go", "build", "-o", FOLDER / "probe"], check=True)
+    subprocess.run(["clang", "-O", "-o", FOLDER / "floor", TOOL / "floor.c"], check=True)
 
 
 def processor_seconds(pids):
@@ -105,28 +138,63 @@ def describe_machine():
     return f"{len(os.sched_getaffinity(0))} cores ({model[1] if model else os.uname().machine}) and {file_system}"
 
 
+@contextlib.contextmanager
+def running_part(name):
+    """Provides an empty folder, and ends all processes afterwards. After a failure, the folder remains."""
+    print(f"== {name}", file=sys.stderr)
+    data, began = FOLDER / "data", time.monotonic()
+    shutil.rmtree(data, ignore_errors=True)
+    data.mkdir()
+    with ports.reserved_range(), contextlib.ExitStack() as cleanup:
+        cleanup.callback(processes.end_all)
+        yield data, cleanup
+    shutil.rmtree(data)
+    print(f"{name} took {time.monotonic() - began:.0f} s", file=sys.stderr)
+
+
+def run_scenario(scenario, data, arguments, results):
+    has_slow_disks = scenario in scenarios.WITH_SLOW_DISKS
+    programs = {"Leasehold": arguments.leasehold, "Before": arguments.before}
+    running = [clusters.Leasehold(data / name, name, program, has_slow_disks) for name, program in programs.items() if program]
+    others = [clusters.Etcd] if scenario is scenarios.catch_up else [clusters.Etcd, clusters.ZooKeeper]
+    running += [other(data / other.name, has_slow_disks) for other in others if other.library in arguments.systems]
+    for cluster in running:
+        cluster.roles()
+        results["versions"][cluster.name] = cluster.version
+    for name, figures in scenario(running, arguments):
+        print(f"{name}: {', '.join(f'{key} {value:.3g}' for key, value in figures.items())}", file=sys.stderr)
+        for key, value in figures.items():
+            results["figures"].setdefault(key, {}).setdefault(name, []).append(value)
+
+
+def publish(reporter, name, results, arguments):
+    (FOLDER / "results.json").write_text(json.dumps(results, indent=2) + "\n")
+    (FOLDER / f"{name}.svg").write_text(reporter.chart(results))
+    print(f"\n{reporter.summary(results)}\n", flush=True)
+    print(f"All rounds are in {FOLDER}/results.json, and the chart is in {name}.svg.", file=sys.stderr)
+    if arguments.write:
+        reporter.write_to_manual(results)
+
+
 def main():
     arguments = parse_arguments()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    data = FOLDER / "data"
-    shutil.rmtree(data, ignore_errors=True)
-    data.mkdir(parents=True)
-    results = {"date": str(datetime.date.today()), "machine": describe_machine()}
-    results |= {"clients": arguments.clients, "rounds": arguments.rounds, "seconds": arguments.seconds}
-    leasehold = arguments.leasehold or build_leasehold()
-    systems.install()
-    build_load()
-    with ports.reserved_range(), contextlib.ExitStack() as cleanup:
-        cleanup.callback(processes.end_all)
-        results["rows"] = measure_in_turns(systems.start_all(data, leasehold, arguments.before, cleanup), arguments)
-    shutil.rmtree(data)
-
-    (FOLDER / "results.json").write_text(json.dumps(results, indent=2) + "\n")
-    (FOLDER / "chart.svg").write_text(report.chart(results))
-    print(report.summary(results))
-    print(f"\nAll rounds are in {FOLDER}/results.json, and the chart is in chart.svg.", file=sys.stderr)
-    if arguments.write:
-        report.write_to_manual(results)
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    results = {"date": str(datetime.date.today()), "machine": describe_machine(), "versions": {}, "figures": {}}
+    results |= {name: getattr(arguments, name) for name in ("clients", "rounds", "seconds", "slow_seconds", "leases")}
+    arguments.leasehold = arguments.leasehold or build_leasehold()
+    systems.install(arguments.systems)
+    build_clients()
+    for name in arguments.scenarios:
+        with running_part(name) as (data, _):
+            run_scenario(SCENARIOS[name], data, arguments, results)
+    if arguments.scenarios:
+        publish(scenario_report, "scenarios", results, arguments)
+    if "throughput" in arguments.parts:
+        with running_part("throughput") as (data, cleanup):
+            running = systems.start_all(data, arguments.leasehold, arguments.before, arguments.systems, cleanup)
+            results["rows"] = measure_in_turns(running, arguments)
+        publish(report, "throughput", results, arguments)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""Turns the results into a table and a chart. Each figure is the median of the rounds."""
+"""Turns the rates into a table and a chart. Each figure is the median of the rounds."""
 
 import statistics
 import textwrap
@@ -15,17 +15,31 @@ HEADINGS = {
 }
 WORKLOADS = {"acquire": "Acquire", "cycle": "Acquire and release"}
 
-PAGE, CHART = TOP / "Tools/manual/reference/comparison.md", TOP / "Tools/manual/diagrams/comparison.svg"
-BEGIN, END = "<!-- Tools/benchmarks/compare/run --write replaces the text from here. -->", "<!-- To here. -->"
+PAGE, DIAGRAMS = TOP / "Tools/manual/reference/comparison.md", TOP / "Tools/manual/diagrams"
+BEGIN, END = "<!-- Tools/benchmarks/compare/run --write replaces the {} from here. -->", "<!-- To here. -->"
 
 
-def median(row, workload, key="per_second"):
+def median(row, workload, key):
     return statistics.median(result[key] for result in row[workload])
 
 
-def ratio(row, other, workload):
+def ratios(row, other, workload):
     """Divides the rates of the same round, which has had the same conditions."""
-    return statistics.median(a["per_second"] / b["per_second"] for a, b in zip(row[workload], other[workload]))
+    return [a["per_second"] / b["per_second"] for a, b in zip(row[workload], other[workload])]
+
+
+def ratio(row, other, workload):
+    return statistics.median(ratios(row, other, workload))
+
+
+def rates(row, workload):
+    return [result["per_second"] for result in row[workload]]
+
+
+def format_range(values, show):
+    """Returns the range in brackets, or nothing if all rounds are printed alike."""
+    low, high = show(min(values)), show(max(values))
+    return f" ({low} to {high})" if low != high else ""
 
 
 def format_rate(rate):
@@ -42,7 +56,8 @@ def table(rows):
     for row in rows:
         cells = [row["name"]]
         for workload in WORKLOADS:
-            cells += [format_rate(median(row, workload)), format_ratio(ratio(rows[0], row, workload))]
+            for values, show in (rates(row, workload), format_rate), (ratios(rows[0], row, workload), format_ratio):
+                cells.append(show(statistics.median(values)) + format_range(values, show))
             cells += [f"{median(row, workload, key):,.0f}" for key in ("server_us", "load_us")]
         lines.append(f"| {' | '.join(cells)} |")
     return "\n".join(lines)
@@ -68,7 +83,7 @@ def summary(results):
     versions = {row["name"].partition(" (")[0]: row["version"] for row in rows if row["kind"] != BEFORE}
     conditions = (
         f"Measured on {results['date']} with {results['clients']} clients, on a machine with {results['machine']}. "
-        f"Each figure is the median of {results['rounds']} rounds of {results['seconds']:g} s. "
+        f"Each figure is the median of {results['rounds']} rounds of {results['seconds']:g} s, followed by their range. "
         f"The versions were {', '.join(f'{name} {version}' for name, version in versions.items())}."
     )
     legend = (
@@ -89,7 +104,7 @@ STYLE = """\
     text.note { font-size: 13px; fill: var(--line) }
     rect { fill: var(--other) }
     rect.paper { fill: var(--paper) }
-    rect.leasehold { fill: var(--own) }
+    rect.leasehold, rect.best { fill: var(--own) }
     path { stroke: var(--ink) }"""
 WIDTH, MARGIN, LINE, BAR_WIDTH = 780, 16, 24, 205
 PANELS = {"acquire": 220, "cycle": 500}
@@ -108,29 +123,43 @@ def chart(results):
         y += LINE
         parts.append(f'<text x="{MARGIN}" y="{y}">{row["name"]}</text>')
         for workload, x in PANELS.items():
-            rate, ends = median(row, workload), [x + result["per_second"] * scale for result in row[workload]]
-            parts.append(f'<rect x="{x}" y="{y - 13}" width="{rate * scale:.1f}" height="16" class="{row["kind"]}"/>')
-            parts.append(f'<path d="M{min(ends):.1f} {y - 5}H{max(ends):.1f}"/>')
-            parts.append(f'<text x="{max(ends) + 6:.1f}" y="{y}">{format_rate(rate)}</text>')
-    y += LINE + 8
+            parts += bar(x, y, rates(row, workload), scale, format_rate, row["kind"])
     note = (
         f"Operations per second with {results['clients']} clients. A bar is the median of the rounds, and a line is their range."
     )
-    parts.append(f'<text x="{MARGIN}" y="{y}" class="note">{note}</text>')
+    return image("Rates of Leasehold and other lock services", parts, y, note)
+
+
+def bar(x, y, values, scale, show, style):
+    """Returns a bar for the median, a line for the range, and the figure."""
+    middle, low, high = statistics.median(values), x + min(values) * scale, x + max(values) * scale
+    return [
+        f'<rect x="{x}" y="{y - 13}" width="{max(middle * scale, 2):.1f}" height="16" class="{style}"/>',
+        f'<path d="M{low:.1f} {y - 5}H{high:.1f}"/>',
+        f'<text x="{high + 6:.1f}" y="{y}">{show(middle)}</text>',
+    ]
+
+
+def image(title, parts, y, note):
+    """Returns an SVG image of parts that end at `y`, with a note below them."""
+    y += LINE + 8
+    parts = [*parts, f'<text x="{MARGIN}" y="{y}" class="note">{note}</text>']
     height = y + MARGIN
     head = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" width="{WIDTH}" height="{height}" role="img">',
-        "<title>Rates of Leasehold and other lock services</title>",
+        f"<title>{title}</title>",
         f"<style>\n{STYLE}\n  </style>",
         f'<rect width="{WIDTH}" height="{height}" rx="6" class="paper"/>',
     ]
     return "\n  ".join(head + parts) + "\n</svg>\n"
 
 
+def replace_section(section, file_name, svg, text):
+    before, rest = PAGE.read_text().split(BEGIN.format(section))
+    link = f"![Bars with the figures in the table below](../diagrams/{file_name})"
+    (DIAGRAMS / file_name).write_text(svg)
+    PAGE.write_text("\n\n".join([before + BEGIN.format(section), link, text, rest[rest.index(END) :]]))
+
+
 def write_to_manual(results):
-    results = results | {"rows": [row for row in results["rows"] if row["kind"] != BEFORE]}
-    page = PAGE.read_text()
-    image = f"![Bars with the rates in the table below](../diagrams/{CHART.name})"
-    parts = [page[: page.index(BEGIN)] + BEGIN, "## Results", image, summary(results), page[page.index(END) :]]
-    CHART.write_text(chart(results))
-    PAGE.write_text("\n\n".join(parts))
+    replace_section("throughput", "comparison.svg", chart(results), summary(results))

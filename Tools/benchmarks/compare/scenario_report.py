@@ -34,10 +34,13 @@ ROWS = {
         ("frozen_surviving", "Gap at the surviving nodes", format_time),
         ("frozen_worst", "Gap of the worst client", format_time),
     ],
-    "Time until the next holder starts": [
-        ("hand_over", "Release, with syncs of 5 ms", format_time),
-        ("holder_library", "Killed holder: library", format_time),
-        ("holder_command", "Killed holder: command line", format_time),
+    "From a release to the next holder, with syncs of 5 ms": [
+        ("hand_over", "Each holds for 50 ms", format_time),
+        ("hand_over_busy", "Each releases at once", format_time),
+    ],
+    "From a holder's kill to the next holder": [
+        ("holder_library", "Library", format_time),
+        ("holder_command", "Command line", format_time),
     ],
     "All syncs take 600 ms, for {slow_seconds:g} s": [
         ("slow_lost", "Leases lost, of ten", format_count),

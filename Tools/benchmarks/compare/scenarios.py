@@ -150,8 +150,9 @@ def killed_holder(clusters, options):
 def hand_over(clusters, options):
     warm_up(clusters, options)
     for cluster in in_turns(clusters, options):
-        with cluster.disks.delayed(NODES, 0.005), start_load(cluster, mode="queue", count=6) as probe:
-            yield cluster.name, {"hand_over": probe.measure(options.seconds)["median"]}
+        for key, flags in ("hand_over", {"count": 3, "hold": "50ms"}), ("hand_over_busy", {"count": 6}):
+            with cluster.disks.delayed(NODES, 0.005), start_load(cluster, mode="queue", **flags) as probe:
+                yield cluster.name, {key: probe.measure(max(options.seconds, 0.5))["median"]}
 
 
 def slow_disks(clusters, options):

@@ -32,6 +32,7 @@ var (
 	name      = flag.String("name", newName(), "the lock to hold or to queue for")
 	ttl       = flag.Duration("ttl", 15*time.Second, "the TTL of a lease or session")
 	pause     = flag.Duration("pause", 0, "the mean time between a release and the next acquire")
+	holdTime  = flag.Duration("hold", 0, "the time between a grant and its release")
 	deadline  = flag.Duration("deadline", time.Hour, "the timeout of an acquire with its release in etcd")
 	maxGap    = flag.Duration("max-gap", time.Minute, "how long a report waits for a client that makes no progress")
 
@@ -85,13 +86,14 @@ func (r *recorder) runCycle(client int, withLock locker) {
 		if *mode == "queue" {
 			lock, since = *name, &r.releasedAt
 		}
-		recordGrant := func() {
+		work := func() {
 			if isMeasured {
-				r.latencies = append(r.latencies, time.Since(*since).Seconds())
+				r.update(func() { r.latencies = append(r.latencies, time.Since(*since).Seconds()) })
 			}
-			r.releasedAt = time.Now()
+			time.Sleep(*holdTime)
+			r.update(func() { r.releasedAt = time.Now() })
 		}
-		if withLock(lock, func() { r.update(recordGrant) }) == nil {
+		if withLock(lock, work) == nil {
 			break
 		}
 		r.update(func() { r.Failures++ })

@@ -20,6 +20,7 @@ extension PlantedBug {
         case .partialSnapshotKept: Self.interruptedSnapshot(plan)
         case .removalWithoutMajority: Self.listOfDeadNodes(plan)
         case .fullLeaderRefuses: Self.fullDiskOfLeader(plan)
+        case .waiterExtendedByRetry: Self.lostAnswersOfWaiters(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
             .watchDeniedByOldRules:
@@ -261,6 +262,17 @@ extension PlantedBug {
             fault(
                 plan, .delay, at: 1_000, lasts: 58_000, strength: 400, .processIndices(Array(3..<3 + plan.clients)),
                 from: [0, 1, 2]))
+        return plan
+    }
+
+    /// Few clients queue for one lease, and often repeat their acquires. Some then hold it until it expires.
+    private static func lostAnswersOfWaiters(_ plan: Plan) -> Plan {
+        var plan = plain(plan, nodes: 3)
+        (plan.clients, plan.work.names, plan.work.contention) = (2, 1, ContentionPlan())
+        plan.work.contention?.waits = 50
+        (plan.work.ttlAtLeast, plan.work.restAtMost, plan.faultDuration) = (3_000, 2_000, 240_000)
+        plan.faults.append(
+            fault(plan, .loss, at: 1_000, lasts: 239_000, strength: 2_000, .processIndices([3, 4]), from: [0, 1, 2]))
         return plan
     }
 

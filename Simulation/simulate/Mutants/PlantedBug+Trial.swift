@@ -352,7 +352,7 @@ extension PlantedBug {
             Trial([11], "swarm", seeds: 300, "a waiter counts the validity of its lease from the notice of the grant")
         case .waiterExtendedByRetry:
             Trial(
-                [11], "swarm", seeds: 3000,
+                [11], "swarm", seeds: 500,
                 "a waiter counts the validity from a repeated acquire, which extends nothing")
         case .noticeWithoutRecord: Trial([35], "swarm", seeds: 300, "the notice of a grant lacks the record")
         case .validityIgnoresSuspension:

@@ -43,6 +43,8 @@ struct JSONInterfaceTests {
         scene.call("POST release", reference(holder))
         let (grant, milliseconds) = scene.finish(renewal)
         #expect(grant.status == 200 && milliseconds < 200 && grant.json["record"]?["bytes"]?.integerValue == 1)
+        // No second renewal has extended the claim, so it is valid for a TTL from the request (trap 67).
+        #expect((2_800...3_000).contains(grant.json["valid_ms_from_request"]?.integerValue ?? 0))
     }
 
     @Test func onlyTheCallerKeepsAWaitingClaimAlive() {

@@ -21,6 +21,18 @@ struct SlowdownTests {
         #expect(world.violations.map(\.property) == failed)
     }
 
+    @Test func slowTransferOfLeadershipHappensOnce() {
+        var plan = Plan(seed: 7)
+        (plan.clients, plan.members) = (1, [MemberChange(at: 8_000, client: 0, kind: .transfer, node: -1)])
+        let world = World(plan)
+        world.startAll()
+        world.addClient()
+        world.run(for: .seconds(4))
+        world.setSlowdown(SlowdownPlan(syncTime: 600))
+        world.run(for: .seconds(16))
+        #expect(world.checks.electionCount == 2 && world.violations == [])
+    }
+
     @Test(arguments: [0, 600]) func lostDiskIsRepairedWhileLeadersRestart(sync: Int) {
         let world = world()
         #expect(world.run(for: .seconds(30)) { world.hasVoters([0, 1, 2]) && world.checks.areFoundersInitialized })

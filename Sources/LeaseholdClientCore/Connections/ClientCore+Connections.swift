@@ -198,8 +198,7 @@ extension ClientCore {
     private mutating func resendRequests(sentTo endpoint: Int) {
         for index in requests.indices where requests[index].attempts.last?.endpoint == endpoint {
             guard requests[index].phase == .inFlight || requests[index].phase == .awaitingNotice,
-                // A second transfer of leadership would depose the new leader.
-                requests[index].pinnedEndpoint < 0, requests[index].kind != .transferLeadership
+                requests[index].pinnedEndpoint < 0
             else { continue }
             context.marks.hit(.resentToNewLeader)
             retryAtNextLeader(index)

@@ -58,7 +58,7 @@ extension ClientCore {
 
     /// Transfers the leadership to a voter, or to the one with the newest log.
     ///
-    /// The request is retried until its timeout. Without a target, a lost answer may cause one more transfer.
+    /// The request is retried until its timeout. Without a target, it succeeds once another node leads.
     package mutating func transferLeadership(
         to target: NodeID?, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {

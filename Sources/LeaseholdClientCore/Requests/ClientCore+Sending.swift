@@ -39,6 +39,9 @@ extension ClientCore {
         {
             context.marks.hit(.sentWithoutLeader)
         }
+        if kind == .transferLeadership, requests[index].areAttemptsResolved {
+            TransferRequest.setSource(connections.reportedNode, in: &requests[index].body)
+        }
         if kind == .keepAlive {
             guard leases.encodeRenewal(&requests[index], principal: principal, now: context.now) else {
                 requests.remove(index)

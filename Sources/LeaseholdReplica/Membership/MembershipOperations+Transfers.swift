@@ -13,8 +13,8 @@ extension MembershipOperations {
         _ request: TransferRequest, _ requester: Requester, _ raft: borrowing RaftNode,
         now: MonotonicTime
     ) -> OperationResult? {
-        if request.target == raft.id { return .transferred }
         let (voters, own) = (raft.membership.voters, raft.id)
+        if request.target == own || request.target == nil && request.source ?? own != own { return .transferred }
         guard request.target.map(voters.contains) ?? (voters != [own]) else {
             let message = request.target.map { "node \($0) is no voter of this cluster" } ?? "there is no other voter"
             return .refused(Refusal(.memberUnknown, message: message))

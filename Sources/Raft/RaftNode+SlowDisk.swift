@@ -1,4 +1,4 @@
-import LeaseholdBase
+package import LeaseholdBase
 
 /// A leader commits with its followers while its own disk lags. It gives way only if that disk hangs (trap 26), or if
 /// too much waits for it, and only to a follower that is ahead. If all disks are slow, no other leader would do better.
@@ -11,6 +11,10 @@ extension RaftNode {
         guard let oldest = persistQueue.oldestIssuedAt else { return false }
         return now - oldest >= configuration.electionTimeout / 2
     }
+
+    /// When the oldest request to the disk was made, if the others have committed entries that this disk lacks. A majority
+    /// is never behind in this way, however slow all disks are.
+    package var diskBehindQuorumSince: MonotonicTime? { commitIndex > durableIndex ? persistQueue.oldestIssuedAt : nil }
 
     /// The size of the entries that are committed, and not yet on this node's disk.
     package var unsyncedCommittedBytes: Int {

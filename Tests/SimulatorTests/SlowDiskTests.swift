@@ -55,6 +55,15 @@ struct SlowDiskTests {
         #expect(world.checks.electionCount == elections + (isLeaderKilled ? 1 : 0) && world.violations == [])
     }
 
+    @Test func followerWithAHungDiskIsNotReady() {
+        let (world, follower) = world(32)
+        follower.disk.faults.hungUntil = world.now + 5_000_000_000
+        world.addClient()
+        world.run(for: .seconds(4))
+        #expect(!follower.isReady(at: world.now) && world.logLines.contains { $0.contains("disk_slow") })
+        #expect(world.run(for: .seconds(3)) { follower.isReady(at: world.now) })
+    }
+
     @Test func killedProcessLeavesAPartialCall() {
         var disk = SimulatedDisk(choices: SeededChoices(seed: 9))
         _ = disk.perform(DiskEffect(number: DiskEffectNumber(1), operation: .create(FileID(1), name: "a")), bytes: [])

@@ -44,10 +44,12 @@ extension Replica {
 
     /// Logs changes of the disk's state, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
-        if raft.isYieldingForDisk, health.diskSpace.stallLog.allow(now: now.monotonic) {
+        if raft.isYieldingForDisk || now.monotonic >= diskKeepsUpUntil,
+            health.diskSpace.stallLog.allow(now: now.monotonic)
+        {
             log(
                 .warning, "disk_slow",
-                "this leader's disk hangs, or is far behind those of its followers, so it lets another node lead")
+                "this node's disk hangs, or is far behind the others; it cannot lead, or stand in for another voter")
         }
         let isLow = journal.isDiskLow
         if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }

@@ -9,7 +9,14 @@ extension Replica {
     /// Another thread can compare it with the clock. It then needs no further turn to see that the node is no longer
     /// ready.
     package var readyUntil: MonotonicTime {
-        stopState == .running && isVoter ? health.readiness.readyUntil(applied: appliedIndex) : .zero
+        stopState == .running && isVoter
+            ? min(health.readiness.readyUntil(applied: appliedIndex), diskKeepsUpUntil) : .zero
+    }
+
+    /// A follower applies entries that are not on its disk yet. Only its disk lets it stand in for another voter.
+    var diskKeepsUpUntil: MonotonicTime {
+        guard !raft.isLeader, let since = raft.diskBehindQuorumSince else { return .never }
+        return since + NodeReadiness.timeout
     }
 
     /// Whether the node is ready, and if not, why.

@@ -9,7 +9,7 @@ package enum NodeReadiness: UInt8, Hashable, Sendable {
     case notVoter = 2
     /// The last round trip is too old.
     case noRoundTrip = 3
-    /// The node reaches the leader, but has not applied what the leader had applied ``timeout`` ago.
+    /// The node reaches the leader, but has not applied or synced what the leader had applied ``timeout`` ago.
     case catchingUp = 4
     /// The node was asked to stop.
     case stopping = 5

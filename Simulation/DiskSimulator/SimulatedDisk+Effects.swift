@@ -6,8 +6,10 @@ extension SimulatedDisk {
     /// Duration in nanoseconds of true time of an effect that starts now, with the current faults.
     package mutating func duration(of effect: DiskEffect, at now: UInt64) -> UInt64 {
         let until = blockedUntil(effect)
-        return (until > now ? until - now : 0)
-            + randomDuration(waitsForMedium(effect) ? faults.syncTime : faults.writeTime)
+        var time = waitsForMedium(effect) ? faults.syncTime : faults.writeTime
+        // Some reads miss the page cache, so that effects of other queues overtake them.
+        if case .read = effect.operation, draw(.diskTime, below: 16) == 0 { time = .zero...(.milliseconds(20)) }
+        return (until > now ? until - now : 0) + randomDuration(time)
     }
 
     /// True time before which a started effect cannot complete.

@@ -43,6 +43,9 @@ package struct CoverageException: Hashable, Sendable {
             ],
             "a disk must stall at one of a few moments")
         + rare(5_000, ["raft.electionResumedByLateVote"], "a vote must outlast its election, but not its term")
+        + rare(
+            50_000, ["journal.snapshotReplacedDuringRead", "replica.snapshotReplacedWhileSent"],
+            "a snapshot must be installed during one read of the previous one")
         + rare(5_000, ["journal.readContinued"], "the entries to read must follow more data than one read returns")
         + rare(5_000, ["client.budgetEmpty"], "more attempts must fail than a client has in reserve")
         + rare(

@@ -20,7 +20,7 @@ struct QuorumCheckTests {
                 at: now, heartbeatInterval: .milliseconds(50), electionTimeout: .milliseconds(500))
             if isRound { inFlight.append((leadership.round, time)) }
             while let first = inFlight.first, first.sentAt + roundTrip <= time {
-                leadership.recordConfirmedRound(first.round)
+                _ = leadership.recordConfirmedRound(first.round)
                 inFlight.removeFirst()
             }
             longest = max(longest, (now - leadership.confirmedAt).milliseconds)

@@ -41,6 +41,7 @@ extension RaftNode {
         let isSkipped = canCampaign && skipElectionForClock()
         guard canCampaign, !isSkipped else {
             marks.hit(isSkipped ? .electionSkippedForClock : .campaignNotAllowed)
+            if isSkipped { expiredElection = nil }
             // Forgets only the unresponsive leader. A vote that is being written to disk still counts.
             role.followerState?.leader = nil
             if role.followerState == nil { role = .follower(FollowerState()) }

@@ -210,9 +210,9 @@ extension RaftNode {
         role.leaderState?.logClock.logTime
     }
     /// The time up to which this leader knows that no other leader was elected, because a quorum has acknowledged a
-    /// heartbeat sent then. Nil on any other node.
+    /// heartbeat sent then. Nil on any other node, and before the first commit: the votes may be arbitrarily old.
     public func leadershipConfirmedAt(now: TimeReading) -> MonotonicTime? {
-        guard let confirmedAt = role.leaderState?.confirmedAt else { return nil }
+        guard let confirmedAt = role.leaderState?.confirmedAt, hasCommittedInTerm else { return nil }
         return Quorum.isSoleVoter(id, in: membership) ? now.monotonic : confirmedAt
     }
     /// Whether a leadership transfer is in progress.

@@ -77,6 +77,7 @@ struct SlowClusterScripts {
         #expect(node.raft.currentRole == .preCandidate && node.raft.responseTimeout == usual)
         node.receive(.voteResponse(granted: true), term: 2, from: 2)
         #expect(node.raft.isLeader && node.raft.responseTimeout == .seconds(2))
+        #expect(node.raft.leadershipConfirmedAt(now: node.now) == nil, "the voter may be in a later term by now")
         node.tick(after: 12_000)
         #expect(node.raft.responseTimeout == usual)
     }

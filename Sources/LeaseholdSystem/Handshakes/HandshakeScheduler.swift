@@ -153,7 +153,7 @@ package struct HandshakeScheduler: Sendable {
     private var waiting: [HandshakeSource: HandshakeQueue<Ticket>] = [:]
     private var refilledAt: MonotonicTime
     private var nextDecay: MonotonicTime
-    /// The source with the most usage that had to wait for the budget, since the owner last cleared this.
+    /// The source with the most usage that had to wait for the budget or went last, since the owner last cleared this.
     var heldBack: HandshakeSource?
 
     /// - Parameter processors: How many processors the process may use, such as 0.5 in a container.
@@ -193,10 +193,9 @@ package struct HandshakeScheduler: Sendable {
         guard let best else { return .idle }
         usesIdleTime = best.rank.class == Self.ordinaryClass && idleTime.isAvailable
         let delay = usesIdleTime ? .zero : delay(forClass: best.rank.class)
-        guard delay == .zero else {
-            heldBack = heaviest.source ?? heldBack
-            return .wait(delay)
-        }
+        // On a busy machine, a flood may never exhaust the budget.
+        if delay > .zero || best.rank.class == Self.heldBackClass { heldBack = heaviest.source ?? heldBack }
+        guard delay == .zero else { return .wait(delay) }
         remove(best.ticket, from: best.source)
         return .run(best.ticket)
     }

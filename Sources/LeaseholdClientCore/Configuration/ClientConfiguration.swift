@@ -39,6 +39,8 @@ package struct ClientConfiguration: Sendable {
     /// Always connects to the leader. Otherwise only a busy client does, and the others stay at any node, which forwards
     /// their requests.
     package var prefersLeader = false
+    /// Whether the first dial goes to the first endpoint, instead of a random one.
+    package var beginsAtFirstEndpoint = false
     /// Keeps a connection to a second node while there are leases. After a failure of its node, the first renewal
     /// then needs no new connection, which takes long with TLS.
     package var keepsSpareConnection = false

@@ -62,7 +62,9 @@ struct ConnectionPool: Sendable {
         endpoints = configuration.endpoints.prefix(ClientLimits.endpoints).map {
             Endpoint(address: $0, isDiscovered: false)
         }
-        if !endpoints.isEmpty { searchCursor = random.integer(in: 0...endpoints.count - 1) }
+        if !endpoints.isEmpty, !configuration.beginsAtFirstEndpoint {
+            searchCursor = random.integer(in: 0...endpoints.count - 1)
+        }
         dialTiming = DialTiming(configuration)
         demand = LeaderDemand(prefersLeader: configuration.prefersLeader, &random)
     }

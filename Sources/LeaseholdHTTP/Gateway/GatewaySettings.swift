@@ -38,6 +38,8 @@ package struct GatewaySettings: Sendable {
         client.requestTimeout = requestTimeout
         client.trustsWatchPositions = false
         client.prefersLeader = true
+        // That is its own node, which announces the successor of a frozen leader.
+        client.beginsAtFirstEndpoint = isInNode
         client.callerTTL = HTTPLimits.survivingTTL
         // One request for each connection, and the probe for the leader.
         client.maxConcurrentRequests = maxConnections + HTTPLimits.refusedConnections + 1

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #ifdef __linux__
@@ -231,7 +232,13 @@ leasehold_monitor *leasehold_monitor_create(void) {
     // The process cannot continue without memory for a lock.
     if (monitor == NULL) abort();
     pthread_mutex_init(&monitor->mutex, NULL);
-    pthread_cond_init(&monitor->condition, NULL);
+    pthread_condattr_t attributes;
+    pthread_condattr_init(&attributes);
+#ifndef __APPLE__
+    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
+#endif
+    pthread_cond_init(&monitor->condition, &attributes);
+    pthread_condattr_destroy(&attributes);
     return monitor;
 }
 
@@ -245,3 +252,16 @@ void leasehold_monitor_lock(leasehold_monitor *monitor) { pthread_mutex_lock(&mo
 void leasehold_monitor_unlock(leasehold_monitor *monitor) { pthread_mutex_unlock(&monitor->mutex); }
 void leasehold_monitor_wait(leasehold_monitor *monitor) { pthread_cond_wait(&monitor->condition, &monitor->mutex); }
 void leasehold_monitor_signal(leasehold_monitor *monitor) { pthread_cond_broadcast(&monitor->condition); }
+
+void leasehold_monitor_wait_for(leasehold_monitor *monitor, int64_t nanoseconds) {
+#ifdef __APPLE__
+    struct timespec duration = {nanoseconds / 1000000000, nanoseconds % 1000000000};
+    pthread_cond_timedwait_relative_np(&monitor->condition, &monitor->mutex, &duration);
+#else
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    int64_t fraction = now.tv_nsec + nanoseconds % 1000000000;
+    struct timespec end = {now.tv_sec + nanoseconds / 1000000000 + fraction / 1000000000, fraction % 1000000000};
+    pthread_cond_timedwait(&monitor->condition, &monitor->mutex, &end);
+#endif
+}

@@ -16,8 +16,8 @@ package struct ServerConfiguration: Sendable {
     package var isUnprotected = false
     /// The file of the audit log. Nil: the node has none.
     package var auditFile: String?
-    /// Reads the current list of a declared node, once a second, on the node's thread. Nil if the list cannot change.
-    package var readNodeList: (@Sendable () -> NodeListWatch.Reading)?
+    /// The file with the list of nodes, which is read once a second. Nil if the list cannot change.
+    package var nodeListFile: (path: String, read: @Sendable () -> NodeListWatch.Reading)?
     /// The limit on client connections, as far as there are file descriptors. Nil: it follows from the memory.
     package var maxClients: Int?
     /// File descriptors that other threads of the process need. Fewer clients can connect then.

@@ -293,5 +293,6 @@ void leasehold_monitor_destroy(leasehold_monitor *monitor);
 void leasehold_monitor_lock(leasehold_monitor *monitor);
 void leasehold_monitor_unlock(leasehold_monitor *monitor);
 void leasehold_monitor_wait(leasehold_monitor *monitor);
+void leasehold_monitor_wait_for(leasehold_monitor *monitor, int64_t nanoseconds);
 // Wakes all waiting threads, not only one.
 void leasehold_monitor_signal(leasehold_monitor *monitor);

@@ -112,7 +112,7 @@ extension Arguments {
     }
 
     /// Reads the list from the configuration file. Nil unless the list comes from there.
-    var nodeListReader: (@Sendable () -> NodeListWatch.Reading)? {
+    var nodeListFile: (path: String, read: @Sendable () -> NodeListWatch.Reading)? {
         func variable(_ flag: Flag) -> String? {
             CurrentProcess.environment(flag.variable).flatMap { $0.isEmpty ? nil : $0 }
         }
@@ -120,7 +120,7 @@ extension Arguments {
         guard let path = text(Flag.config.name) ?? variable(.config), variable(.nodes) == nil,
             !words.contains("--nodes")
         else { return nil }
-        return {
+        let read: @Sendable () -> NodeListWatch.Reading = {
             do throws(CommandError) {
                 guard let text = try ConfiguredFlags.value(of: .nodes, inFile: path, Subcommand.serve.flags) else {
                     return .invalid("\(path) no longer sets nodes")
@@ -128,5 +128,6 @@ extension Arguments {
                 return .list(try NodeName.parseList(text).list)
             } catch { return .invalid(error.message) }
         }
+        return (path, read)
     }
 }

@@ -118,7 +118,7 @@ extension Subcommand {
             replica: replica, directory: try DevClusterLayout.directory(try arguments.required("data")),
             clientEndpoint: client,
             peerEndpoint: peer)
-        configuration.readNodeList = arguments.nodeListReader
+        configuration.nodeListFile = arguments.nodeListFile
         configuration.maxClients = try arguments.integer("max-clients", in: clientCounts)
         configuration.auditFile = arguments.text("audit")
         try setSecurity(of: &configuration, arguments)

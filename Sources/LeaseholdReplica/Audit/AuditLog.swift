@@ -1,5 +1,5 @@
 internal import LeaseStateMachine
-internal import LeaseholdBase
+package import LeaseholdBase
 internal import Raft
 
 /// The audit lines of a node.
@@ -13,22 +13,20 @@ internal import Raft
 /// A snapshot of the state replaces the entries before it. The second line precedes each snapshot, so that a node that
 /// starts with the snapshot knows whether its file lacks anything.
 ///
-/// The lines stay in memory until the driver has written them, so nothing is lost while the file cannot be written. If
+/// The lines stay in memory until the driver takes them, so nothing is lost while the file cannot be written. If
 /// there are too many lines, they are dropped, and a gap is reported.
 struct AuditLog: Sendable {
     /// The most bytes that wait for a file that cannot be written.
     static let maxBytes = 32 << 20
-    /// The most bytes that wait for the end of the turn. One entry can end many leases.
-    static let maxBytesPerTurn = 512 << 20
+    /// The most bytes that wait for a file that works. One entry can end many leases.
+    static let maxBurstBytes = 512 << 20
 
     /// The lines that are not written yet.
     var lines = AuditLineWriter()
-    /// How many bytes of the first of these lines are already in the file.
-    private var writtenBytes = 0
-    /// Whether the driver could not write everything.
-    private var isBehind = false
-    /// The last entry whose lines were written.
-    private var writtenThrough: LogIndex
+    /// Whether the driver cannot write the last batch.
+    var isStalled = false
+    /// The last entry whose lines the driver has taken.
+    private var takenThrough: LogIndex
     /// The last entry whose lines were made.
     private(set) var last: LogIndex
     /// How many lines of that entry were in the file at the start of the node. Nil: all.
@@ -41,7 +39,7 @@ struct AuditLog: Sendable {
     /// Continues a file that ends at a position.
     init(after position: AuditPosition) {
         last = LogIndex(position.index)
-        writtenThrough = last
+        takenThrough = last
         lineCountAtStart = position.lineCount
     }
 
@@ -62,7 +60,7 @@ struct AuditLog: Sendable {
         }
         if header.index == last, let count = lineCountAtStart { removeLines(count, from: start) }
         (last, lineCountAtStart) = (header.index, nil)
-        if lines.bytes.count > (isBehind ? Self.maxBytes : Self.maxBytesPerTurn) { dropLines() }
+        if lines.bytes.count > (isStalled ? Self.maxBytes : Self.maxBurstBytes) { dropLines() }
     }
 
     /// Returns the previous membership and the one in an entry, which becomes the current one.
@@ -102,13 +100,13 @@ struct AuditLog: Sendable {
     /// them.
     mutating func finishRecovery(applied: LogIndex, lastIndex: LogIndex) {
         guard last > lastIndex else { return }
-        (last, lineCountAtStart, writtenThrough) = (applied, nil, applied)
+        (last, lineCountAtStart, takenThrough) = (applied, nil, applied)
     }
 
     /// Writes the lines about refusals that are due.
     mutating func writeRefusals(now: TimeReading) {
         refusals.write(to: &lines, now: now)
-        if lines.bytes.count > (isBehind ? Self.maxBytes : Self.maxBytesPerTurn) { dropLines() }
+        if lines.bytes.count > (isStalled ? Self.maxBytes : Self.maxBurstBytes) { dropLines() }
     }
 
     private mutating func writeGap(from first: LogIndex, to last: LogIndex) {
@@ -117,43 +115,31 @@ struct AuditLog: Sendable {
 
     // MARK: The file
 
-    /// The bytes to append to the file.
-    var unwritten: ArraySlice<UInt8> { lines.bytes[writtenBytes...] }
-
-    /// Records that the first of the unwritten bytes are in the file.
-    mutating func recordWritten(_ count: Int) {
-        writtenBytes += count
-        isBehind = writtenBytes < lines.bytes.count
-        guard isBehind else {
-            lines.bytes.removeAll(keepingCapacity: lines.bytes.count < 1 << 20)
-            (writtenBytes, writtenThrough) = (0, last)
-            return
-        }
-        // An incomplete line is kept, because it may have to be written to another file.
-        let end = (lines.bytes[..<writtenBytes].lastIndex(of: UInt8(ascii: "\n")) ?? -1) + 1
-        lines.bytes.removeFirst(end)
-        writtenBytes -= end
-    }
-
-    /// Begins an empty file.
-    mutating func beginFile() {
-        let unwritten = lines.bytes
-        lines.bytes = Array("{\"through\":\(writtenThrough)}\n".utf8) + unwritten
-        writtenBytes = 0
+    mutating func takeLines() -> AuditBatch {
+        isStalled = false
+        return AuditBatch(lines: exchange(&lines.bytes, with: []), after: exchange(&takenThrough, with: last))
     }
 
     /// Drops the lines that wait, and reports a gap.
     private mutating func dropLines() {
-        let end = writtenBytes == 0 ? 0 : (lines.bytes.firstIndex(of: UInt8(ascii: "\n")) ?? -1) + 1
-        lines.bytes.removeSubrange(end...)
-        if writtenThrough < last { writeGap(from: writtenThrough.next, to: last) }
+        lines.bytes = []
+        if takenThrough < last { writeGap(from: takenThrough.next, to: last) }
     }
 
     /// The invariants that do not hold after a turn. O(1).
     func violations() -> [String] {
-        var found: [String] = []
-        if writtenBytes > lines.bytes.count { found.append("more audit lines are written than there are") }
-        if writtenThrough > last { found.append("audit lines are written through \(writtenThrough) of \(last)") }
-        return found
+        takenThrough > last ? ["audit lines are taken through \(takenThrough) of \(last)"] : []
     }
+}
+
+/// Audit lines on their way to the file.
+package struct AuditBatch: Sendable {
+    package var lines: [UInt8]
+    /// The last entry of the earlier batches.
+    package let after: LogIndex
+
+    package init(lines: [UInt8], after: LogIndex) { (self.lines, self.after) = (lines, after) }
+
+    /// The first line of a file that begins with this batch.
+    package var fileHeader: [UInt8] { Array("{\"through\":\(after)}\n".utf8) }
 }

@@ -6,15 +6,13 @@ internal import Raft
 
 /// The audit log, for the driver. ``ReplicaConfiguration/auditPosition`` turns it on.
 extension Replica {
-    /// The bytes that the driver has to append to the audit file, in any turn. Report them with
-    /// ``auditLinesWritten(_:)``.
-    package var auditLines: ArraySlice<UInt8> { audit?.unwritten ?? [] }
+    package var hasAuditLines: Bool { audit?.lines.bytes.isEmpty == false }
 
-    /// Reports how many of the ``auditLines`` are in the file. The rest is kept.
-    package mutating func auditLinesWritten(_ count: Int) { audit?.recordWritten(count) }
+    /// Removes the lines that wait. The driver appends them all to the file before it takes more.
+    package mutating func takeAuditLines() -> AuditBatch? { audit?.takeLines() }
 
-    /// Reports that the driver has begun an empty file, because the old one was renamed.
-    package mutating func auditFileReplaced() { audit?.beginFile() }
+    /// Reports that the file fails or hangs. Fewer lines may wait then, until the driver takes them.
+    package mutating func auditFileStalled() { audit?.isStalled = true }
 
     /// Reports that the driver has refused a connection.
     /// - Parameter address: The address of the other side, without its port.

@@ -14,7 +14,7 @@ struct MemberTimers: Sendable {
         let unanswered: Nanoseconds
     }
 
-    /// The most that one sample adds. A node that was paused has observed nothing.
+    /// The maximum time per sample. A node that was paused has observed nothing.
     private static let maxStep = Nanoseconds.seconds(1)
 
     private(set) var timers: [MemberTimer] = []

@@ -5,19 +5,21 @@ internal import LeaseholdSystem
 /// The file of the audit log. Lines are only ever appended.
 ///
 /// The lines are not synced. After a power failure some may be missing, and the node writes them again from its log.
-final class AuditFile {
-    private let path: String
+struct AuditFile: Sendable {
+    let path: String
     /// Where the file ended when the node started.
     let position: AuditPosition
     /// Nil after the file was closed, until it is opened again.
     private var file: SharedFile?
     /// Whether the file ends within a line. Only a power failure or an interrupted write leaves it like that.
     private var endsWithinLine: Bool
-    private var isFailing = false
-    private var nextAttempt = MonotonicTime.zero
+    /// The lines that are not completely in the file.
+    private var pending = AuditBatch(lines: [], after: LogIndex(0))
+    /// How many of their bytes are.
+    private var writtenBytes = 0
+    /// Why lines are pending.
+    private(set) var failure: SystemError?
 
-    /// The time between two attempts to write after an error.
-    private static var retryInterval: Nanoseconds { .seconds(1) }
     /// How much of a file is read to find its position. Beyond that, lines may be repeated.
     private static var maxSearchedBytes: Int { 64 << 20 }
 
@@ -47,60 +49,38 @@ final class AuditFile {
 
     // MARK: Writing
 
-    var isOpen: Bool { file != nil }
-
-    /// Whether to try now. After an error, the node waits for a moment.
-    var isAttemptDue: Bool { !isFailing || SystemClocks.monotonic >= nextAttempt }
-
-    /// Closes the file, because it may have been renamed. The next attempt opens the path again.
-    func close() {
-        file = nil
-        nextAttempt = .zero
-    }
-
-    /// Opens the file again if it is closed. Returns whether it is empty, and therefore a new one.
-    func openIfClosed() throws(SystemError) -> Bool {
-        guard file == nil else { return false }
-        let new = try SharedFile(path, .append)
-        let isEmpty = try new.file.size() == 0
-        if isEmpty { endsWithinLine = false }
-        file = new
-        return isEmpty
-    }
-
-    /// Appends lines. Returns the number of bytes written, and the error if the write is incomplete.
-    func append(_ lines: ArraySlice<UInt8>) -> (count: Int, error: SystemError?) {
-        guard let open = file, !lines.isEmpty else { return (0, nil) }
-        var start = 0
+    /// Appends a batch, or sets ``failure``. Blocks.
+    /// - Parameters:
+    ///   - batch: Nil after a failure, to try the rest of the last batch again.
+    ///   - reopening: Whether the file may have been renamed.
+    mutating func append(_ batch: AuditBatch?, reopening: Bool) {
+        if let batch { pending = batch }
+        if reopening { file = nil }
         do throws(SystemError) {
-            start = try open.file.size()
-            if endsWithinLine {
-                let lineBreak = [UInt8(ascii: "\n")]
-                try unsafe open.file.write(lineBreak.span.bytes, at: start)
-                endsWithinLine = false
-                start += 1
-            }
-            try unsafe open.file.write(lines.span.bytes, at: start)
-            return (lines.count, nil)
-        } catch {
+            if let file { try writePending(to: file) } else { try writePending(to: try reopen()) }
+            (pending.lines, writtenBytes, failure) = ([], 0, nil)
+        } catch { failure = error }
+    }
+
+    private mutating func reopen() throws(SystemError) -> SharedFile {
+        let new = try SharedFile(path, .append)
+        if try new.file.size() == 0 {
+            // A line that is incomplete in the old file is repeated.
+            let start = (pending.lines[..<writtenBytes].lastIndex(of: UInt8(ascii: "\n")) ?? -1) + 1
+            (pending.lines, writtenBytes, endsWithinLine) = (pending.fileHeader + pending.lines[start...], 0, false)
+        }
+        file = new
+        return new
+    }
+
+    private mutating func writePending(to open: SharedFile) throws(SystemError) {
+        if exchange(&endsWithinLine, with: false) { pending.lines.insert(UInt8(ascii: "\n"), at: 0) }
+        let (start, rest) = (try open.file.size(), pending.lines[writtenBytes...])
+        do throws(SystemError) { try unsafe open.file.write(rest.span.bytes, at: start) } catch {
             // A full disk may have accepted some of the bytes.
             let end = (try? open.file.size()) ?? start
-            return (min(max(0, end - start), lines.count), error)
+            writtenBytes += min(max(0, end - start), rest.count)
+            throw error
         }
-    }
-
-    /// Records the result of an attempt. Returns a line for the operator's log when writes begin to fail or recover.
-    func recordResult(_ error: SystemError?) -> LogLine? {
-        guard let error else {
-            guard isFailing else { return nil }
-            isFailing = false
-            return LogLine(.info, "audit_resumed", "\(path) can be written again")
-        }
-        nextAttempt = SystemClocks.monotonic + Self.retryInterval
-        guard !isFailing else { return nil }
-        isFailing = true
-        return LogLine(
-            .warning, "audit_failed",
-            "\(path) cannot be written: \(error); the node keeps the lines in memory and tries again")
     }
 }

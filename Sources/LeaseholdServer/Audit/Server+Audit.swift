@@ -4,7 +4,7 @@ internal import LeaseholdSystem
 
 /// The audit log. The replica formats its lines, and the server writes them.
 extension Server {
-    /// Opens the file of `--audit`. It must be a regular file, because a pipe or a device could block the node.
+    /// Opens the file of `--audit`. It must be a regular file, because the node reads where it ends.
     static func auditFile(_ path: String?) throws(ServerError) -> AuditFile? {
         guard let path else { return nil }
         let reason: String
@@ -14,25 +14,6 @@ extension Server {
             reason = "it is not a regular file"
         } catch { reason = "\(error)" }
         throw .ioError("cannot write the audit log \(path): \(reason)")
-    }
-
-    /// Appends the audit lines of this turn to their file. If that fails, the node continues.
-    mutating func writeAuditLines() {
-        guard let audit, !audit.isOpen || !replica.auditLines.isEmpty, audit.isAttemptDue else { return }
-        var failure: SystemError?
-        do throws(SystemError) { if try audit.openIfClosed() { replica.auditFileReplaced() } } catch { failure = error }
-        if failure == nil {
-            let (count, error) = audit.append(replica.auditLines)
-            replica.auditLinesWritten(count)
-            failure = error
-        }
-        if let line = audit.recordResult(failure) { log.write(line) }
-    }
-
-    /// Opens the audit file again, because it may have been renamed.
-    mutating func reopenAuditFile() {
-        audit?.close()
-        writeAuditLines()
     }
 
     mutating func auditRefusal(of connection: ConnectionID, _ reason: String) {

@@ -3,61 +3,71 @@ internal import LeaseholdJournal
 internal import LeaseholdReplica
 internal import LeaseholdSystem
 
-/// The files that a declared node looks at once a second: its list, and a restore in its data directory.
-struct DeclaredFiles {
-    let directory: String
-    let readNodeList: (@Sendable () -> NodeListWatch.Reading)?
-    var watch = NodeListWatch()
+/// The files that a node looks at once a second: its data directory, and its list of nodes.
+struct WatchedFiles {
+    /// Signalled when a worker has finished.
+    let wakeUp: WakeUp
+    let directoryWorker: FileWorker<DirectoryWatch>
+    let listReader: (worker: FileWorker<NodeListWatch.Reading>, read: @Sendable () -> NodeListWatch.Reading)?
+    var directory: DirectoryWatch
+    var list = NodeListWatch()
     var nextCheck = MonotonicTime.zero
-    private var savedHints: [AddressHint] = []
 
-    init?(_ configuration: ServerConfiguration) {
-        guard configuration.replica.declaration != nil else { return nil }
-        (directory, readNodeList) = (configuration.directory, configuration.readNodeList)
-    }
-
-    // MARK: Address hints
-
-    /// The hints in the file `addresses`, one `NAME ADDRESS` per line. It is a cache, so errors do not matter.
-    static func readHints(in directory: String) -> [AddressHint] {
-        var bytes: [UInt8] = []
-        _ = try? File("\(directory)/addresses", .read).read(at: 0, count: 8 << 10, appendingTo: &bytes)
-        return String(decoding: bytes, as: UTF8.self).split(at: "\n").compactMap { line in
-            line.split(atLast: " ").map { AddressHint(name: $0, address: $1) }
+    init(_ configuration: ServerConfiguration) throws(SystemError) {
+        let wakeUp = try WakeUp()
+        directoryWorker = try FileWorker(name: "lease-directory", path: configuration.directory, wakeUp: wakeUp)
+        listReader = try configuration.nodeListFile.map { (file) throws(SystemError) in
+            (try FileWorker(name: "lease-config", path: file.path, wakeUp: wakeUp), file.read)
         }
-    }
-
-    mutating func save(_ hints: [AddressHint]) {
-        guard exchange(&savedHints, with: hints) != hints else { return }
-        let text = hints.map { "\($0.name) \($0.address)\n" }.joined()
-        try? FileSystem.writeAll(Array(text.utf8), to: "\(directory)/addresses")
+        (self.wakeUp, directory) = (wakeUp, DirectoryWatch(configuration.directory))
     }
 }
 
 extension Server {
-    /// Needs no deadline of its own: a declared node takes several turns a second.
-    mutating func checkDeclaredFiles(_ now: TimeReading) throws(ServerError) {
-        guard declared?.nextCheck ?? .never <= now.monotonic, let directory = declared?.directory else { return }
-        declared?.nextCheck = now.monotonic + .seconds(1)
-        declared?.save(replica.addressHints)
-        if let reading = declared?.readNodeList?() {
-            switch declared?.watch.record(reading) {
-            case .list(let list): replica.declare(list, now: now)
-            case .invalid(let reason):
-                log.write(LogLine(.warning, "nodes_rejected", "\(reason); this node keeps its list of nodes"))
-            case nil: break
-            }
+    /// Needs no deadline of its own: a node takes several turns a second.
+    mutating func startFileChecks(_ now: TimeReading) {
+        guard now.monotonic >= files.nextCheck else { return }
+        files.nextCheck = now.monotonic + .seconds(1)
+        startDirectoryCheck()
+        if let reader = files.listReader { reader.worker.startIfIdle(reader.read) }
+    }
+
+    private func startDirectoryCheck() {
+        let (directory, hints) = (files.directory, replica.addressHints)
+        files.directoryWorker.startIfIdle { directory.checked(saving: hints) }
+    }
+
+    mutating func handleFileResults(_ now: TimeReading) {
+        files.wakeUp.clear()
+        if let directory = files.directoryWorker.takeOutput() { files.directory = directory }
+        guard let reading = files.listReader?.worker.takeOutput() else { return }
+        switch files.list.record(reading) {
+        case .list(let list): replica.declare(list, now: now)
+        case .invalid(let reason):
+            log.write(LogLine(.warning, "nodes_rejected", "\(reason); this node keeps its list of nodes"))
+        case nil: break
         }
-        var disk = DataDirectory(directory)
-        guard stopRequestCount == 0, (try? DirectoryReplacement.isPending(on: &disk)) == true else { return }
+    }
+
+    mutating func restartIfRestored() throws(ServerError) {
+        guard files.directory.isRestorePending, stopRequestCount == 0 else { return }
         log.write(LogLine(.warning, "starting_over", "a backup was restored, so this node restarts with it"))
+        flushFiles()
         try restart()
+    }
+
+    /// Waits for the writes in flight, and then for the remaining ones. Gives each a second.
+    mutating func flushFiles() {
+        for _ in 1...2 { audit?.write(from: &replica, timeout: .seconds(1)) }
+        _ = files.directoryWorker.takeOutput(timeout: .seconds(1))
+        guard stopReason == .requested else { return }
+        startDirectoryCheck()
+        _ = files.directoryWorker.takeOutput(timeout: .seconds(1))
     }
 
     /// Blocks the loop, which serves no client yet.
     mutating func recordSeenCluster(_ cluster: ClusterID) {
-        guard let path = declared?.directory else { return }
-        var disk = DataDirectory(path)
+        var disk = DataDirectory(files.directoryWorker.path)
         do throws(JournalError) { try SeenCluster.record(cluster, on: &disk) } catch {
             stopReason = stopReason ?? .diskFailed(error.description)
         }
@@ -65,7 +75,7 @@ extension Server {
 
     /// Stages the next data directory, and restarts the program.
     func startOver(with next: NextDirectory) throws(ServerError) {
-        guard let path = declared?.directory else { throw .internalError("only a declared node starts over") }
+        let path = files.directoryWorker.path
         let lock: File
         do throws(SystemError) { lock = try DataDirectory.lockReplacement(in: path) } catch {
             throw .ioError("\(path) cannot be replaced, perhaps because a restore is running: \(error)")

@@ -26,16 +26,14 @@ package struct Server: ~Copyable {
     var bearerTokens: [(connection: ConnectionID, secret: [UInt8])] = []
     var refusalLog = RefusalLog()
     let takeRefusedCallers: (@Sendable () -> RefusedCallers)?
-    /// The file of the audit log, if there is one.
-    let audit: AuditFile?
+    var audit: AuditWriter?
     private let readinessReceiver: (@Sendable (MonotonicTime) -> Void)?
     /// The time that was last passed to ``readinessReceiver``.
     private var readyUntil = MonotonicTime.zero
     private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?
     /// When the metrics are published next.
     private var nextMetrics = MonotonicTime.zero
-    /// Nil unless the node was started with `--nodes`.
-    var declared: DeclaredFiles?
+    var files: WatchedFiles
     private var isListening = true
     var stopReason: StopReason?
     var stopRequestCount = 0
@@ -47,6 +45,7 @@ package struct Server: ~Copyable {
         static let peers = 1
         static let disk = 2
         static let signals = 3
+        static let files = 4
     }
 
     /// With room for fewer clients, the node warns at its start, unless the operator has chosen the limit.
@@ -64,7 +63,7 @@ package struct Server: ~Copyable {
 
     private init(
         _ loop: consuming ConnectionLoop, _ replica: consuming Replica, _ disk: consuming DiskDriver,
-        _ signals: consuming SignalQueue, _ audit: AuditFile?,
+        _ signals: consuming SignalQueue, _ audit: AuditWriter?, _ files: WatchedFiles,
         _ configuration: ServerConfiguration
     ) {
         self.loop = loop
@@ -78,7 +77,7 @@ package struct Server: ~Copyable {
         readinessReceiver = configuration.publishReadiness
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
-        declared = DeclaredFiles(configuration)
+        self.files = files
         signalPolicy = SignalPolicy(hasTerminal: SignalPolicy.dependsOnTerminal)
     }
 
@@ -119,7 +118,10 @@ package struct Server: ~Copyable {
                 security: security(of: Tag.peers, certificates, acceptsPlaintext: acceptsPlaintext))
             try loop.watch(disk.wakeUp, tag: Tag.disk)
             try loop.watch(signals, tag: Tag.signals)
-            var server = Server(loop, replica, disk, signals, audit, configuration)
+            let files = try WatchedFiles(configuration)
+            try loop.watch(files.wakeUp, tag: Tag.files)
+            let writer = try audit.map { (file) throws(SystemError) in try AuditWriter(file, wakeUp: files.wakeUp) }
+            var server = Server(loop, replica, disk, signals, writer, files, configuration)
             server.reportProtection(isUnprotected: configuration.isUnprotected)
             server.log.write(
                 LogLine(
@@ -151,7 +153,7 @@ package struct Server: ~Copyable {
         var directory = DataDirectory(locked)
         var replica = configuration.replica
         replica.auditPosition = auditPosition
-        replica.declaration?.hints = DeclaredFiles.readHints(in: locked.path)
+        replica.declaration?.hints = DirectoryWatch.readHints(in: locked.path)
         // Use the size of the volume, not its free space: a disk that is full now may have space again in a minute.
         if let bytes = try? FileSystem.size(ofVolumeAt: locked.path) { replica.fitDisk(bytes: bytes) }
         let inUse: String
@@ -223,7 +225,8 @@ package struct Server: ~Copyable {
             deliverDiskCompletions(now)
             if now.monotonic >= nextMetrics { reportRefusedCallers(now) }
             if let notice = loop.takeHeldBackNotice(now: now.monotonic) { log.write(.connectionsHeldBack(notice)) }
-            try checkDeclaredFiles(now)
+            startFileChecks(now)
+            try restartIfRestored()
             replica.endTurn(now: now)
             stopListeningIfStopping()
             performEffects()
@@ -231,7 +234,7 @@ package struct Server: ~Copyable {
             if now.monotonic >= nextMetrics { publishMetrics(now) }
         }
         loop.flush()
-        if stopReason == .requested { declared?.save(replica.addressHints) }
+        flushFiles()
         try throwStopReason()
     }
 
@@ -254,6 +257,9 @@ package struct Server: ~Copyable {
         var page = MetricsPage()
         replica.writeMetrics(to: &page, now: now.wall)
         disk.writeMetrics(to: &page)
+        if let bytes = files.directory.freeBytes {
+            page.addGauge("leasehold_disk_free_bytes", "Free space on the volume of the data directory.", bytes)
+        }
         certificates?.writeMetrics(to: &page)
         loop.writeMetrics(to: &page, prefix: "leasehold_client")
         metricsReceiver(page)

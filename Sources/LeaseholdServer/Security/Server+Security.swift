@@ -119,7 +119,7 @@ extension Server {
                 return dialing.append((again, dial.node, dial.address))
             }
             // A member closes its connections when it starts over. Lasting faults also fail the dials by name.
-            if case .member = dial.node, declared != nil { return replica.dialFailed(dial.node, now: now) }
+            if case .member = dial.node { return replica.dialFailed(dial.node, now: now) }
             logRefusal("no connection to \(dial.node) at \(dial.address): \(reason)", now)
         }
         replica.dialFailed(dial.node, now: now)

@@ -1,4 +1,5 @@
 internal import CLeaseholdSystem
+package import LeaseholdBase
 
 /// A value that is protected by a lock, with a condition to wait for its changes.
 ///
@@ -29,6 +30,19 @@ internal import CLeaseholdSystem
             unsafe leasehold_monitor_unlock(raw)
         }
         return body(&value)
+    }
+
+    /// Waits until the condition holds, or the timeout has passed.
+    package func wait(atMost timeout: Nanoseconds, until condition: (Value) -> Bool) {
+        guard timeout > .zero else { return }
+        let deadline = SystemClocks.monotonic + timeout
+        unsafe leasehold_monitor_lock(raw)
+        defer { unsafe leasehold_monitor_unlock(raw) }
+        while !condition(value) {
+            let now = SystemClocks.monotonic
+            guard now < deadline else { return }
+            unsafe leasehold_monitor_wait_for(raw, (deadline - now).rawValue)
+        }
     }
 
     /// Waits until the body returns a result.

@@ -13,6 +13,7 @@ from harness import processes
 from harness.access import WRONG, refusal, write_rules
 from harness.client import tls_context
 from harness.secure_cluster import SecureCluster
+from harness.slow_disks import hanging_file
 from harness.timing import boot_time, wait_for
 from harness.tls import create, log_lines
 
@@ -103,6 +104,19 @@ def test_node_grants_leases_and_keeps_their_lines_while_it_cannot_write_a_new_au
     wait_for(lambda: "jobs/rotated" in pathlib.Path(path).read_text(encoding="utf-8"), 20, "a line in the new audit log")
     assert [line["name"] for line in lines_of(node, "grant")] == ["jobs/unwritable", "jobs/rotated"], "audited grants"
     assert node.is_running, "SIGHUP has stopped the node"
+
+
+def test_node_grants_leases_and_keeps_their_lines_while_its_audit_log_hangs(stage):
+    cluster = start_audited(stage, "hanging", 1)
+    node, path = cluster.nodes[1], path_of(cluster.nodes[1])
+    os.rename(path, f"{path}.1")
+    with hanging_file(path) as wait_until_blocked:
+        node.process.send_signal(signal.SIGHUP)
+        wait_until_blocked()
+        cluster.admin.value(None, "acquire", "jobs/hanging", "--ttl", "1h")
+        assert os.path.getsize(path) == 0 and not log_lines(node, "audit_failed"), "the file does not hang"
+    cluster.stop()
+    assert [line["name"] for line in lines_of(node, "grant")] == ["jobs/hanging"], "audited grants"
 
 
 # Three nodes

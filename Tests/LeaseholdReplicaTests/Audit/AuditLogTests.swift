@@ -6,7 +6,7 @@ import Testing
 @testable import LeaseholdReplica
 
 struct AuditLogTests {
-    private func text(_ log: AuditLog) -> String { String(decoding: log.unwritten, as: UTF8.self) }
+    private func text(_ log: AuditLog) -> String { String(decoding: log.lines.bytes, as: UTF8.self) }
 
     @Test func entriesReplacedByASnapshotAreAGap() {
         var log = AuditLog(after: AuditPosition(index: 4))
@@ -21,17 +21,18 @@ struct AuditLogTests {
         #expect(text(log) == "{\"gap\":[4,4]}\n")
     }
 
-    @Test func incompleteLineIsContinuedOrRepeatedInANewFile() {
+    @Test func linesBehindAStalledFileBecomeAGap() {
         var log = AuditLog(after: .start)
         log.recordSnapshot(at: LogIndex(9), .none)
-        log.markPosition()
-        log.recordWritten(5)
-        #expect(text(log) == "\":[1,9]}\n{\"through\":9}\n" && log.violations() == [])
-        log.beginFile()
-        #expect(text(log) == "{\"through\":0}\n{\"gap\":[1,9]}\n{\"through\":9}\n")
-        log.recordWritten(log.unwritten.count)
-        log.beginFile()
-        #expect(text(log) == "{\"through\":9}\n" && log.violations() == [])
+        #expect(log.takeLines().after == LogIndex(0))
+        log.recordSnapshot(at: LogIndex(12), .none)
+        log.lines.bytes += [UInt8](repeating: 10, count: AuditLog.maxBytes)
+        log.writeRefusals(now: TimeReading(monotonic: .zero, wall: .zero))
+        #expect(log.lines.bytes.count > AuditLog.maxBytes, "a burst may wait for a file that works")
+        log.isStalled = true
+        log.writeRefusals(now: TimeReading(monotonic: .zero, wall: .zero))
+        #expect(text(log) == "{\"gap\":[10,12]}\n")
+        #expect(log.takeLines().after == LogIndex(9) && log.violations() == [])
     }
 
     @Test(

@@ -2,10 +2,11 @@ import DiskSimulator
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import LeaseholdReplica
 import LeaseholdWire
 import Raft
 import Testing
+
+@testable import LeaseholdReplica
 
 /// What a node writes to its audit log.
 struct AuditTests {
@@ -28,12 +29,12 @@ struct AuditTests {
     }
 
     private func lines(_ node: SingleNode) -> [String] {
-        String(decoding: node.replica.auditLines, as: UTF8.self).split(separator: "\n").map(String.init)
+        String(decoding: node.replica.audit?.lines.bytes ?? [], as: UTF8.self).split(separator: "\n").map(String.init)
     }
 
     /// The new lines without their beginning, which has the index and the time.
     private func takeLines(_ node: inout SingleNode) -> [String] {
-        defer { node.replica.auditLinesWritten(node.replica.auditLines.count) }
+        defer { _ = node.replica.takeAuditLines() }
         return lines(node).map { line in
             // The first entry has no time.
             let prefix = line.firstRange(of: #"Z","#) ?? line.firstRange(of: #""index":1,"#)

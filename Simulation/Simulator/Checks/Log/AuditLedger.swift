@@ -93,10 +93,8 @@ extension SimulatedNode {
     /// Appends the audit lines of the turn to the file, which survives everything.
     func writeAuditLines(_ world: World) {
         running?.inPlace { replica in
-            let count = replica.auditLines.count
-            guard count > 0 else { return }
-            world.checks.audit.record(replica.auditLines, by: processIndex, label, &world.findings)
-            replica.auditLinesWritten(count)
+            guard replica.hasAuditLines, let batch = replica.takeAuditLines() else { return }
+            world.checks.audit.record(batch.lines[...], by: processIndex, label, &world.findings)
         }
     }
 }

@@ -1,0 +1,53 @@
+internal import LeaseholdBase
+internal import LeaseholdReplica
+internal import LeaseholdSystem
+
+/// Moves the audit lines from the replica to their file, one batch at a time, on a thread.
+struct AuditWriter {
+    /// The time between two attempts after an error. A write that takes longer counts as stalled.
+    private static let retryInterval = Nanoseconds.seconds(1)
+
+    let worker: FileWorker<AuditFile>
+    /// Set if the file may have been renamed. The next write opens the path again.
+    var needsReopen = false
+    /// Why the last attempt has failed.
+    private(set) var failure: SystemError?
+    /// Nil while the worker has it.
+    private var file: AuditFile?
+    private var nextRetry = MonotonicTime.zero
+
+    init(_ file: AuditFile, wakeUp: WakeUp) throws(SystemError) {
+        worker = try FileWorker(name: "lease-audit", path: file.path, wakeUp: wakeUp)
+        self.file = file
+    }
+
+    /// Starts the next write if the last one has ended, or ends within the timeout.
+    mutating func write(from replica: inout Replica, timeout: Nanoseconds = .zero) {
+        guard file == nil || needsReopen || failure != nil || replica.hasAuditLines else { return }
+        let now = SystemClocks.monotonic
+        if let returned = worker.takeOutput(timeout: timeout) { recordResult(of: returned, now: now) }
+        if failure != nil || worker.runningTime(now: now) > Self.retryInterval { replica.auditFileStalled() }
+        guard needsReopen || (failure == nil ? replica.hasAuditLines : now >= nextRetry), let idle = file.take() else {
+            return
+        }
+        let (batch, reopens) = (failure == nil ? replica.takeAuditLines() : nil, exchange(&needsReopen, with: false))
+        worker.startIfIdle {
+            var file = idle
+            file.append(batch, reopening: reopens)
+            return file
+        }
+    }
+
+    private mutating func recordResult(of returned: AuditFile, now: MonotonicTime) {
+        (file, nextRetry) = (returned, now + Self.retryInterval)
+        switch (exchange(&failure, with: returned.failure), returned.failure) {
+        case (nil, let error?):
+            let message =
+                "\(worker.path) cannot be written: \(error); the node keeps the lines in memory and tries again"
+            EventLogWriter().write(LogLine(.warning, "audit_failed", message))
+        case (.some, nil):
+            EventLogWriter().write(LogLine(.info, "audit_resumed", "\(worker.path) can be written again"))
+        default: break
+        }
+    }
+}

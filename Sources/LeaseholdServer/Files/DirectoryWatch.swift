@@ -1,0 +1,38 @@
+internal import LeaseholdBase
+internal import LeaseholdJournal
+internal import LeaseholdReplica
+internal import LeaseholdSystem
+
+/// What a node does in its data directory once a second, beside the journal.
+struct DirectoryWatch: Sendable {
+    private let path: String
+    private var savedHints: [AddressHint] = []
+    /// Whether `leasehold snapshot restore` has staged a directory.
+    private(set) var isRestorePending = false
+    /// The free space of the volume. Nil if it is unknown.
+    private(set) var freeBytes: Int?
+
+    init(_ path: String) { (self.path, freeBytes) = (path, try? FileSystem.freeBytes(at: path)) }
+
+    /// The hints in the file `addresses`, one `NAME ADDRESS` per line. It is a cache, so errors do not matter.
+    static func readHints(in directory: String) -> [AddressHint] {
+        var bytes: [UInt8] = []
+        _ = try? File("\(directory)/addresses", .read).read(at: 0, count: 8 << 10, appendingTo: &bytes)
+        return String(decoding: bytes, as: UTF8.self).split(at: "\n").compactMap { line in
+            line.split(atLast: " ").map { AddressHint(name: $0, address: $1) }
+        }
+    }
+
+    /// Saves the hints if they have changed, and looks at the directory. Blocks.
+    func checked(saving hints: [AddressHint]) -> DirectoryWatch {
+        var (next, disk) = (self, DataDirectory(path))
+        if hints != savedHints {
+            let text = hints.map { "\($0.name) \($0.address)\n" }.joined()
+            try? FileSystem.writeAll(Array(text.utf8), to: "\(path)/addresses")
+        }
+        next.savedHints = hints
+        next.isRestorePending = (try? DirectoryReplacement.isPending(on: &disk)) == true
+        next.freeBytes = try? FileSystem.freeBytes(at: path)
+        return next
+    }
+}

@@ -13,7 +13,8 @@ package struct MemberTimer: Hashable, Sendable {
 
 /// What a declared node says about itself. Nodes exchange it by name, whatever their IDs and clusters are.
 ///
-///     | protocols | peer address | client address | process u64 | sequence u64 | identity | cluster | levels |
+///     | protocols | peer address | client address | progress | sequence u64 | identity | cluster | levels |
+///     | fault u8 | receiver is rolled back u8 | committed index u64 | its term u64 |
 ///     | count u8 | declared addresses | application | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
 ///     | count u8 | timers: ID u64, silent and caught up in ms | optional fields |
@@ -36,14 +37,21 @@ package struct NodeReport: Hashable, Sendable {
     package var clientAddress: String
     /// Random for each start of the sender. If it joins a cluster, this becomes the incarnation of its new directory. So
     /// no incarnation is used twice, whatever happens to the disk.
-    package var process: Incarnation
+    package var process: Incarnation { progress.process }
+    package var progress: DirectoryProgress
     /// Counts the reports of that process. They arrive over two connections, in any order.
     package var sequence: UInt64 = 0
-    /// The sender's data directory.
+    /// The sender's data directory. After a rollback its incarnation is unknown, because it is no longer the member's.
     package var identity: NodeIdentity
     /// The cluster of that directory, or uninitialized.
     package var cluster = ClusterID.uninitialized
     package var levels = CommandLevels.first
+    /// Why the sender takes no part in consensus.
+    package var fault: DirectoryFault?
+    /// In a response: the sender has evidence that the requesting process runs on a copy of its directory.
+    package var isReceiverRolledBack = false
+    /// The last entry that the sender knows to be committed.
+    package var committed = LogPosition.zero
     /// The peer addresses in the sender's list, in order.
     package var declared: [String] = []
     /// The cluster that the sender asks to add it as a new member, or uninitialized.
@@ -69,7 +77,7 @@ package struct NodeReport: Hashable, Sendable {
     package init(peerAddress: String, clientAddress: String, process: Incarnation, identity: NodeIdentity) {
         self.peerAddress = peerAddress
         self.clientAddress = clientAddress
-        self.process = process
+        progress = DirectoryProgress(process: process)
         self.identity = identity
     }
 
@@ -78,11 +86,15 @@ package struct NodeReport: Hashable, Sendable {
         ProtocolRange.current.encode(into: &bytes)
         bytes.append(shortText: peerAddress)
         bytes.append(shortText: clientAddress)
-        bytes.append(uint64: process.rawValue)
+        progress.encode(into: &bytes)
         bytes.append(uint64: sequence)
         identity.encode(into: &bytes)
         bytes.append(cluster: cluster)
         levels.encode(into: &bytes)
+        bytes.append(fault?.rawValue ?? 0)
+        bytes.append(flag: isReceiverRolledBack)
+        bytes.append(uint64: committed.index.rawValue)
+        bytes.append(uint64: committed.term.rawValue)
         let names = declared.prefix(Self.maxDeclaredNodes)
         bytes.append(UInt8(names.count))
         for name in names { bytes.append(shortText: name) }
@@ -112,11 +124,16 @@ package struct NodeReport: Hashable, Sendable {
         }
         peerAddress = try reader.shortText(upTo: WireLimits.addressBytes)
         clientAddress = try reader.shortText(upTo: WireLimits.addressBytes)
-        process = Incarnation(try reader.uint64())
+        progress = try DirectoryProgress(decoding: &reader)
         sequence = try reader.uint64()
         identity = try NodeIdentity(decoding: &reader)
         cluster = try reader.cluster()
         levels = try CommandLevels(decoding: &reader)
+        let faultCode = try reader.byte()
+        fault = DirectoryFault(rawValue: faultCode)
+        guard fault != nil || faultCode == 0 else { throw .unsupported }
+        isReceiverRolledBack = try reader.flag()
+        committed = LogPosition(index: LogIndex(try reader.uint64()), term: Term(try reader.uint64()))
         let count = Int(try reader.byte())
         guard count <= Self.maxDeclaredNodes, process != .unknown else { throw .invalid }
         for _ in 0..<count { declared.append(try reader.shortText(upTo: WireLimits.addressBytes)) }

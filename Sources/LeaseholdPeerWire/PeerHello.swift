@@ -10,11 +10,7 @@ package struct PeerHello: Hashable, Sendable {
     package var sender: NodeIdentity
     /// The intended receiver. Its incarnation is unknown until the sender has learned it.
     package var receiver: NodeIdentity
-    /// The number of the last batch that the sender's journal has synced.
-    ///
-    /// If the receiver has seen a greater number from the same incarnation, the sender's disk has lost writes. The
-    /// receiver then answers ``ConnectionErrorCode/diskRolledBack``.
-    package var newestSyncedBatch: UInt64
+    package var progress: DirectoryProgress
     /// Where other nodes reach the sender.
     package var peerAddress: String
     /// Where clients reach the sender.
@@ -27,14 +23,15 @@ package struct PeerHello: Hashable, Sendable {
 
     package init(
         protocols: ProtocolRange = .current, cluster: ClusterID,
-        sender: NodeIdentity, receiver: NodeIdentity, newestSyncedBatch: UInt64, peerAddress: String,
+        sender: NodeIdentity, receiver: NodeIdentity, progress: DirectoryProgress = DirectoryProgress(),
+        peerAddress: String,
         clientAddress: String, levels: CommandLevels = .first, dialedAddress: String = ""
     ) {
         self.protocols = protocols
         self.cluster = cluster
         self.sender = sender
         self.receiver = receiver
-        self.newestSyncedBatch = newestSyncedBatch
+        self.progress = progress
         self.peerAddress = peerAddress
         self.clientAddress = clientAddress
         self.levels = levels
@@ -48,7 +45,7 @@ package struct PeerHello: Hashable, Sendable {
         bytes.append(cluster: cluster)
         sender.encode(into: &bytes)
         receiver.encode(into: &bytes)
-        bytes.append(uint64: newestSyncedBatch)
+        progress.encode(into: &bytes)
         bytes.append(shortText: peerAddress)
         bytes.append(shortText: clientAddress)
         levels.encode(into: &bytes)
@@ -64,7 +61,7 @@ package struct PeerHello: Hashable, Sendable {
         cluster = try reader.cluster()
         sender = try NodeIdentity(decoding: &reader)
         receiver = try NodeIdentity(decoding: &reader)
-        newestSyncedBatch = try reader.uint64()
+        progress = try DirectoryProgress(decoding: &reader)
         peerAddress = try reader.shortText(upTo: WireLimits.addressBytes)
         clientAddress = try reader.shortText(upTo: WireLimits.addressBytes)
         levels = try CommandLevels(decoding: &reader)
@@ -79,22 +76,29 @@ package struct PeerHello: Hashable, Sendable {
 /// It contains both incarnations. A message from or for an earlier data directory of a node is detected and dropped
 /// (trap 36).
 @frozen package struct PeerEnvelope: Hashable, Sendable {
-    package static let byteCount = 32
+    package static let byteCount = 32 + DirectoryProgress.byteCount
     package var sender: NodeIdentity
     package var receiver: NodeIdentity
+    /// The sender's progress. It includes the batch with whatever the message acknowledges.
+    package var progress: DirectoryProgress
 
-    @inlinable package init(sender: NodeIdentity, receiver: NodeIdentity) {
+    @inlinable package init(
+        sender: NodeIdentity, receiver: NodeIdentity, progress: DirectoryProgress = DirectoryProgress()
+    ) {
         self.sender = sender
         self.receiver = receiver
+        self.progress = progress
     }
 
     func encode(into bytes: inout [UInt8]) {
         sender.encode(into: &bytes)
         receiver.encode(into: &bytes)
+        progress.encode(into: &bytes)
     }
 
     init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         sender = try NodeIdentity(decoding: &reader)
         receiver = try NodeIdentity(decoding: &reader)
+        progress = try DirectoryProgress(decoding: &reader)
     }
 }

@@ -43,8 +43,6 @@ extension Replica {
     package var connectedPeers: [NodeID] { peers.connected }
     /// What a declared node does or waits for.
     package var automationStatus: AutomationStatus? { automation?.value.status }
-    /// The number of data directories whose newest batch is known.
-    package var rememberedDirectoryCount: Int { peers.knownBatchCount }
     /// The number of nodes that are being sent a snapshot.
     package var outgoingSnapshotCount: Int { snapshots.outgoing.count }
     /// The number of snapshot pieces that clients wait for.

@@ -74,6 +74,8 @@ package enum StopReason: Error, Hashable, Sendable {
     /// A declared node continues with another data directory. The driver calls ``Replica/stage(_:on:_:seed:)``, and
     /// starts the node again.
     case startOver(NextDirectory)
+    /// A declared node leaves consensus. The driver calls `DirectoryFault.record(for:on:)`, and starts the node again.
+    case withdraw(DirectoryFault, Incarnation)
     /// The cluster knows this node by another data directory, or the directory belongs to another cluster.
     case wrongIdentity(String)
     /// A write or a sync failed. Nothing from this process can be trusted to be durable any more (trap 42).

@@ -109,7 +109,7 @@ extension MessageKind {
         },
         MessageKind([
             PeerHello(
-                cluster: cluster, sender: envelope.sender, receiver: envelope.receiver, newestSyncedBatch: 7,
+                cluster: cluster, sender: envelope.sender, receiver: envelope.receiver,
                 peerAddress: "[::1]:7501", clientAddress: "unix:/run/ü", levels: CommandLevels(supported: 3, active: 2),
                 dialedAddress: "a:1")
         ]) { hello in

@@ -150,7 +150,7 @@ struct NodeInMemory {
     mutating func greet(_ slot: Int, isClient: Bool, isResponse: Bool = false) {
         if isClient { return receive(slot, bytes { ClientHello(instance: ClientInstance(9)).encodeFrame(into: &$0) }) }
         let hello = PeerHello(
-            cluster: replica.raft.membership.clusterID, sender: Self.other, receiver: identity, newestSyncedBatch: 1,
+            cluster: replica.raft.membership.clusterID, sender: Self.other, receiver: identity,
             peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4",
             levels: CommandLevels(supported: Settings.knownLevel, active: Settings.knownLevel))
         receive(slot, bytes { hello.encodeFrame(isResponse: isResponse, into: &$0) })

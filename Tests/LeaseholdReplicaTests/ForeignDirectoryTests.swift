@@ -57,7 +57,7 @@ struct ForeignDirectoryTests {
         let incarnation = node.replica.journal.identity.incarnation
         let hello = PeerHello(
             cluster: ClusterID(high: 1, low: 2), sender: NodeIdentity(node: NodeID(2), incarnation: Incarnation(77)),
-            receiver: NodeIdentity(node: NodeID(1), incarnation: incarnation), newestSyncedBatch: 1,
+            receiver: NodeIdentity(node: NodeID(1), incarnation: incarnation),
             peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4")
         var frame: [UInt8] = []
         hello.encodeFrame(isResponse: false, into: &frame)

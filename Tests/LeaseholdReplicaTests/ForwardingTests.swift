@@ -35,7 +35,7 @@ struct ForwardingTests {
             let replica = follower.node.replica
             let hello = PeerHello(
                 cluster: replica.cluster, sender: follower.leader, receiver: replica.identity,
-                newestSyncedBatch: 1, peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", levels: replica.levels)
+                peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", levels: replica.levels)
             give(link) { hello.encodeFrame(isResponse: true, into: &$0) }
             turn()
         }

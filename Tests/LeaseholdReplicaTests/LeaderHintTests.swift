@@ -35,7 +35,8 @@ struct LeaderHintTests {
 
     /// A hint with the old leader and the new term would send clients back to the old leader.
     @Test func deposedLeaderNamesNobody() throws {
-        var replica = try leader(of: World(Plan(seed: 31)))
+        let world = World(Plan(seed: 31))
+        var replica = try leader(of: world)
         let now = TimeReading(monotonic: replica.deadline, wall: WallTime(0))
         var peer: (connection: ConnectionID, identity: NodeIdentity)?
         for connection in replica.sessions.peerConnections {
@@ -47,7 +48,8 @@ struct LeaderHintTests {
             term: term,
             body: .requestVote(lastIndex: replica.raft.lastIndex, lastTerm: replica.raft.log.lastTerm, transfer: true))
         var bytes: [UInt8] = []
-        RaftMessageCodec.encodeFrame(message, PeerEnvelope(sender: sender, receiver: replica.identity), into: &bytes)
+        let route = world.nodes.first { $0.id == sender.node }?.replica?.peers.route(to: replica.identity.node)
+        RaftMessageCodec.encodeFrame(message, try #require(route).envelope, into: &bytes)
         _ = replica.received(connection, bytes.span.bytes, now: now)
         #expect(replica.raft.term == term)
         #expect(try hint(of: &replica, now: now).node == nil)

@@ -69,14 +69,14 @@ struct SingleNode {
 
     /// Connects another node.
     mutating func connectPeer(
-        _ sender: NodeIdentity, over connection: ConnectionID, newestSyncedBatch: UInt64 = 1,
+        _ sender: NodeIdentity, over connection: ConnectionID,
         at addresses: (peer: String, client: String) = ("127.0.0.1:3", "127.0.0.1:4"),
         as principal: Principal = .anonymous, levels: CommandLevels = .first
     ) {
         let hello = PeerHello(
             cluster: replica.raft.membership.clusterID, sender: sender,
             receiver: NodeIdentity(node: NodeID(1), incarnation: replica.journal.identity.incarnation),
-            newestSyncedBatch: newestSyncedBatch, peerAddress: addresses.peer, clientAddress: addresses.client,
+            peerAddress: addresses.peer, clientAddress: addresses.client,
             levels: levels)
         var frame: [UInt8] = []
         hello.encodeFrame(isResponse: false, into: &frame)

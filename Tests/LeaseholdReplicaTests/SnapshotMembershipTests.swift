@@ -73,7 +73,7 @@ struct SnapshotMembershipTests {
         let wiped = NodeIdentity(node: NodeID(1), incarnation: meant)
         var frames: [UInt8] = []
         PeerHello(
-            cluster: ClusterID(high: 1, low: 2), sender: candidate, receiver: wiped, newestSyncedBatch: 9,
+            cluster: ClusterID(high: 1, low: 2), sender: candidate, receiver: wiped,
             peerAddress: "127.0.0.1:2", clientAddress: "127.0.0.1:12"
         ).encodeFrame(isResponse: false, into: &frames)
         for envelope in [wiped, NodeIdentity(node: NodeID(1), incarnation: node.replica.journal.identity.incarnation)] {

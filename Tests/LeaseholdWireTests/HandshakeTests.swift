@@ -9,12 +9,13 @@ struct HandshakeTests {
     static let peerHellos = [
         PeerHello(
             cluster: .uninitialized, sender: NodeIdentity(node: NodeID(1), incarnation: Incarnation(77)),
-            receiver: NodeIdentity(node: NodeID(2), incarnation: .unknown), newestSyncedBatch: 0, peerAddress: "",
+            receiver: NodeIdentity(node: NodeID(2), incarnation: .unknown), peerAddress: "",
             clientAddress: ""),
         PeerHello(
             protocols: ProtocolRange(oldest: 1, newest: 9), cluster: cluster,
             sender: NodeIdentity(node: NodeID(3), incarnation: Incarnation(.max)),
-            receiver: NodeIdentity(node: NodeID(.max), incarnation: Incarnation(5)), newestSyncedBatch: 123_456,
+            receiver: NodeIdentity(node: NodeID(.max), incarnation: Incarnation(5)),
+            progress: DirectoryProgress(process: Incarnation(8), batch: 123_456),
             peerAddress: "[::1]:7501", clientAddress: "unix:/run/leasehold/ü.socket",
             levels: CommandLevels(supported: 9, active: 8)),
     ]

@@ -103,7 +103,7 @@ final class ClusterChecks {
 
     /// A node was started and has recovered its disk.
     func recordStart(of node: SimulatedNode, _ world: World) {
-        guard !node.isOfFormerCluster, let replica = node.replica else { return }
+        guard !node.isOutsideCluster, let replica = node.replica else { return }
         let log = replica.raft.log
         nodeHistories.checkStart(
             NodeObservation(of: node, replica), node.label, start: log.compactedPosition.index,
@@ -132,7 +132,7 @@ final class ClusterChecks {
     }
 
     func checkTurn(of node: SimulatedNode, _ world: World) {
-        if !node.isOfFormerCluster { node.running?.inPlace { checkTurn(of: $0, on: node, world) } }
+        if !node.isOutsideCluster { node.running?.inPlace { checkTurn(of: $0, on: node, world) } }
         if world.now >= lastSampleAt + Self.samplePeriod { sample(world) }
     }
 

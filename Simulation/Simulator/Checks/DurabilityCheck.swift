@@ -52,7 +52,7 @@ struct DurabilityCheck {
                 var append = ByteReader(
                     frame.extracting(FrameHeader.byteCount + PeerEnvelope.byteCount..<frame.byteCount))
                 if let term = try? append.uint64() { world.checks.checkAppendSender(Term(term), node, world) }
-            case .response: checkReply(frame, from: node, world)
+            case .response where !node.isOutsideCluster: checkReply(frame, from: node, world)
             default: break
             }
         }
@@ -60,6 +60,12 @@ struct DurabilityCheck {
 
     private mutating func checkMessage(_ received: ReceivedRaftMessage, from node: SimulatedNode, _ world: World) {
         let term = received.message.term
+        guard !node.declared.runsOnCopy else {
+            if let promise = Self.promise(of: received.message.body, in: term) {
+                world.violate(52, by: node.label, promise, "its directory is a copy")
+            }
+            return
+        }
         if node.mayRefuseToStart { Self.checkWipedNode(received.message.body, in: term, node.label, &world.findings) }
         switch received.message.body {
         case .requestVote: checkVote(of: node, term, for: node.id, world)
@@ -87,15 +93,18 @@ struct DurabilityCheck {
     static func checkWipedNode(
         _ body: RaftMessage.Body, in term: Term, _ label: String, _ findings: inout Findings
     ) {
-        let promise: String
-        switch body {
-        case .requestVote: promise = "campaigns in term \(term)"
-        case .voteResponse(granted: true): promise = "votes in term \(term)"
-        case .appendEntriesResponse(.accepted(let match), round: _) where match > .zero:
-            promise = "acknowledges entry \(match) in term \(term)"
-        default: return
-        }
+        guard let promise = promise(of: body, in: term) else { return }
         findings.add(9, by: label, promise, "its directory was wiped, and its earlier promises are lost")
+    }
+
+    private static func promise(of body: RaftMessage.Body, in term: Term) -> String? {
+        switch body {
+        case .requestVote: "campaigns in term \(term)"
+        case .voteResponse(granted: true): "votes in term \(term)"
+        case .appendEntriesResponse(.accepted(let match), round: _) where match > .zero:
+            "acknowledges entry \(match) in term \(term)"
+        default: nil
+        }
     }
 
     /// Compares an acknowledgement with the sender's disk.

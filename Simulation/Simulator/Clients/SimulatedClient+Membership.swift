@@ -78,7 +78,7 @@ extension World {
     var membership: Membership {
         var newest: (term: Term, isLeader: Bool, index: LogIndex) = (.zero, false, .zero)
         var found = Membership.none
-        for node in nodes where !node.isOfFormerCluster {
+        for node in nodes where !node.isOutsideCluster {
             guard let raft = node.running?.replica.raft, raft.membershipRole != .nonMember else { continue }
             let (term, isLeader, index) = (raft.isLeader ? raft.term : raft.log.lastTerm, raft.isLeader, raft.lastIndex)
             let isNewer = (term, isLeader ? 1 : 0, index) > (newest.term, newest.isLeader ? 1 : 0, newest.index)

@@ -46,8 +46,8 @@ package final class SimulatedNode: SimulatedProcess {
     /// The node's own address, and the list of founders. A node that will join later lists only itself.
     var listing: ListedNode
     var clusterList: [ListedNode]
-    /// Whether its data belongs to ``World/formerCluster``.
-    var isOfFormerCluster = false
+    /// Whether its data belongs to ``World/formerCluster``, or is a copy. The checks of members ignore it then.
+    var isOutsideCluster = false
     /// Whether a ``NodeIsolation`` is in effect.
     var isIsolated = false
     /// Number of address changes.
@@ -262,7 +262,7 @@ package final class SimulatedNode: SimulatedProcess {
         sendPackets(world)
         checkCallers(world)
         checkBearerTokens(world)
-        if world.formerCluster == nil { disturbMembers(world) }
+        if world.formerCluster == nil, !isOutsideCluster { disturbMembers(world) }
         isInTurn = false
         guard exitReason != nil else { return }
         let configuration = running?.inPlace { $0.configuration }
@@ -337,7 +337,7 @@ package final class SimulatedNode: SimulatedProcess {
             // An array made of the whole range would share its memory, which the replica could then not reuse.
             var bytes: [UInt8] = []
             running?.inPlace { bytes.append(contentsOf: $0.outgoing[range]) }
-            if !isOfFormerCluster { world.durability.checkSentBytes(bytes, from: self, world) }
+            if !isOutsideCluster || declared.runsOnCopy { world.durability.checkSentBytes(bytes, from: self, world) }
             // The slot of a connection that has ended may have a packet for its successor.
             if unread.contains(connection) { driver.enqueue(bytes, for: connection) }
         case .close(let connection):
@@ -413,6 +413,7 @@ package final class SimulatedNode: SimulatedProcess {
             world.statistics.diskFailures += 1
             scheduleRestart(world)
         case .startOver(let next): declared.nextDirectory = next
+        case .withdraw(let fault, let incarnation): world.withdraw(self, for: fault, of: incarnation)
         case .directoryReplaced where isDirectoryReplaced: scheduleRestart(world)
         case .wrongIdentity where mayRefuseToStart: break
         case .programTooOld where isTooOld(world): break

@@ -17,6 +17,11 @@ struct DeclaredProcess {
     var knowsClusterSince: UInt64?
     /// The directory that the node has asked for, until its process has ended.
     var nextDirectory: NextDirectory?
+    /// The incarnation of the disk copy that it was given.
+    var copiedDirectory: Incarnation?
+    var runsOnCopy: Bool { copiedDirectory == incarnation }
+    /// Whether it has recorded a fault of its directory.
+    var hasWithdrawn = false
     /// When its process ended last.
     var endedAt: UInt64 = 0
     /// Its IP address, if DNS is simulated.
@@ -156,9 +161,20 @@ extension World {
         node.declared.knowsClusterSince = node.declared.knowsClusterSince ?? now
     }
 
+    /// Does what the server does when a node withdraws. Crashes and delayed messages are no reason for that (property 52).
+    func withdraw(_ node: SimulatedNode, for fault: DirectoryFault, of incarnation: Incarnation) {
+        if fault != .rolledBack || !node.declared.runsOnCopy && !atlas.isDamaged(node.processIndex) {
+            violate(52, by: node.label, "withdraws as \(fault)", "its disk has lost no synced write")
+        }
+        // Damage to the last batch is a rollback too. The members of such a plan are fixed, so the node stays down.
+        guard node.declared.runsOnCopy else { return statistics.detectedDamage += 1 }
+        node.declared.hasWithdrawn = (try? fault.record(for: incarnation, on: &node.disk)) != nil
+        node.scheduleRestart(self)
+    }
+
     /// Does what the server does when a node starts over. The disk may fail at each step.
     func startOver(_ node: SimulatedNode, with next: NextDirectory, _ configuration: ReplicaConfiguration) {
-        checks.automation.checkStartOver(of: node, self)
+        checks.automation.checkStartOver(of: node, with: next, self)
         retireDirectory(of: node)
         do throws(JournalError) {
             try Replica.stage(next, on: &node.disk, configuration, seed: next.identity.incarnation.rawValue)

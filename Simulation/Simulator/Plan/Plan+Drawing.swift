@@ -48,6 +48,7 @@ extension Plan {
         }
         drawConditions(&random)
         if profile == .declared, choices.below(2, .plan, 401) == 0 { restores = true }
+        if profile == .declared, restores == nil { copiesDisks = true }
         drawSnapshots()
         let hasHTTP = profile == .http || profile == .declared && choices.below(5, .plan, 135) == 0
         if !hasHTTP { drawFeatures() }

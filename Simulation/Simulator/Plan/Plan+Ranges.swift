@@ -26,8 +26,8 @@ extension Plan {
             if let message = validationError(of: change) { return "members[\(index)]: \(message)" }
         }
         if let message = declared?.validationError(nodes: nodes) { return "declared: \(message)" }
-        if restores == true, declared == nil || core.count < nodes {
-            return "restores needs declared nodes that are all in the core"
+        if restores == true || copiesDisks == true, declared == nil || core.count < nodes {
+            return "restores and copiesDisks need declared nodes that are all in the core"
         }
         if let message = slowdown?.rangeChecks.firstError { return message }
         if usesTLS, failover == nil { return "processor.usesTLS needs failover: other clients have no handshakes" }

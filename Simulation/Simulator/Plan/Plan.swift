@@ -55,6 +55,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var runners: RunnerPlan?
     /// Whether the run ends with a restore from a backup. Needs declared nodes that are all healed.
     package var restores: Bool?
+    /// Whether it ends with a cloned and a rolled-back disk instead. Needs the same.
+    package var copiesDisks: Bool?
     /// A principal that floods the nodes. Nil means none.
     package var flood: FloodPlan?
     /// Many clients that hold one lease each. Nil means none.

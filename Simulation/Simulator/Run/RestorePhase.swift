@@ -125,10 +125,12 @@ extension World {
 }
 
 extension SimulatedNode {
-    /// Records whether the node runs with data from before the restore.
+    /// Records whether the node runs with data from before the restore, or with a copy.
     func updateCluster(_ world: World) {
-        guard let former = world.formerCluster else { return }
-        isOfFormerCluster = running?.inPlace { $0.journal.identity.cluster == former } ?? true
-        if isOfFormerCluster { declared.belongsToCluster = false }
+        let isFormer = world.formerCluster.map { former in
+            running?.inPlace { $0.journal.identity.cluster == former } ?? true
+        }
+        isOutsideCluster = isFormer == true || declared.runsOnCopy
+        if isOutsideCluster { declared.belongsToCluster = false }
     }
 }

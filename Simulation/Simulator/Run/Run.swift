@@ -2,7 +2,7 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdReplica
 
-/// Runs a plan: first the fault phase, then recovery, then the final checks, and perhaps a restore.
+/// Runs a plan: first the fault phase, then recovery, then the final checks, and perhaps copies of disks or a restore.
 package struct Run {
     /// The plan.
     package let plan: Plan
@@ -73,6 +73,7 @@ package struct Run {
         if world.violations.isEmpty { ReinstallCheck.checkAtEnd(of: world) }
         if backup != nil { world.statistics.backups += 1 }
         if world.violations.isEmpty { world.checkHistory() }
+        if !recovery.hasFailed, var copies = DiskCopyPhase(world) { return copies.run() }
         guard !recovery.hasFailed, var restore = RestorePhase(world) else { return recovery.livenessFailures }
         return restore.run()
     }

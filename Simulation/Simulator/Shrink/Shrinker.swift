@@ -159,6 +159,7 @@ package struct Shrinker {
         step("no periodic work") { $0.work.contention?.oncePer = nil }
         step("no runners") { $0.runners = nil }
         step("no restore") { $0.restores = nil }
+        step("no copies of disks") { $0.copiesDisks = nil }
         step("no flood") { $0.flood = nil }
         step("no HTTP") { $0.http = nil }
         step("no proxies") { $0.http?.hasProxies = false }

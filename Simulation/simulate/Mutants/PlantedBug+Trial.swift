@@ -445,6 +445,14 @@ extension PlantedBug {
             Trial([43], "declared", seeds: 200, "empty declared nodes found a cluster by themselves")
         case .seenClusterForgotten:
             Trial([43], "declared", seeds: 400, "a restarted empty node forgets the cluster that it has seen")
+        case .evidenceOnlyAtHandshakes:
+            Trial([52], "declared", seeds: 200, "nodes learn the progress of a directory only at handshakes")
+        case .delayedReportIsRollback:
+            Trial([52], "declared", seeds: 200, "a report that another message has overtaken counts as a rollback")
+        case .rolledBackNodeVotesAgain:
+            Trial([52], "declared", seeds: 200, "a node that was rolled back returns to consensus after a restart")
+        case .cloneTrustedAtAnyAddress:
+            Trial([52], "declared", seeds: 200, "a clone applies as the successor of its original")
         case .liveMemberReplaced:
             Trial([45], "declared", seeds: 300, "a learner replaces the voter of its name without waiting for silence")
         case .removalByOwnList:

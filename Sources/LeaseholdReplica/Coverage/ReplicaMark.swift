@@ -16,8 +16,8 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case incarnationRefused
     /// A node was refused because its disk was rolled back.
     case rolledBackRefused
-    /// A handshake was refused as rolled back only because a later one had overtaken it.
-    case staleHandshakeIgnored
+    /// This node has learned that its directory was rolled back or copied.
+    case rolledBackWithdrawn
 
     // MARK: Declared nodes
 

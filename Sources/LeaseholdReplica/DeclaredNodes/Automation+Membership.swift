@@ -24,16 +24,21 @@ extension Automation {
             report(.working, "a membership change is in progress", now: context.now, &output)
             return nil
         }
+        let diverged = discovery.contacts.map(\.report).filter {
+            $0.cluster == context.cluster
+                && ($0.fault == .diverged || $0.application == context.cluster && raft.log.lacks($0.committed))
+        }
         let planner = MembershipPlanner(
             list: declaration.list, own: own, membership: context.membership, timers: timers, discovery: discovery,
-            maxSilence: reportLifetime, now: context.now)
+            maxSilence: reportLifetime, now: context.now, diverged: diverged.map(\.peerAddress))
         // Also while the automation is paused.
         if planner.isPredecessorAlive, let old = context.membership.predecessor {
             guard case .appended = raft.proposeForgettingPredecessor(now: context.time) else { return nil }
             output.log(
                 .error, "restore_conflict",
                 "cluster \(old) still works, although this cluster was restored from its backup. Its nodes will not join "
-                    + "this one, and both may grant leases: stop the wrong cluster, and empty its data directories")
+                    + "this one, and both may grant leases: stop this cluster before its quarantine ends. If it has ended, "
+                    + "\(Enrollment.divergenceAdvice)")
             return nil
         }
         let steps = planner.steps

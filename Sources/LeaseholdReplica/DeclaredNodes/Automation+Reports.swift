@@ -34,8 +34,8 @@ extension Automation {
                 discovery.learnAddress(link.addresses.connected, of: link.addresses.primary)
                 continue
             }
-            let contact = discovery.contacts.first { $0.report.identity.incarnation == link.incarnation }
-            guard let name = contact?.report.peerAddress else { continue }
+            let name = link.addresses.primary
+            guard discovery.contact(named: name)?.report.identity.incarnation == link.incarnation else { continue }
             if peers.learnAddress(discovery.learnedAddress(of: name) ?? name, of: index, now: now) {
                 output.hit(.addressLearned)
             }
@@ -46,10 +46,13 @@ extension Automation {
 
     /// Sends the first request on a dialed connection, or closes it if it is no longer needed.
     mutating func handleDial(
-        of name: String, _ connection: ConnectionID, _ context: AutomationContext, _ sessions: inout SessionTable,
+        of name: String, at address: String, _ connection: ConnectionID, _ context: AutomationContext,
+        _ sessions: inout SessionTable,
         _ output: inout TurnOutput
     ) {
-        guard discovery.recordDial(of: name, connection) else { return output.append(.close(connection)) }
+        guard discovery.recordDial(of: name, connection, isAtName: address == name) else {
+            return output.append(.close(connection))
+        }
         sessions.insert(Session(connection: connection, role: .discoveryLink, openedAt: context.now))
         sendReport(to: name, on: connection, isFirst: true, context, &output)
         discovery.recordRequest(sequence, on: connection, now: context.now)
@@ -71,6 +74,8 @@ extension Automation {
             peerAddress: declaration.own.peerAddress, clientAddress: declaration.own.clientAddress, process: process,
             identity: context.identity)
         (report.levels, report.declared) = (context.levels, declaration.list.names)
+        (report.progress, report.fault, report.committed) = (context.progress, fault, context.committed)
+        if fault == .rolledBack { report.identity.incarnation = .unknown }
         report.seenCluster = seenCluster ?? .uninitialized
         report.stopStage = !context.isRunning ? .exiting : stopWait == nil ? .running : .waiting
         if report.stopStage == .running {
@@ -87,12 +92,13 @@ extension Automation {
     }
 
     private mutating func sendReport(
-        to name: String, on connection: ConnectionID, isFirst: Bool = false, _ context: AutomationContext,
+        to name: String, on connection: ConnectionID, isFirst: Bool = false, isRolledBack: Bool = false,
+        _ context: AutomationContext,
         _ output: inout TurnOutput
     ) {
         sequence += 1
         var report = ownReport(context)
-        report.sequence = sequence
+        (report.sequence, report.isReceiverRolledBack) = (sequence, isRolledBack)
         if isFirst {
             (report.membership, report.timers) = (nil, [])
         } else if discovery.contact(named: name)?.report.cluster ?? .uninitialized == .uninitialized {
@@ -120,26 +126,36 @@ extension Automation {
 
     /// Handles the report of an authenticated node that has connected to this one, and responds with this node's.
     mutating func handleReportRequest(
-        _ report: NodeReport, _ session: Session, _ context: AutomationContext, _ output: inout TurnOutput
+        _ report: NodeReport, _ session: Session, _ context: AutomationContext, _ peers: inout Peers,
+        _ output: inout TurnOutput
     ) {
         recordCluster(of: report, context, &output)
         let name = report.peerAddress
+        let link = peers.index(withEvidenceOf: report)
+        let verdict = link.flatMap { peers[$0].evidence?.recordRequest(report.progress, now: context.now) }
+        let isSecondProcess = verdict == .undecided && peers.connection(to: report.identity.node) != nil
+        let mayBeCopy = verdict == .rolledBack || isSecondProcess || Self.countsOnlyAtName(report)
         // A node that was removed may be compromised. It can read the answer, and keep an empty node from a bootstrap.
-        if !context.isInitialized || declaration.list.contains(name)
-            || context.membership.members.contains(where: { $0.peerAddress == name })
+        if !mayBeCopy,
+            !context.isInitialized || declaration.list.contains(name)
+                || context.membership.members.contains(where: { $0.peerAddress == name })
         {
             discovery.record(report, now: context.now)
             if let address = session.sourceAddress(ofPeerAt: name) { discovery.learnAddress(address, of: name) }
         }
-        sendReport(to: name, on: session.connection, context, &output)
+        sendReport(to: name, on: session.connection, isRolledBack: verdict == .rolledBack, context, &output)
     }
 
     /// Handles the response of a declared node.
     /// - Returns: False if the connection must be closed.
+    /// - Throws: If a member reports that this node was rolled back.
     mutating func handleReportResponse(
         _ report: NodeReport, on connection: ConnectionID, isBlocked: Bool, _ context: AutomationContext,
-        _ output: inout TurnOutput
-    ) -> Bool {
+        _ peers: inout Peers, _ output: inout TurnOutput
+    ) throws(StopReason) -> Bool {
+        // After a connection to a learned address, the next dial goes to the name.
+        let isAtName = discovery.isDialedAtName(connection)
+        if Self.countsOnlyAtName(report), !isAtName { return false }
         guard !isBlocked, discovery.recordResponse(report, on: connection, now: context.now) else {
             let refusal = isBlocked ? "is blocked; see leasehold rights" : "calls itself \(report.peerAddress)"
             handleLoss(of: connection, refusal: refusal)
@@ -147,6 +163,32 @@ extension Automation {
         }
         recordCluster(of: report, context, &output)
         if awaitsReports(context) { nextCheck = context.now }
-        return true
+        if let link = peers.index(withEvidenceOf: report),
+            let answered = discovery.contact(named: report.peerAddress)?.answered,
+            peers[link].evidence?.recordResponse(report.progress, requestedAt: answered.sentAt, isAtName: isAtName)
+                == true
+        {
+            guard isAtName else { return false }
+            peers[link].redialPrimary(now: context.now)
+        }
+        guard report.isReceiverRolledBack, fault == nil, enrollment(context).isCurrentMember(report) else {
+            return true
+        }
+        output.hit(.rolledBackWithdrawn)
+        output.log(
+            .error, "disk_rolled_back",
+            "node \(report.identity.node) has seen a later state of this data directory, or another process that uses it. "
+                + "This node stops voting and restarts; \(Enrollment.rollbackAdvice(for: declaration.own.peerAddress))")
+        throw .withdraw(.rolledBack, context.identity.incarnation)
+    }
+
+    /// Whether a report could displace or stop a member. A clone has the name and the certificate of its original, and only
+    /// a dial of that name tells them apart.
+    private static func countsOnlyAtName(_ report: NodeReport) -> Bool {
+        #if PLANTED_BUGS
+        if planted(.cloneTrustedAtAnyAddress) { return false }
+        #endif
+        let isReturning = report.cluster != .uninitialized && report.application == report.cluster
+        return report.fault != nil || report.isReceiverRolledBack || isReturning
     }
 }

@@ -16,6 +16,8 @@ struct Automation: Sendable {
     private(set) var declaration: Declaration
     /// See ``NodeReport/process``.
     let process: Incarnation
+    /// Why this node takes no part in consensus.
+    let fault: DirectoryFault?
     private let startedAt: MonotonicTime
     let reportLifetime: Nanoseconds
     let hasSmallTokens: Bool
@@ -38,9 +40,12 @@ struct Automation: Sendable {
     private(set) var message = "looking for the declared nodes"
     private var nextLog = MonotonicTime.never
 
-    init(_ declaration: Declaration, _ configuration: ReplicaConfiguration, process: Incarnation, now: MonotonicTime) {
+    init(
+        _ declaration: Declaration, _ configuration: ReplicaConfiguration, process: Incarnation, fault: DirectoryFault?,
+        now: MonotonicTime
+    ) {
         self.declaration = declaration
-        self.process = process
+        (self.process, self.fault) = (process, fault)
         startedAt = now
         reportLifetime = AutomationTimes.reportLifetime(electionTimeout: configuration.electionTimeout)
         hasSmallTokens = configuration.hasSmallTokens
@@ -125,7 +130,9 @@ struct Automation: Sendable {
             let subject = context.cluster == cluster ? "this node was removed, and joins" : "this node joins"
             let name = declaration.own.peerAddress
             let message = "\(subject) cluster \(cluster) once its leader declares \(name) and adds it"
-            report(.waiting, message, now: context.now, &output)
+            report(
+                .waiting, fault == .rolledBack ? Enrollment.rollbackAdvice(for: name) : message, now: context.now,
+                &output)
             if previousApplication != cluster { requestReports(olderThan: .zero, context, &output) }
         case .startOver(let next): if stopWait == nil { return startOver(with: next, context, &output) }
         }
@@ -169,7 +176,8 @@ struct Automation: Sendable {
     /// Begins to wait until this node's exit is safe.
     /// - Returns: False if the node stops at once.
     mutating func beginStopWait(_ context: AutomationContext, _ output: inout TurnOutput) -> Bool {
-        guard declaration.stopWait > .zero, context.isInitialized, context.membership.isVoter(context.identity.node)
+        guard declaration.stopWait > .zero, fault == nil, context.isInitialized,
+            context.membership.isVoter(context.identity.node)
         else { return false }
         guard stopWait == nil else { return true }
         stopWait = StopWait(lastRunningSequence: sequence, limit: declaration.stopWait, now: context.now)

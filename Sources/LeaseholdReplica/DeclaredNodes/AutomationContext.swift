@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
@@ -6,6 +7,9 @@ internal import Raft
 struct AutomationContext {
     let time: TimeReading
     let identity: NodeIdentity
+    let progress: DirectoryProgress
+    /// The last committed entry.
+    let committed: LogPosition
     let cluster: ClusterID
     let levels: CommandLevels
     let isInitialized: Bool

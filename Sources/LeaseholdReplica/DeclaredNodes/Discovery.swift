@@ -20,6 +20,8 @@ struct Discovery: Sendable {
     private struct Link: Sendable {
         let name: String
         var connection: ConnectionID?
+        /// Whether the connection was dialed at the name, and not at a learned address.
+        var isAtName = false
         /// The request without a response.
         var request: (sequence: UInt64, sentAt: MonotonicTime)?
         /// When the last dial or request began.
@@ -84,12 +86,16 @@ struct Discovery: Sendable {
 
     /// Records the result of a dial.
     /// - Returns: False if its connection is not needed.
-    mutating func recordDial(of name: String, _ connection: ConnectionID?) -> Bool {
+    mutating func recordDial(of name: String, _ connection: ConnectionID?, isAtName: Bool = true) -> Bool {
         guard let index = links.firstIndex(where: { $0.name == name }) else { return false }
         links[index].dialsInProgress = max(0, links[index].dialsInProgress - 1)
         guard let connection, links[index].connection == nil else { return false }
-        links[index].connection = connection
+        (links[index].connection, links[index].isAtName) = (connection, isAtName)
         return true
+    }
+
+    func isDialedAtName(_ connection: ConnectionID) -> Bool {
+        links.contains { $0.connection == connection && $0.isAtName }
     }
 
     /// Records that a dialed connection has ended.

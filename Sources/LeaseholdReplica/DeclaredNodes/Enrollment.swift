@@ -5,7 +5,7 @@ internal import Raft
 
 /// Decides how a declared node becomes a member: as a founder, or by applying to the leader of a cluster.
 ///
-/// Three kinds of nodes apply: one with an empty directory, one that was removed, and one whose cluster was replaced by
+/// A node applies if its directory is empty, if it was removed or rolled back, or if its cluster was replaced by
 /// a restore. A node touches its directory only when a committed membership contains the next one. So a node that no
 /// leader declares keeps its data, and the next directory belongs to a cluster from its first byte on.
 struct Enrollment {
@@ -42,6 +42,15 @@ struct Enrollment {
     /// The page for operators whose cluster has lost a majority.
     static let restoreAdvice =
         "if a majority has lost its data, restore a backup (manual: operate/backup-and-restore.md)"
+
+    /// Any other remedy would discard writes, or continue below tokens that were granted.
+    static let divergenceAdvice =
+        "keep all data directories, and run leasehold snapshot restore (manual: operate/backup-and-restore.md, Two histories)"
+
+    static func rollbackAdvice(for name: String) -> String {
+        "the data directory was rolled back or copied. If \(name) leads to this machine, the node joins as a new member; "
+            + "otherwise stop it"
+    }
 
     var decision: Decision { own.cluster == .uninitialized ? decideAsEmpty() : decideWithData() }
 
@@ -85,7 +94,7 @@ struct Enrollment {
         if working.count > 1 {
             let ids = working.map(\.description).joined(separator: " and ")
             return .wait(
-                "the declared nodes belong to clusters \(ids); correct the list, or stop the wrong cluster")
+                "the declared nodes belong to clusters \(ids); correct the list, or \(Self.divergenceAdvice)")
         }
         if let report = reports.first {
             return .wait(
@@ -180,11 +189,29 @@ struct Enrollment {
         }
         let working = Self.workingClusters(in: related)
         if working.count == 1, working[0] != own.cluster { return join(working[0], related) }
-        guard isRemoved(by: related) else { return .stay }
+        switch own.fault {
+        case .diverged: return .wait("this node has committed entries that a leader lacked; \(Self.divergenceAdvice)")
+        case .rolledBack where working != [own.cluster]:
+            return .wait(
+                "this node's data directory was rolled back, and the others have no leader; \(Self.restoreAdvice)")
+        case .rolledBack: break
+        case nil: guard isRemoved(by: related) else { return .stay }
+        }
         guard working == [own.cluster] else {
             return .wait("this node was removed from cluster \(own.cluster), and reaches no node of it with a leader")
         }
         return join(own.cluster, related)
+    }
+
+    /// Whether the sender of a report is a member of this node's cluster, and may therefore report a rollback.
+    func isCurrentMember(_ report: NodeReport) -> Bool {
+        guard own.cluster != .uninitialized, report.cluster == own.cluster else { return false }
+        func isMember(in view: NodeReport) -> Bool {
+            let member = view.membership?.member(report.identity.node)
+            return member?.incarnation == report.identity.incarnation && member?.peerAddress == report.peerAddress
+        }
+        // An old directory may know none of the present members.
+        return isMember(in: own) || clusterReports.count(where: isMember) > declaration.list.names.count / 2
     }
 
     /// Whether a committed membership proves that this directory was removed. IDs are never reused, so that is final.

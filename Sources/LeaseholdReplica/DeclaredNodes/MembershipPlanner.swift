@@ -31,6 +31,8 @@ struct MembershipPlanner {
     /// A member that has been silent for this long is unreachable.
     let maxSilence: Nanoseconds
     let now: MonotonicTime
+    /// The names of nodes with committed entries that the leader lacks.
+    var diverged: [String] = []
 
     /// Everything that differs from the list, the most urgent first.
     var steps: [Step] {
@@ -47,14 +49,12 @@ struct MembershipPlanner {
     /// The newest report from a member's directory.
     private func report(of member: Member) -> NodeReport? {
         ([own] + discovery.contacts.map(\.report)).first {
-            $0.cluster == own.cluster && $0.identity == NodeIdentity(node: member.id, incarnation: member.incarnation)
+            $0.cluster == own.cluster && $0.peerAddress == member.peerAddress
+                && $0.identity == NodeIdentity(node: member.id, incarnation: member.incarnation)
         }
     }
 
-    /// A member that was renamed counts by its new name, which the membership is about to get.
-    private func isDeclared(_ member: Member) -> Bool {
-        list.contains(member.peerAddress) || report(of: member).map { list.contains($0.peerAddress) } ?? false
-    }
+    private func isDeclared(_ member: Member) -> Bool { list.contains(member.peerAddress) }
 
     /// Whether a member may be replaced: neither consensus nor discovery has heard from its directory.
     private func isGone(_ id: NodeID) -> Bool {
@@ -110,6 +110,9 @@ struct MembershipPlanner {
             return members.isEmpty
                 ? .blocked("a declared node is no member: \(discovery.describeSilence(of: name))") : nil
         }
+        guard !diverged.contains(name) else {
+            return .blocked("\(name) has committed entries that the leader lacks; \(Enrollment.divergenceAdvice)")
+        }
         let known = membership.member(report.identity.node)
         if report.cluster == own.cluster, known?.incarnation == report.identity.incarnation { return nil }
         guard report.application == own.cluster else {
@@ -118,7 +121,8 @@ struct MembershipPlanner {
             }
             guard report.cluster == membership.predecessor else {
                 return .blocked(
-                    "\(name) belongs to another cluster, \(report.cluster); empty the directories of the wrong one")
+                    "\(name) belongs to another cluster, \(report.cluster); correct the list or the volume, or \(Enrollment.divergenceAdvice)"
+                )
             }
             return .later("\(name) follows the restore once it has had no leader for \(AutomationTimes.restoreDelay)")
         }

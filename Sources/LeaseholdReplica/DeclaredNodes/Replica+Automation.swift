@@ -38,7 +38,9 @@ extension Replica {
 
     func automationContext(at now: TimeReading) -> AutomationContext {
         AutomationContext(
-            time: now, identity: identity, cluster: cluster, levels: levels, isInitialized: isInitialized,
+            time: now, identity: identity, progress: peers.progress,
+            committed: LogPosition(index: raft.commitIndex, term: raft.log.term(at: raft.commitIndex) ?? .zero),
+            cluster: cluster, levels: levels, isInitialized: isInitialized,
             isRunning: stopState == .running, isReady: now.monotonic < readyUntil, leader: raft.leader,
             leaderless: now.monotonic - health.staleness.lastContact, membership: raft.membership,
             membershipIndex: raft.newestMembershipIndex, committedMembership: raft.committedMembership,
@@ -75,12 +77,14 @@ extension Replica {
         if case .discoveryLink = session.role {
             // Blocks are otherwise checked only for accepted connections.
             let isBlocked = Principal(nodeAt: report.peerAddress).map(isBlocked) ?? false
-            let isAccepted = automation?.value.handleReportResponse(
-                report, on: connection, isBlocked: isBlocked, context, &output)
-            if isAccepted != true { closeConnection(connection) }
+            do throws(StopReason) {
+                let isAccepted = try automation?.value.handleReportResponse(
+                    report, on: connection, isBlocked: isBlocked, context, &peers, &output)
+                if isAccepted != true { closeConnection(connection) }
+            } catch { terminate(error) }
         } else if session.principal.mayBeNode(at: report.peerAddress) {
             sessions.update(connection) { $0.role = .discovery }
-            automation?.value.handleReportRequest(report, session, context, &output)
+            automation?.value.handleReportRequest(report, session, context, &peers, &output)
         } else {
             let reason = "the certificate is that of \(session.principal), and not of the node at \(report.peerAddress)"
             refuseIdentity(connection, .authentication, reason)

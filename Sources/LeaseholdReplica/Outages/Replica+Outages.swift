@@ -1,18 +1,21 @@
 internal import LeaseStateMachine
 internal import LeaseholdBase
+internal import LeaseholdWire
 internal import Raft
 
 /// Logs what this node can no longer reach, and how long that has lasted.
 extension Replica {
     /// Checks the leader, the quorum, the peers and this node's progress. Called once a second.
     mutating func reportOutages(now: MonotonicTime) {
-        guard isInitialized, stopState == .running, raft.membershipRole != .nonMember else { return }
+        guard isInitialized, stopState == .running, !peers.isWithdrawn, raft.membershipRole != .nonMember else {
+            return
+        }
         reportPeers(now: now)
         reportQuorum(now: now)
         reportLeader(now: now)
-        reportDivergence(now: now)
         reportProgress(now: now)
         reportQuarantine(now: now)
+        reportDivergence(now: now)
     }
 
     private mutating func reportPeers(now: MonotonicTime) {
@@ -72,8 +75,8 @@ extension Replica {
             .error, "log_diverged",
             "entry \(divergence.index) is committed on this node in term \(divergence.ownTerm), but the leader, node "
                 + "\(divergence.leader), has another one of term \(divergence.leaderTerm): one of the two data "
-                + "directories has lost acknowledged writes. This node cannot follow. Keep its directory, and replace the "
-                + "node with a new member")
+                + "directories has lost acknowledged writes. This node stops voting; \(Enrollment.divergenceAdvice)")
+        if automation != nil { terminate(.withdraw(.diverged, identity.incarnation)) }
     }
 
     private mutating func reportProgress(now: MonotonicTime) {
@@ -101,7 +104,7 @@ extension Replica {
         }
         guard let leader = raft.leader else { return "it has no contact with a leader" }
         return sessions.connection(fromPeer: leader) != nil
-            ? "the leader is connected, and sends no entries that continue this node's log; see log_diverged in this log"
+            ? "the leader is connected, and sends no entries that continue this node's log; see the leader's log"
             : "the leader has no connection to this node; check that it reaches \(advertisedAddresses.peer)"
     }
 

@@ -56,6 +56,8 @@ struct PeerAddresses: Sendable {
     /// Records that a dial succeeded and the handshake has begun.
     mutating func handshakeStarted(at address: String) { handshake = address }
 
+    var isHandshakeAtPrimary: Bool { handshake == primary }
+
     /// Records that the connection in handshake was lost.
     mutating func handshakeFailed() { handshake = nil }
 

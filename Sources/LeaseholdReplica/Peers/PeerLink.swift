@@ -93,8 +93,10 @@ struct PeerLink: Sendable {
     var clock: ClockComparison
     /// The version of the moved members' addresses that the other node was sent last.
     var sentAddressesVersion: UInt64 = 0
-    /// The batch number that this node showed in the handshake.
-    var advertisedBatch: UInt64 = 0
+    /// Nil until the first handshake is complete.
+    var evidence: DirectoryEvidence?
+    /// The batch in the evidence when the last handshake was sent.
+    var expectedBatch: UInt64 = 0
     /// The verdict about the other node's clock that was logged last.
     var loggedClockVerdict = ClockComparison.Verdict.unknown
     /// Whether a warning was logged that the round trip is too long for the election timeout.
@@ -257,6 +259,13 @@ struct PeerLink: Sendable {
     mutating func beginReplacement(now: MonotonicTime) {
         replacement = .idle(until: now)
         lossyUntil = now + timeouts.lossyPeriod
+    }
+
+    /// Replaces an open connection by one to the address in the membership.
+    mutating func redialPrimary(now: MonotonicTime) {
+        guard openConnection != nil, replacement == nil else { return }
+        addresses.prioritize(addresses.primary)
+        replacement = .idle(until: now)
     }
 
     /// Records how long a response took.

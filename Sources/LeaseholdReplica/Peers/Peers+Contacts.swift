@@ -8,6 +8,7 @@ extension Peers {
     /// Keeps links to all nodes that consensus may have to send something to. Before the bootstrap, these are the
     /// listed nodes.
     mutating func updateLinks(_ context: PeerContext, _ sessions: inout SessionTable, _ output: inout TurnOutput) {
+        guard !isWithdrawn else { return }
         let unused =
             context.isInitialized
             ? updateLinks(members: context.raft.contacts, leader: context.raft.leader) {

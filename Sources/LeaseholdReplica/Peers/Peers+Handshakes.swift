@@ -8,7 +8,7 @@ extension Peers {
     /// This node's side of a handshake.
     func hello(to receiver: NodeIdentity, _ context: PeerContext) -> PeerHello {
         PeerHello(
-            cluster: context.cluster, sender: own, receiver: receiver, newestSyncedBatch: context.lastSyncedBatch,
+            cluster: context.cluster, sender: own, receiver: receiver, progress: progress,
             peerAddress: context.ownAddresses.peer, clientAddress: context.ownAddresses.client, levels: context.levels)
     }
 
@@ -22,7 +22,7 @@ extension Peers {
         guard self[index].recordDial(connection, at: address, now: now) else {
             return output.append(.close(connection))
         }
-        self[index].advertisedBatch = context.lastSyncedBatch
+        self[index].expectedBatch = self[index].evidence?.batch ?? 0
         sessions.insert(Session(connection: connection, role: .link(node), openedAt: now))
         // Before the bootstrap an operator may empty the directory and start again, so any incarnation is accepted.
         let incarnation = context.isInitialized ? self[index].incarnation : .unknown
@@ -46,11 +46,10 @@ extension Peers {
         let refusal = refusal(of: hello, context)
         if refusal == nil || refusal?.code == .levelUnsupported { try recordLevels(from: hello, context, &output) }
         if let refusal {
-            logRefusal(refusal, of: hello.sender, sessions, now: now, &output)
+            logRefusal(refusal, of: hello.sender, now: now, &output)
             close(connection, with: refusal, &sessions, &output)
             return false
         }
-        recordBatch(hello.newestSyncedBatch, of: hello.sender)
         sessions.update(connection) { $0.role = .peer(hello.sender) }
         recordAdvertisedAddresses(from: hello, context)
         return true
@@ -69,7 +68,11 @@ extension Peers {
             close(connection, with: refusal.code == .levelUnsupported ? refusal : wrongNode, &sessions, &output)
             return
         }
-        recordBatch(hello.newestSyncedBatch, of: hello.sender)
+        if let refusal = recordProgress(from: hello, of: index) {
+            logRefusal(refusal, of: hello.sender, now: now, &output)
+            _ = self[index].recordLoss(of: connection, now: now, random: &random)
+            return close(connection, with: refusal, &sessions, &output)
+        }
         recordAdvertisedAddresses(from: hello, context)
         // What is queued on the replaced connection is still sent.
         if let replaced = self[index].completeHandshake(on: connection, now: now) {
@@ -78,6 +81,22 @@ extension Peers {
         if !context.isInitialized || hello.cluster != .uninitialized {
             self[index].incarnation = hello.sender.incarnation
         }
+    }
+
+    /// Adds the response to a handshake to the evidence. Returns a refusal if its sender was rolled back.
+    private mutating func recordProgress(from hello: PeerHello, of index: Int) -> HandshakeRefusal? {
+        let known = self.index(withEvidenceOf: hello.sender).flatMap { self[$0].evidence }
+        var evidence = known ?? DirectoryEvidence(hello.progress, of: hello.sender.incarnation)
+        defer { self[index].evidence = evidence }
+        let (expected, isAtName) = (
+            known == nil ? 0 : self[index].expectedBatch, self[index].addresses.isHandshakeAtPrimary
+        )
+        if evidence.recordHandshake(hello.progress, expected: expected, isAtName: isAtName) { return nil }
+        return (
+            .diskRolledBack,
+            "its data directory was rolled back or copied: it has started at batch \(hello.progress.recoveredBatch), and "
+                + "this node has seen batch \(evidence.batch)"
+        )
     }
 
     /// Records the levels that another node reports. Those of a removed node cannot stop this one.
@@ -119,26 +138,18 @@ extension Peers {
         {
             return (.levelUnsupported, reason)
         }
-        if let newest = newestBatch(of: hello.sender), newest > hello.newestSyncedBatch {
-            return (
-                .diskRolledBack,
-                "the data directory of node \(hello.sender.node) is older than it was: it ends at batch "
-                    + "\(hello.newestSyncedBatch) and had shown \(newest)"
-            )
+        // A directory whose log does not contain its member yet can start under any name.
+        if isDeclared, let member = context.raft.membership.member(hello.sender.node),
+            member.peerAddress != hello.peerAddress
+        {
+            return (.wrongNode, "node \(member.id) is \(member.peerAddress); a new name needs an empty directory")
         }
         return nil
     }
 
-    /// Whether there is a connection with a certain data directory of another node, in either direction.
-    private func isConnected(with other: NodeIdentity, _ sessions: borrowing SessionTable) -> Bool {
-        if sessions.isConnected(from: other) { return true }
-        guard let link = self[other.node], link.openConnection != nil else { return false }
-        return link.incarnation == other.incarnation
-    }
-
     /// Logs that this node has refused the handshake of another one.
     private mutating func logRefusal(
-        _ refusal: HandshakeRefusal, of sender: NodeIdentity, _ sessions: borrowing SessionTable, now: MonotonicTime,
+        _ refusal: HandshakeRefusal, of sender: NodeIdentity, now: MonotonicTime,
         _ output: inout TurnOutput
     ) {
         switch refusal.code {
@@ -147,9 +158,6 @@ extension Peers {
         case .diskRolledBack: output.hit(.rolledBackRefused)
         default: break
         }
-        // A node that was paused may read a handshake after a later one from the same directory. That says nothing
-        // about the disk. If the disk was rolled back, the other node reports that when it stops.
-        if refusal.code == .diskRolledBack, isConnected(with: sender, sessions) { return }
         if refusal.code == .wrongNode, isDeclared { return }
         guard let suppressed = sentRefusals.recordRefusal(of: sender.node, refusal.code, now: now) else { return }
         let note = RefusalLogLimiter.suppressionNote(suppressed)
@@ -169,12 +177,6 @@ extension Peers {
         _ = self[index].recordLoss(of: connection, now: now, random: &random)
         close(connection, &sessions, &output)
         switch error.code {
-        case .diskRolledBack where context.lastSyncedBatch > self[index].advertisedBatch:
-            // One handshake may have overtaken another. The other node may have seen a batch that was written since.
-            output.hit(.staleHandshakeIgnored)
-        case .diskRolledBack:
-            output.log(.error, "disk_rolled_back", error.message)
-            throw .wrongIdentity(error.message)
         case .levelUnsupported: throw output.logTooOld("node \(node) refuses this one: \(error.message)")
         case .wrongNode where !context.isInitialized, .wrongCluster where !context.isInitialized:
             // The cluster knows this node by another data directory. An empty one has forgotten its votes.

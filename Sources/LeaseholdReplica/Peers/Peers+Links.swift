@@ -112,13 +112,17 @@ extension Peers {
 
     // MARK: Messages
 
-    /// Whether a message is for this data directory, and from the sender's directory that the membership has.
+    /// Whether a message is for this data directory, and from the sender's directory that the membership has and not a
+    /// copy of it. Adds the message to the evidence.
     ///
     /// Messages of unknown senders are valid: a lagging node must accept a leader that it does not know yet (trap 34).
-    func isValid(_ envelope: PeerEnvelope, from sender: NodeIdentity, _ raft: borrowing RaftNode) -> Bool {
+    mutating func admit(_ envelope: PeerEnvelope, from sender: NodeIdentity, _ raft: borrowing RaftNode) -> Bool {
         guard envelope.sender == sender, envelope.receiver == own else { return false }
         guard let member = raft.membership.member(sender.node) else { return true }
-        return member.incarnation == sender.incarnation
+        guard member.incarnation == sender.incarnation else { return false }
+        // Before its own handshake, this node cannot tell a clone from the declared node, and could not answer either.
+        guard let index = index(withEvidenceOf: sender) else { return !isDeclared }
+        return self[index].evidence?.recordMessage(envelope.progress) == true
     }
 
     /// Sends a message of consensus. Without a connection it is dropped, which consensus tolerates.

@@ -23,7 +23,6 @@ struct PeerContext {
     let raft: RaftNode
     let isInitialized: Bool
     let cluster: ClusterID
-    let lastSyncedBatch: UInt64
     let levels: CommandLevels
     let ownAddresses: (peer: String, client: String)
 }
@@ -32,6 +31,10 @@ struct PeerContext {
 struct Peers: Sendable {
     /// This node.
     let own: NodeIdentity
+    /// How far this process has written its directory.
+    var progress = DirectoryProgress()
+    /// Whether the directory has a ``DirectoryFault``. There are no links then.
+    var isWithdrawn = false
     let listed: [ListedNode]
     /// The peer addresses in `--nodes`. Empty without that flag.
     var declaredNames: [String]
@@ -54,8 +57,6 @@ struct Peers: Sendable {
     private(set) var advertisedAddressesVersion: UInt64 = 0
     /// Whether another member has reached this node at the address that it advertises.
     private(set) var isOwnAddressConfirmed = false
-    /// The highest batch number that each data directory has shown, the newest last.
-    private var newestBatches: [(identity: NodeIdentity, batch: UInt64)] = []
 
     /// How this node's clock compares with the clocks of the other voters.
     var clockStatus = ClockStatus.unknown
@@ -115,7 +116,7 @@ struct Peers: Sendable {
     func route(to node: NodeID) -> (connection: ConnectionID, envelope: PeerEnvelope)? {
         guard let index = index(of: node), let connection = links[index].openConnection else { return nil }
         let receiver = NodeIdentity(node: node, incarnation: links[index].incarnation)
-        return (connection, PeerEnvelope(sender: own, receiver: receiver))
+        return (connection, PeerEnvelope(sender: own, receiver: receiver, progress: progress))
     }
 
     /// Records that a probe is sent over a link.
@@ -327,24 +328,19 @@ struct Peers: Sendable {
         return links[index].knownLevel
     }
 
-    // MARK: Rolled-back disks
+    // MARK: Copies of directories
 
-    /// The number of data directories whose newest batch is known.
-    var knownBatchCount: Int { newestBatches.count }
-
-    /// The highest batch number that a data directory has shown. One that shows a lower number was rolled back.
-    func newestBatch(of identity: NodeIdentity) -> UInt64? {
-        newestBatches.first { $0.identity == identity }?.batch
+    /// The position of the link with evidence about a data directory.
+    func index(withEvidenceOf identity: NodeIdentity) -> Int? {
+        guard let index = index(of: identity.node), links[index].evidence?.incarnation == identity.incarnation else {
+            return nil
+        }
+        return index
     }
 
-    /// Records the batch number that a data directory shows.
-    mutating func recordBatch(_ batch: UInt64, of identity: NodeIdentity) {
-        if let index = newestBatches.firstIndex(where: { $0.identity == identity }) {
-            newestBatches[index].batch = max(newestBatches[index].batch, batch)
-        } else {
-            if newestBatches.count >= Membership.memberLimit { newestBatches.removeFirst() }
-            newestBatches.append((identity, batch))
-        }
+    /// Likewise for the sender of a report, whose certificate proves only its name.
+    func index(withEvidenceOf report: NodeReport) -> Int? {
+        index(withEvidenceOf: report.identity).flatMap { links[$0].addresses.primary == report.peerAddress ? $0 : nil }
     }
 
     /// The invariants that do not hold. O(peers²).
@@ -357,7 +353,6 @@ struct Peers: Sendable {
             }
         }
         if unknownPeers.count > UnknownPeer.maxCount { found.append("\(unknownPeers.count) unknown peers") }
-        if newestBatches.count > Membership.memberLimit { found.append("\(newestBatches.count) data directories") }
         return found
     }
 }

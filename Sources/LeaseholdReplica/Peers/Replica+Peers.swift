@@ -8,7 +8,7 @@ internal import Raft
 extension Replica {
     var peerContext: PeerContext {
         PeerContext(
-            raft: raft, isInitialized: isInitialized, cluster: cluster, lastSyncedBatch: journal.lastSyncedBatch,
+            raft: raft, isInitialized: isInitialized, cluster: cluster,
             levels: levels, ownAddresses: advertisedAddresses)
     }
 
@@ -22,7 +22,7 @@ extension Replica {
         switch target {
         case .declared(let name):
             let context = automationContext(at: now)
-            automation?.value.handleDial(of: name, connection, context, &sessions, &output)
+            automation?.value.handleDial(of: name, at: address ?? name, connection, context, &sessions, &output)
         case .member(let node):
             peers.beginHandshake(
                 with: node, on: connection, at: address, peerContext, &sessions, now: now.monotonic, &output)
@@ -65,7 +65,7 @@ extension Replica {
         }
         let hello = try PeerHello(decoding: body)
         // The ID of an empty declared node means nothing yet.
-        guard isInitialized || automation == nil else { return closeConnection(session.connection) }
+        guard isInitialized || automation == nil, !peers.isWithdrawn else { return closeConnection(session.connection) }
         do throws(StopReason) {
             guard try peers.accept(hello, on: session, peerContext, &sessions, now: now.monotonic, &output) else {
                 return
@@ -155,7 +155,7 @@ extension Replica {
         _ body: RawSpan, from sender: NodeIdentity, now: TimeReading
     ) throws(ByteDecodingError) {
         let received = try RaftMessageCodec.decode(body, into: &turn.entries)
-        guard isInitialized, peers.isValid(received.envelope, from: sender, raft) else {
+        guard isInitialized, peers.admit(received.envelope, from: sender, raft) else {
             return output.hit(.misdirectedMessageDropped)
         }
         if sender.node == raft.leader { health.staleness.recordLeaderContact(at: now.monotonic) }

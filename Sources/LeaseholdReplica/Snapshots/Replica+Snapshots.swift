@@ -47,7 +47,7 @@ extension Replica {
         _ body: RawSpan, from sender: NodeIdentity, now: TimeReading
     ) throws(ByteDecodingError) {
         let received = try SnapshotMessageCodec.decode(body)
-        guard isInitialized, stopState == .running, peers.isValid(received.envelope, from: sender, raft) else {
+        guard isInitialized, stopState == .running, peers.admit(received.envelope, from: sender, raft) else {
             return output.hit(.misdirectedMessageDropped)
         }
         guard received.term == raft.term else { return }

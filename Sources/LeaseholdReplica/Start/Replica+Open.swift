@@ -2,6 +2,7 @@ internal import LeaseModel
 internal import LeaseStateMachine
 package import LeaseholdBase
 package import LeaseholdJournal
+internal import LeaseholdPeerWire
 internal import Raft
 
 extension Replica {
@@ -43,7 +44,9 @@ extension Replica {
         } catch { throw visitor.cause(of: error) }
         if let error = visitor.unsupportedCommandError { throw error }
         if let failure = visitor.failure { throw .rejected(index: visitor.recovery.log.lastIndex, reason: failure) }
-        var replica = Replica(configuration, journal: journal, recovered: visitor, random: random, now: now)
+        let fault = try DirectoryFault.read(for: journal.identity.incarnation, on: &disk)
+        var replica = Replica(
+            configuration, journal: journal, recovered: visitor, fault: fault, random: random, now: now)
         try replica.checkName()
         try replica.checkCluster()
         if replica.automation != nil, !replica.isInitialized, let seen = try SeenCluster.read(on: &disk) {
@@ -61,7 +64,9 @@ extension Replica {
         else { return }
         throw .wrongIdentity(
             file: "the data directory", expected: "the node \(name)",
-            found: "the node \(owner) (a new name needs an empty directory)")
+            found:
+                "the node \(owner) (mount the right volume; a new name needs an empty directory, and a test copy of a cluster needs "
+                + "leasehold snapshot restore)")
     }
 
     /// Refuses a data directory of another cluster.
@@ -82,6 +87,7 @@ extension Replica {
 
     private init(
         _ configuration: ReplicaConfiguration, journal: Journal, recovered: consuming RecoveryVisitor,
+        fault: DirectoryFault?,
         random: RandomSource, now: TimeReading
     ) {
         self.configuration = configuration
@@ -112,7 +118,8 @@ extension Replica {
         let isEmpty = recovered.recovery.log.lastIndex == .zero && !isJoining
         if let declaration = configuration.declaration {
             let process = Incarnation(max(1, self.random.next()))
-            automation = Boxed(Automation(declaration, configuration, process: process, now: now.monotonic))
+            automation = Boxed(
+                Automation(declaration, configuration, process: process, fault: fault, now: now.monotonic))
         } else if isEmpty {
             process = Bootstrap(
                 configuration: BootstrapConfiguration(
@@ -135,6 +142,13 @@ extension Replica {
         turn = TurnState(endedAt: now.monotonic)
         audit = recovered.audit
         audit?.finishRecovery(applied: applied.index, lastIndex: raft.log.lastIndex)
+        peers.progress = DirectoryProgress(
+            process: automation?.value.process ?? Incarnation(seeds.next()), batch: journal.lastSyncedBatch)
+        peers.isWithdrawn = fault != nil
+        #if PLANTED_BUGS
+        if planted(.rolledBackNodeVotesAgain) { peers.isWithdrawn = false }
+        #endif
+        if peers.isWithdrawn { raft.step(.stop, now: now, into: &turn.raftEffects) }
         updateLinks()
         automation?.value.start(&sessions, &output)
     }

@@ -38,6 +38,17 @@ struct AuditWriter {
         }
     }
 
+    /// Waits for the write in flight, its retry and the remaining lines, a second each.
+    mutating func flush(from replica: inout Replica) {
+        for _ in 1...3 {
+            nextRetry = .zero
+            write(from: &replica, timeout: .seconds(1))
+        }
+        guard file == nil || failure != nil || replica.hasAuditLines else { return }
+        EventLogWriter().write(
+            LogLine(.warning, "audit_failed", "\(worker.path) may lack the last lines of this process"))
+    }
+
     private mutating func recordResult(of returned: AuditFile, now: MonotonicTime) {
         (file, nextRetry) = (returned, now + Self.retryInterval)
         switch (exchange(&failure, with: returned.failure), returned.failure) {

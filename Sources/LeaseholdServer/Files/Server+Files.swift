@@ -56,9 +56,9 @@ extension Server {
         try restart()
     }
 
-    /// Waits for the writes in flight, and then for the remaining ones. Gives each a second.
+    /// Waits for the writes in flight, and then for the remaining ones. Gives up after a few seconds.
     mutating func flushFiles() {
-        for _ in 1...2 { audit?.write(from: &replica, timeout: .seconds(1)) }
+        audit?.flush(from: &replica)
         _ = files.directoryWorker.takeOutput(timeout: .seconds(1))
         guard stopReason == .requested else { return }
         startDirectoryCheck()
@@ -89,6 +89,13 @@ extension Server {
         }
         withExtendedLifetime(lock) {}
         try restart()
+    }
+
+    /// Records the fault of the data directory, and restarts the program.
+    func withdraw(for fault: DirectoryFault, of incarnation: Incarnation) throws(ServerError) {
+        var disk = DataDirectory(files.directoryWorker.path)
+        do throws(JournalError) { try fault.record(for: incarnation, on: &disk) } catch { throw ServerError(error) }
+        if stopRequestCount == 0 { try restart() }
     }
 
     /// Runs the program again in this process. That ends all threads and releases all locks and ports. Signals stay

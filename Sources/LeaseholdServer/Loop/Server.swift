@@ -270,6 +270,7 @@ package struct Server: ~Copyable {
         switch stopReason {
         case nil, .requested: return
         case .startOver(let next): try startOver(with: next)
+        case .withdraw(let fault, let incarnation): try withdraw(for: fault, of: incarnation)
         case .wrongIdentity(let message): throw .wrongIdentity(message)
         case .diskFailed(let message): throw .ioError(message)
         case .directoryReplaced(let message): throw .directoryReplaced(message)

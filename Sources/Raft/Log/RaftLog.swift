@@ -68,6 +68,12 @@ public struct RaftLog: Sendable {
         index > lastIndex || index < compactedPosition.index ? nil : terms.term(at: index)
     }
 
+    /// Whether this log certainly lacks an entry. Of a compacted entry, only the highest possible term is known.
+    public func lacks(_ position: LogPosition) -> Bool {
+        position.index < compactedPosition.index
+            ? position.term > compactedPosition.term : term(at: position.index) != position.term
+    }
+
     /// The index of the entry that follows an index. After zero, that is the cluster's first entry.
     public func index(after index: LogIndex) -> LogIndex { max(index, baseIndex).next }
 

@@ -81,7 +81,5 @@ def greet(node, identity, sender, **fields):
     """Connects to a peer port, as the node with the status `sender`. Returns the connection and the first frame."""
     fields.setdefault("address", sender["peer_address"])
     connection = Connection(node.peer_address, tls=identity, protocol="leasehold-peer", greet=False, timeout=10)
-    connection.send(
-        wire.peer_hello(sender["id"], node.id, bytes.fromhex(sender["cluster"]), sender["incarnation"], batch=10**9, **fields)
-    )
+    connection.send(wire.peer_hello(sender["id"], node.id, bytes.fromhex(sender["cluster"]), sender["incarnation"], **fields))
     return connection, connection.receive(5)

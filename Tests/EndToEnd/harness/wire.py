@@ -285,15 +285,13 @@ def create_token(instance, sequence, newest_seen, secret_hash, owner, principal)
 # Messages of nodes
 
 
-def peer_hello(
-    sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, batch=0, levels=(1, 1), address="127.0.0.1:1"
-):
+def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newest=2, levels=(1, 1), address="127.0.0.1:1"):
     """Encodes the handshake of a node. The levels are the supported command level and the level in force."""
     return frame(
         PEER_HELLO,
         struct.pack("<HH", oldest, newest)
         + cluster
-        + struct.pack("<QQQQQ", sender, incarnation, receiver, meant, batch)
+        + struct.pack("<4Q24x", sender, incarnation, receiver, meant)
         + (bytes([len(address)]) + address.encode()) * 2
         + struct.pack("<QQB", *levels, 0)
         + bytes(2),

@@ -51,7 +51,7 @@ def test_client_cannot_act_for_others(node):
 def usurping_frames(sender, receiver):
     """Messages with a higher term. Each would change the receiver if a member sent it."""
     term, last = receiver["term"] + 10, receiver["last"]
-    header = struct.pack("<5Q", sender["id"], sender["incarnation"], receiver["id"], receiver["incarnation"], term)
+    header = struct.pack("<4Q24xQ", sender["id"], sender["incarnation"], receiver["id"], receiver["incarnation"], term)
     append = header + struct.pack("<B4Q", 5, last, receiver["term"], last + 1, 1)
     return [
         # A heartbeat, an entry, a vote request of a leadership transfer, a vote, and an acknowledgement.

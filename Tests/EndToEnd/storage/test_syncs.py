@@ -125,10 +125,10 @@ class Examination:
                     self.replied.append((call.began_at, index, self.journal.synced_index))
                 else:
                     self.replied.append((call.began_at, 0, self.journal.synced_index))
-            elif kind == wire.RAFT and body[40] == 6:
-                self.acknowledged.append((struct.unpack_from("<Q", body, 41)[0], self.journal.synced_index))
-            elif kind == wire.RAFT and body[40] == 4 and body[41] == 1:
-                self.voted.append((struct.unpack_from("<Q", body, 32)[0], self.journal.synced_term))
+            elif kind == wire.RAFT and body[64] == 6:
+                self.acknowledged.append((struct.unpack_from("<Q", body, 65)[0], self.journal.synced_index))
+            elif kind == wire.RAFT and body[64] == 4 and body[65] == 1:
+                self.voted.append((struct.unpack_from("<Q", body, 56)[0], self.journal.synced_term))
 
 
 def durable_at(history, time):

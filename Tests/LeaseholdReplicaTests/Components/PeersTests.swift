@@ -57,16 +57,6 @@ struct PeersTests {
         #expect(peers.violations() == [])
     }
 
-    @Test func highestBatchOfADirectoryIsRemembered() {
-        var peers = peers()
-        let identity = NodeIdentity(node: NodeID(2), incarnation: Incarnation(5))
-        peers.recordBatch(9, of: identity)
-        peers.recordBatch(4, of: identity)
-        #expect(peers.newestBatch(of: identity) == 9 && peers.knownBatchCount == 1)
-        let other = NodeIdentity(node: NodeID(2), incarnation: Incarnation(6))
-        #expect(peers.newestBatch(of: other) == nil, "an emptied directory begins again")
-    }
-
     @Test func learnedAddressIsDialedNext() {
         var peers = peers()
         _ = peers.setLinks(to: [member(2)])

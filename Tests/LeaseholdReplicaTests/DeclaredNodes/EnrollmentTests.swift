@@ -9,18 +9,43 @@ import Testing
 struct EnrollmentTests {
     private static let restored = ClusterID(high: 2, low: 2)
 
-    private func decide(
-        _ scene: DeclaredScene, leaderless: Nanoseconds = .zero
-    ) -> Enrollment.Decision {
+    private func decide(_ scene: DeclaredScene, leaderless: Nanoseconds = .zero) -> Enrollment.Decision {
+        enrollment(scene, leaderless: leaderless).decision
+    }
+
+    private func enrollment(_ scene: DeclaredScene, leaderless: Nanoseconds = .zero) -> Enrollment {
         let declaration = Declaration(own: DeclaredNode(peerAddress: "a", clientAddress: "client-a"), list: scene.list)
         return Enrollment(
             declaration: declaration, own: scene.own, uptime: .seconds(60), leaderless: leaderless,
-            discovery: scene.discovery, now: DeclaredScene.now
-        ).decision
+            discovery: scene.discovery, now: DeclaredScene.now)
     }
 
     private func waits(_ decision: Enrollment.Decision, for text: String) -> Bool {
         if case .wait(let reason) = decision { reason.contains(text) } else { false }
+    }
+
+    @Test func rolledBackNodeAppliesOnlyToAMajorityAndADivergedOneNever() {
+        var scene = DeclaredScene(list: "abc", voters: "abc")
+        (scene.own.fault, scene.own.hasLeader) = (.diverged, false)
+        #expect(waits(decide(scene), for: "snapshot restore"))
+        scene.own.fault = .rolledBack
+        #expect(decide(scene) == .apply(to: DeclaredScene.cluster))
+        for name in ["b", "c"] { scene[name]?.hasLeader = false }
+        #expect(waits(decide(scene), for: "restore a backup"))
+    }
+
+    @Test func onlyMembersCanReportARollback() throws {
+        var scene = DeclaredScene(list: "abcd", voters: "abc")
+        var report = try #require(scene["b"])
+        #expect(enrollment(scene).isCurrentMember(report))
+        report.peerAddress = "d"
+        #expect(!enrollment(scene).isCurrentMember(report))
+        let later = DeclaredScene(list: "abcd", voters: "abcd")
+        report = try #require(later["d"])
+        scene["d"] = report
+        #expect(!enrollment(scene).isCurrentMember(report), "a node cannot vouch for itself")
+        scene.others = later.others
+        #expect(enrollment(scene).isCurrentMember(report))
     }
 
     /// Restores the cluster on one machine.
@@ -68,7 +93,7 @@ struct EnrollmentTests {
         var scene = DeclaredScene(list: "abc", voters: "abc", learners: "a")
         scene["a"] = DeclaredScene.empty("a", in: scene.list)
         #expect(decide(scene) == .apply(to: DeclaredScene.cluster), "the learner is that of an earlier process")
-        scene.own.process = Incarnation(103)
+        scene.own.progress.process = Incarnation(103)
         let identity = NodeIdentity(node: NodeID(4), incarnation: Incarnation(103))
         let next = NextDirectory(identity: identity, cluster: DeclaredScene.cluster, keepsCurrent: false)
         #expect(decide(scene) == .startOver(next))

@@ -69,7 +69,8 @@ struct InitializationTests {
     func withTLSOnlyAdministratorsAndDeclaredNodesFound(name: String, isAllowed: Bool) throws {
         let nodes = ["a", "b"].map { DeclaredNode(peerAddress: "\($0).example:7501", clientAddress: $0) }
         let declaration = Declaration(own: nodes[0], list: try #require(NodeList(nodes)))
-        let automation = Automation(declaration, ReplicaConfiguration(declaration), process: Incarnation(1), now: .zero)
+        let automation = Automation(
+            declaration, ReplicaConfiguration(declaration), process: Incarnation(1), fault: nil, now: .zero)
         #expect(automation.allowsInitialization(by: Principal(name) ?? .anonymous, usesTLS: true) == isAllowed)
     }
 

@@ -8,7 +8,9 @@ import Testing
 
 struct MembershipPlannerTests {
     /// The changes that the leader `a` may make after it has watched the members for some seconds.
-    private func changes(_ scene: DeclaredScene, after seconds: Int64, silent: [UInt64] = []) -> [MembershipChange] {
+    private func changes(_ scene: DeclaredScene, after seconds: Int64, silent: [UInt64] = [], diverged: [String] = [])
+        -> [MembershipChange]
+    {
         var timers = MemberTimers()
         for second in 0...seconds {
             let now = DeclaredScene.now - .seconds(seconds - second)
@@ -22,7 +24,7 @@ struct MembershipPlannerTests {
         }
         let planner = MembershipPlanner(
             list: scene.list, own: scene.own, membership: scene.membership, timers: timers, discovery: scene.discovery,
-            maxSilence: .seconds(3), now: DeclaredScene.now)
+            maxSilence: .seconds(3), now: DeclaredScene.now, diverged: diverged)
         return planner.steps.compactMap { if case .change(let change, _) = $0 { change } else { nil } }
     }
 
@@ -40,6 +42,7 @@ struct MembershipPlannerTests {
         let process = try #require(scene["d"]).process
         let member = Member(id: NodeID(4), peerAddress: "d", clientAddress: "client-d", incarnation: process)
         #expect(changes(scene, after: 0) == [.addLearner(member)])
+        #expect(changes(scene, after: 0, diverged: ["d"]) == [], "it would set the only copy of an entry aside")
         scene.own.levels = CommandLevels(supported: 2, active: 2)
         #expect(changes(scene, after: 0) == [], "its program is too old")
     }

@@ -41,8 +41,6 @@ enum ResourceLimits {
             Gauge(
                 name: "clients", value: replica.clientConnectionCount, limit: replica.configuration.maxClientConnections
             ),
-            Gauge(
-                name: "remembered directories", value: replica.rememberedDirectoryCount, limit: Membership.memberLimit),
             Gauge(name: "watches", value: replica.watchCount, limit: ReplicaLimits.watches),
             Gauge(
                 name: "bytes of events", value: replica.eventLogByteCount,

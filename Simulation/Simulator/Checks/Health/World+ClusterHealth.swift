@@ -23,7 +23,7 @@ extension World {
         var health = ClusterHealth()
         let current = membership
         health.reachableNodes = [Int](repeating: 0, count: nodes.count)
-        for node in nodes where !node.isOfFormerCluster {
+        for node in nodes where !node.isOutsideCluster {
             if let running = node.running, running.inPlace({ $0.raft.membershipRole != .nonMember }) {
                 let membership = running.inPlace { $0.raft.membership }
                 for group in [membership.voters, membership.outgoing] where !group.isEmpty {
@@ -50,7 +50,7 @@ extension World {
         if plan.declared != nil, health.voterGroups.isEmpty { health.healthyNodes = 0 }
         for node in nodes
         where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == health.newestTerm }) == true {
-            if !node.isOfFormerCluster, canKeepLeading(node) { health.leader = node.processIndex }
+            if !node.isOutsideCluster, canKeepLeading(node) { health.leader = node.processIndex }
         }
         return health
     }

@@ -1,6 +1,7 @@
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
+import LeaseholdWire
 import Raft
 
 /// Checks what declared nodes do by themselves (properties 43 to 45), by what really happens to their machines.
@@ -78,8 +79,11 @@ struct AutomationCheck {
         world.violate(44, by: node.label, "exits", "nodes \(gone) of \(membership.voters) have found that safe")
     }
 
-    /// A directory is given up only if it has no cluster, or its removal is committed.
-    func checkStartOver(of node: SimulatedNode, _ world: World) {
+    /// A directory is given up only if it has no cluster, or its removal is committed. A copy needs a committed successor.
+    func checkStartOver(of node: SimulatedNode, with next: NextDirectory, _ world: World) {
+        if node.declared.runsOnCopy, world.checks.memberships.committed?.highestID ?? NodeID(0) < next.identity.node {
+            world.violate(52, by: node.label, "sets its directory aside", "its successor is not committed")
+        }
         guard node.declared.belongsToCluster, world.checks.memberships.committed?.member(node.id) != nil else { return }
         world.violate(45, by: node.label, "gives up the directory of node \(node.id)", "that node is a member")
     }

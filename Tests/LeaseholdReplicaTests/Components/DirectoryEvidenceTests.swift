@@ -1,0 +1,62 @@
+import LeaseholdBase
+import LeaseholdPeerWire
+import Testing
+
+@testable import LeaseholdReplica
+
+struct DirectoryEvidenceTests {
+    /// Process 1 has started at batch 5, and has answered at its name at batch 10.
+    private var evidence = DirectoryEvidence(progress(1, 5...5), of: Incarnation(7))
+
+    init() { _ = evidence.recordResponse(progress(1, 5...10), requestedAt: .zero, isAtName: true) }
+
+    private mutating func judge(_ progress: DirectoryProgress) -> DirectoryEvidence.Verdict {
+        evidence.recordRequest(progress, now: MonotonicTime(100))
+    }
+
+    @Test mutating func olderDirectoryIsRefusedHoweverMuchItWrites() {
+        let isAccepted = evidence.recordHandshake(progress(2, 9...50), expected: 10, isAtName: true)
+        #expect(!isAccepted && judge(progress(2, 9...50)) == .rolledBack)
+    }
+
+    @Test mutating func delayedMessagesAreNoRollback() {
+        #expect(judge(progress(1, 5...6)) == .current && judge(progress(2, 12...12)) == .undecided)
+        _ = evidence.recordResponse(progress(1, 5...11), requestedAt: MonotonicTime(100), isAtName: true)
+        let isAccepted = evidence.recordHandshake(progress(2, 12...12), expected: 11, isAtName: true)
+        let isCounted = evidence.recordMessage(progress(1, 5...12))
+        _ = evidence.recordResponse(progress(2, 12...13), requestedAt: MonotonicTime(200), isAtName: true)
+        #expect(isAccepted && !isCounted && judge(progress(2, 12...12)) == .current)
+    }
+
+    @Test mutating func cloneThatIsAheadDoesNotDisplaceItsOriginal() {
+        let isCounted = evidence.recordMessage(progress(2, 90...99))
+        #expect(!isCounted && judge(progress(2, 90...99)) == .undecided)
+        _ = evidence.recordResponse(progress(1, 5...10), requestedAt: MonotonicTime(101), isAtName: true)
+        #expect(judge(progress(2, 90...99)) == .rolledBack && judge(progress(1, 5...10)) == .current)
+    }
+
+    @Test mutating func cloneThatWasReachedFirstGivesWayToTheName() {
+        evidence = DirectoryEvidence(progress(2, 8...8), of: Incarnation(7))
+        #expect(judge(progress(1, 5...10)) == .undecided)
+        let asksName = evidence.recordResponse(progress(2, 8...8), requestedAt: MonotonicTime(101), isAtName: false)
+        let redials = evidence.recordResponse(progress(1, 5...10), requestedAt: MonotonicTime(102), isAtName: true)
+        let isAccepted = evidence.recordHandshake(progress(1, 5...10), expected: 8, isAtName: true)
+        #expect(asksName && redials && isAccepted && judge(progress(2, 8...8)) == .rolledBack)
+    }
+
+    @Test mutating func cloneOfARunningMachineDoesNotStopItsOriginal() {
+        let isAccepted = evidence.recordHandshake(progress(1, 5...8), expected: 10, isAtName: false)
+        #expect(!isAccepted && judge(progress(1, 5...10)) == .current)
+    }
+
+    @Test mutating func processFromTheSnapshotOfAMachineIsRefused() {
+        let isAccepted = evidence.recordHandshake(progress(1, 5...8), expected: 10, isAtName: true)
+        #expect(!isAccepted && judge(progress(1, 5...20)) == .rolledBack)
+    }
+}
+
+private func progress(_ process: UInt64, _ batches: ClosedRange<UInt64>) -> DirectoryProgress {
+    var progress = DirectoryProgress(process: Incarnation(process), batch: batches.lowerBound)
+    progress.syncedBatch = batches.upperBound
+    return progress
+}

@@ -25,10 +25,11 @@ extension Subcommand {
             .boolean("drop-tokens", "leave out the bearer tokens of the backup"),
             .value("tls", "DIR", "the certificate folder of the new node (default LEASE_TLS; without one: no TLS)"),
         ],
-        summary: "Create the first node of a new cluster from a backup.",
+        summary: "Create the first node of a new cluster from a backup or a volume snapshot.",
         details: """
             Restore only once, on one node: each restore creates a separate cluster. If FILE is -, the command reads
-            standard input.
+            standard input. FILE can also be a data directory, such as the node's own or a mounted volume snapshot. Never
+            start a majority of the nodes from volume snapshots: restore the newest data, and move that of the others away.
 
             Give the same settings as to leasehold serve, and run the command as the node's user.
             It replaces the data directory atomically, and keeps the old data in its folder previous. A running node
@@ -132,7 +133,11 @@ package struct RestoredNode {
         _ path: String, as node: ListedNode, in directory: String, at clock: WallTime, quarantine: Nanoseconds,
         rights: RestoredRights = RestoredRights(), journal: JournalConfiguration = JournalConfiguration()
     ) throws(CommandError) {
-        backup = try BackupFile.read(path).backup
+        // Without a lock: the directory may be read-only, or its node may wait for a majority.
+        let isDirectory = path != BackupFile.standardStream && (try? FileSystem.kind(of: path)) == .directory
+        backup =
+            isDirectory
+            ? try StoppedNodeBackup.recover(path, true, isRunning: true).backup : try BackupFile.read(path).backup
         self.rights = rights
         let ruleCount = backup.machine.rights.rules.count
         guard ruleCount == 0 || rights.usesTLS || rights.dropsRules else {
@@ -288,7 +293,8 @@ package struct RestoredNode {
             backup.machine.settings.automation == 0
             ? "The backup has the automation paused. The others join after: leasehold settings set automation 1"
             : "Empty declared nodes join by themselves, and those of the backup's cluster after 30s without a leader."
-        return "\nStart this node if it is stopped.\n\(others)\nleasehold status shows the progress.\n"
+        return "\nStart this node if it is stopped.\n\(others)\n"
+            + "Do not start a majority of the old data directories: they would continue the old cluster.\nleasehold status shows the progress.\n"
     }
 }
 

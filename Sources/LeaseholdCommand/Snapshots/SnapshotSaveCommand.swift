@@ -103,7 +103,7 @@ package struct StoppedNodeBackup {
     ///
     /// Batches are numbered and have checksums, so a read beside a running node that succeeds has seen a prefix of the
     /// journal.
-    private static func recover(_ data: String, _ takesUncommitted: Bool, isRunning: Bool) throws(CommandError)
+    static func recover(_ data: String, _ takesUncommitted: Bool, isRunning: Bool) throws(CommandError)
         -> StoppedNode
     {
         let directory = try DevClusterLayout.directory(data)

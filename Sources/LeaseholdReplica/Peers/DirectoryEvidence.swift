@@ -11,7 +11,7 @@ internal import LeaseholdPeerWire
 /// that has as many batches.
 ///
 /// A delayed message of an earlier process also shows fewer batches. That is harmless: a verdict applies to one process,
-/// and that one has ended.
+/// and the earlier process has ended.
 struct DirectoryEvidence: Sendable {
     enum Verdict {
         /// The process represents the directory.

@@ -86,7 +86,8 @@ struct Peers: Sendable {
     }
 
     subscript(index: Int) -> PeerLink {
-        _read { yield links[index] }
+        // With `_read`, Swift 6.3 releases a large property through the freed frame of the coroutine in debug builds.
+        @inline(__always) get { links[index] }
         _modify { yield &links[index] }
     }
 

@@ -88,9 +88,14 @@ int32_t leasehold_resolve(
         snprintf(reason, reason_size, "%s", gai_strerror(failure));
         return -1;
     }
+    // The families alternate, because a firewall may drop one of them (RFC 8305).
     int32_t count = 0;
-    for (struct addrinfo *next = found; next != NULL && count < capacity; next = next->ai_next) {
-        copy_address(&addresses[count++], next->ai_addr, next->ai_addrlen);
+    struct addrinfo *next[2] = {found, found};
+    for (int other = 0; (next[0] != NULL || next[1] != NULL) && count < capacity; other = !other) {
+        struct addrinfo *entry = next[other];
+        while (entry != NULL && (entry->ai_family != found->ai_family) != other) entry = entry->ai_next;
+        if (entry != NULL) copy_address(&addresses[count++], entry->ai_addr, entry->ai_addrlen);
+        next[other] = entry == NULL ? NULL : entry->ai_next;
     }
     freeaddrinfo(found);
     return count;
@@ -155,16 +160,43 @@ static int32_t failed(int descriptor) {
 static int32_t bind_and_listen(const leasehold_address *address, int32_t backlog) {
     int descriptor = open_socket(raw(address)->sa_family);
     if (descriptor < 0) return -errno;
-    int on = 1;
+    int on = 1, off = 0;
     if (!is_local(address)) setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    if (raw(address)->sa_family == AF_INET6) setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof on);
+    if (raw(address)->sa_family == AF_INET6) setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off);
     if (bind(descriptor, raw(address), address->length) < 0) return failed(descriptor);
     if (listen(descriptor, backlog) < 0) return failed(descriptor);
     return descriptor;
 }
 
+// The port and the last four bytes of an IPv6 socket address.
+static struct sockaddr_in ipv4_part(const void *address) {
+    struct sockaddr_in6 whole;
+    memcpy(&whole, address, sizeof whole);
+    struct sockaddr_in part = {.sin_family = AF_INET, .sin_port = whole.sin6_port};
+    memcpy(&part.sin_addr, whole.sin6_addr.s6_addr + 12, sizeof part.sin_addr);
+    return part;
+}
+
+// Like getpeername, but IPv4 clients of [::] keep their IPv4 addresses. Otherwise all of them would be in one /64
+// network, and share its limits.
+static int peer_name(int descriptor, struct sockaddr_storage *name, socklen_t *length) {
+    if (getpeername(descriptor, (struct sockaddr *)name, length) < 0) return -1;
+    if (name->ss_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&((struct sockaddr_in6 *)(void *)name)->sin6_addr)) {
+        struct sockaddr_in part = ipv4_part(name);
+        memcpy(name, &part, sizeof part);
+        *length = sizeof part;
+    }
+    return 0;
+}
+
 int32_t leasehold_listen(const leasehold_address *address, int32_t backlog) {
     int32_t descriptor = bind_and_listen(address, backlog);
+    if (descriptor == -EAFNOSUPPORT && raw(address)->sa_family == AF_INET6 && leasehold_address_is_any(address)) {
+        struct sockaddr_in any = ipv4_part(address->bytes);
+        leasehold_address fallback;
+        copy_address(&fallback, (const struct sockaddr *)&any, sizeof any);
+        return bind_and_listen(&fallback, backlog);
+    }
     if (descriptor != -EADDRINUSE || !is_local(address)) return descriptor;
     // The path of a Unix domain socket outlives its process. If nobody accepts connections there, remove it.
     int probe = open_socket(AF_UNIX);
@@ -222,7 +254,7 @@ uint64_t leasehold_address_network(const leasehold_address *address) {
 uint64_t leasehold_remote_network(int32_t descriptor) {
     struct sockaddr_storage name = {0};
     socklen_t length = sizeof name;
-    if (getpeername(descriptor, (struct sockaddr *)&name, &length) < 0) return 0;
+    if (peer_name(descriptor, &name, &length) < 0) return 0;
     leasehold_address address;
     copy_address(&address, (const struct sockaddr *)&name, sizeof name);
     return leasehold_address_network(&address);
@@ -231,7 +263,7 @@ uint64_t leasehold_remote_network(int32_t descriptor) {
 int32_t leasehold_remote_is_local(int32_t descriptor) {
     struct sockaddr_storage name = {0};
     socklen_t length = sizeof name;
-    if (getpeername(descriptor, (struct sockaddr *)&name, &length) < 0) return 0;
+    if (peer_name(descriptor, &name, &length) < 0) return 0;
     leasehold_address address;
     copy_address(&address, (const struct sockaddr *)&name, sizeof name);
     return leasehold_address_is_local(&address);
@@ -241,7 +273,7 @@ void leasehold_remote_address(int32_t descriptor, char *buffer, size_t capacity)
     struct sockaddr_storage name = {0};
     socklen_t length = sizeof name;
     char host[64], port[8];
-    if (getpeername(descriptor, (struct sockaddr *)&name, &length) < 0) {
+    if (peer_name(descriptor, &name, &length) < 0) {
         snprintf(buffer, capacity, "an unknown address");
     } else if (name.ss_family != AF_INET && name.ss_family != AF_INET6) {
         snprintf(buffer, capacity, "this machine");

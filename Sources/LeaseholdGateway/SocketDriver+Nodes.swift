@@ -35,6 +35,7 @@ extension SocketDriver {
     private func perform(_ effect: ClientMultiplexer.Effect, _ now: MonotonicTime) {
         switch effect {
         case .dial(let tag, let address, let node, let isShared):
+            loop.keepAddresses(of: configuration.settings.endpoints)
             let security = credentials?.nextConnection(to: node.map { ExpectedNode(id: $0) })
             guard let endpoint = Endpoint(address),
                 let connection = loop.dial(endpoint, limits: ClientLimits.connection, security: security)

@@ -18,7 +18,7 @@ final class SocketDriver: GatewayDriver {
     var dials: [(tag: UInt64, connection: ConnectionID, isShared: Bool)] = []
     /// Why the last connection to a node could not be protected. Nil if a node has answered since.
     var tlsFailure: TLSFailure?
-    private let configuration: GatewayConfiguration
+    let configuration: GatewayConfiguration
 
     init(_ loop: consuming ConnectionLoop, _ credentials: DialCredentials?, _ configuration: GatewayConfiguration) {
         self.loop = loop
@@ -40,7 +40,7 @@ final class SocketDriver: GatewayDriver {
 
     func scheduleTurn(of client: Int) { clients.scheduleTurn(of: client) }
 
-    var dialFailure: String? { tlsFailure.map { "\($0)" } }
+    var dialFailure: String? { tlsFailure.map { "\($0)" } ?? loop.lastResolutionError?.message }
 
     // MARK: Connections of HTTP clients
 

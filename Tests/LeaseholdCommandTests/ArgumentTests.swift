@@ -110,7 +110,8 @@ struct ArgumentTests {
         ]
         #expect(parseEndpoints("127.0.0.1:7401,7402,[::1]:7403") == expected)
         #expect(parseEndpoints("127.0.0.1:7401,127.0.0.1:7402,[::1]:7403") == expected)
-        for text in ["", "7401", "a:1,", "a:1, b:2", "a:0", "a:1,+5", "unix:x,5"] {
+        #expect(parseEndpoints("a,7402,[::1]")?.map(\.description) == ["a:7401", "a:7402", "[::1]:7401"])
+        for text in ["", "7401", "a,70000", "::1", "a:1,", "a:1, b:2", "a:0", "a:1,+5", "unix:x,5"] {
             #expect(parseEndpoints(text) == nil)
         }
     }

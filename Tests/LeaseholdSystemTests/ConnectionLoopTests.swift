@@ -38,6 +38,14 @@ struct ConnectionLoopTests {
         #expect(loopback.count == 2)
     }
 
+    @Test(arguments: ["127.0.0.1", "[::1]"]) func wildcardAcceptsBothFamiliesUnderTheirOwnAddresses(host: String) throws
+    {
+        let loopback = try LoopbackConnections(at: .internet(host: "::", port: 0))
+        let (_, far) = try loopback.open(to: Endpoint("\(host):\(loopback.endpoint.port)"))
+        let address = loopback.loop.remoteAddress(of: far)
+        #expect(address.hasPrefix(host))
+    }
+
     @Test(arguments: Transport.allCases) func unconsumedInputIsKept(over transport: Transport) throws {
         let loopback = try LoopbackConnections(over: transport)
         let (near, far) = try loopback.open()

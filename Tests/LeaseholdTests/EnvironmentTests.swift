@@ -28,8 +28,8 @@ struct EnvironmentTests {
     }
 
     @Test func invalidListIsReported() {
-        #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("a:1,b")) {
-            try configuration(["LEASE_ENDPOINTS": "a:1,b"])
+        #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("a:1,b:")) {
+            try configuration(["LEASE_ENDPOINTS": "a:1,b:"])
         }
     }
 }

@@ -39,7 +39,7 @@ extension Arguments {
         guard let endpoints = parseEndpoints(list) else {
             throw CommandError(
                 .usage,
-                "\(source) takes comma-separated addresses such as 127.0.0.1:7401 or [::1]:7401, not '\(list)'")
+                "\(source) takes comma-separated addresses such as a.example, 127.0.0.1:7401 or [::1], not '\(list)'")
         }
         return endpoints
     }

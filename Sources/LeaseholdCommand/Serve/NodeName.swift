@@ -9,7 +9,7 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     package let host: String
     package let port: UInt16
 
-    private static let defaultPort: UInt16 = 7_401
+    private static let defaultPort: UInt16 = Endpoint.defaultPort
     private static let peerOffset: UInt16 = 100
     private static let httpOffset: UInt16 = 200
     /// With brackets and a port, an address has at most 255 bytes.
@@ -42,7 +42,7 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     /// The default listen addresses. A host name is not resolved, because Debian maps a machine's own to loopback.
     package var listenAddresses: [(flag: String, address: String)] {
         let isLoopback = ["localhost", "::1"].contains(host) || isNumeric && host.hasPrefix("127.")
-        let listen = isLoopback ? host : host.contains(":") ? "::" : "0.0.0.0"
+        let listen = isLoopback ? host : isNumeric && !host.contains(":") ? "0.0.0.0" : "::"
         return [("client", 0), ("peer", Self.peerOffset), ("http", Self.httpOffset)].map {
             ("listen-\($0)", address(listen, offset: $1))
         }

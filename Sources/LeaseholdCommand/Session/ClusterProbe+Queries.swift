@@ -49,14 +49,14 @@ extension ClusterProbe {
     /// Returns the status of one node; nil if it reports none in time.
     /// - Parameters:
     ///   - refused: Called if the node is running but reports no status.
-    ///   - identityError: Receives the reason if the node does not accept this identity.
+    ///   - identityError: Receives the reason if the node does not accept this identity, or has no address.
     package static func status(
         at endpoint: Endpoint, within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in },
         identityError: (CommandError) -> Void = { _ in }
     ) throws(SystemError) -> NodeStatus? {
         let probe = try ClusterProbe.ask(.status, at: [endpoint], within: timeout)
         for endpoint in probe.refusals + probe.closed { refused(endpoint) }
-        if let error = probe.identityError { identityError(error) }
+        if let error = probe.identityError ?? probe.resolutionError { identityError(error) }
         return probe.nodes.first?.status
     }
 

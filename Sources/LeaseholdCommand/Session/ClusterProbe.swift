@@ -114,6 +114,12 @@ package struct ClusterProbe: ~Copyable {
         return probe
     }
 
+    /// The error if no node was reached, and a name does not resolve.
+    var resolutionError: CommandError? {
+        guard !targets.contains(where: \.isConnected), let error = loop.lastResolutionError else { return nil }
+        return CommandError(.unreachable, "no node answers; \(error.message)")
+    }
+
     /// When to stop waiting; nil if no answer is missing.
     private var waitEnd: MonotonicTime? {
         guard let last = targets.lazy.filter({ !$0.isDone }).map(\.answerDeadline).max() else { return nil }

@@ -29,7 +29,7 @@ extension Subcommand {
         example: "leasehold health 127.0.0.1:7401 --ready"
     ) { (arguments) throws(CommandError) -> Int32 in
         let text = arguments.positionals.first ?? "127.0.0.1:7401"
-        guard let address = Endpoint(text) else {
+        guard let address = Endpoint(portOptional: text) else {
             throw CommandError(.usage, "ADDRESS is host:port, [v6]:port or unix:path, not '\(text)'")
         }
         let timeout = try arguments.duration("timeout") ?? .milliseconds(800)

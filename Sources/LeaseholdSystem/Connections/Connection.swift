@@ -46,6 +46,12 @@ struct Connection: ~Copyable {
         /// The index of the first address that was tried, and how many were tried.
         var firstAddressIndex = 0
         var triedAddressCount = 0
+        /// The index of the address of the current socket.
+        var addressIndex = 0
+        /// When the dial no longer waits only for its lookup, or only for its first address.
+        var alternativeAt = MonotonicTime.never
+        /// The socket for an earlier address, which is still connecting.
+        var earlierSocket: (descriptor: Int32, addressIndex: Int)?
     }
 
     /// The size of the first read, in bytes. Each read that fills its buffer quadruples the next one, up to the

@@ -80,6 +80,7 @@ extension ConnectionLoop {
         let now = SystemClocks.monotonic
         guard nextDeadline <= now else { return }
         nextDeadline = .never
+        if !slowDials.isEmpty { continueSlowDials(now: now, &events) }
         var kept = 0
         for index in 0..<deadlines.count {
             let (id, deadline) = deadlines[index]

@@ -6,8 +6,8 @@ extension ConnectionLoop {
     /// Starts to connect to an endpoint. A later ``wait(until:into:)`` reports `connected` or `dialFailed`. Returns nil
     /// if the loop is full.
     ///
-    /// Names are resolved for each attempt, so that a node that has moved is found. The only exception is a result that
-    /// arrived after the previous attempt had timed out.
+    /// Names are resolved for each attempt, so that a node that has moved is found. The exceptions are a recent result that
+    /// no attempt has used, and ``keepAddresses(of:)``.
     /// - Parameter security: The credentials, and the node that must answer. Nil: without TLS.
     package mutating func dial(
         _ endpoint: Endpoint, limits: ConnectionLimits = ConnectionLimits(), security: DialSecurity? = nil
@@ -18,17 +18,43 @@ extension ConnectionLoop {
         table[slot].dial = Connection.DialAttempt(endpoint: endpoint, security: security)
         let id = table.id(at: slot)
         setDeadline(id, in: dialTimeout)
-        if let address = endpoint.numericAddress {
+        // A node dials its own listener at [::], which accepts IPv4 too. Many containers have no ::1.
+        let target: Endpoint = endpoint.host == "::" ? .internet(host: "127.0.0.1", port: endpoint.port) : endpoint
+        if let address = target.numericAddress {
             table[slot].dial?.addresses = [address]
             connectDeferringEvents(slot)
         } else if let addresses = addressCache.takeAddresses(for: endpoint, now: SystemClocks.monotonic) {
             setAddresses(slot, addresses)
             connectDeferringEvents(slot)
-        } else if !startLookup(endpoint) {
+        } else if startLookup(endpoint) {
+            scheduleAlternative(slot)
+        } else {
             releaseConnection(slot)
             deferredEvents.append(.dialFailed(id, .unresolvable))
         }
         return id
+    }
+
+    /// Prepares a client for DNS outages: from now on, a name that does not resolve keeps its last addresses.
+    ///
+    /// The first call resolves these endpoints, because a client dials most of them only after a failure. Nodes do not
+    /// call this: a name identifies a member, and its old address may belong to another one.
+    package mutating func keepAddresses(of endpoints: [String]) {
+        guard !keepsAddresses else { return }
+        keepsAddresses = true
+        for endpoint in endpoints.compactMap({ Endpoint($0) }) where endpoint.numericAddress == nil {
+            _ = startLookup(endpoint)
+        }
+    }
+
+    /// Continues a dial without its lookup. Returns false if no addresses are known.
+    mutating func connectToKnownAddresses(_ slot: Int, _ events: inout [LoopEvent]) -> Bool {
+        guard keepsAddresses, let endpoint = table[slot].dial?.endpoint,
+            let addresses = addressCache.knownAddresses(of: endpoint)
+        else { return false }
+        setAddresses(slot, addresses)
+        connectToNextAddress(slot, after: nil, &events)
+        return true
     }
 
     /// Starts a lookup unless one is in progress. Returns false if the resolver is unavailable.
@@ -49,7 +75,9 @@ extension ConnectionLoop {
     mutating func handleLookupResults(_ events: inout [LoopEvent]) {
         guard let resolver else { return }
         for answer in resolver.takeAnswers() {
-            addressCache.endLookup(answer.endpoint)
+            addressCache.endLookup(answer.endpoint, found: try? answer.result.get())
+            if lastResolutionError?.endpoint == answer.endpoint { lastResolutionError = nil }
+            if case .failure(let error) = answer.result { lastResolutionError = error }
             var isExpected = false
             for slot in 0..<table.initializedCount
             where table[slot].phase == .resolving && table[slot].dial?.endpoint == answer.endpoint {
@@ -58,8 +86,8 @@ extension ConnectionLoop {
                 case .success(let addresses):
                     setAddresses(slot, addresses)
                     connectToNextAddress(slot, after: nil, &events)
-                case .failure(let error):
-                    lastResolutionError = error
+                case .failure:
+                    if connectToKnownAddresses(slot, &events) { continue }
                     let id = table.id(at: slot)
                     releaseConnection(slot)
                     events.append(.dialFailed(id, .unresolvable))
@@ -75,6 +103,7 @@ extension ConnectionLoop {
         guard let endpoint = table[slot].dial?.endpoint else { return }
         table[slot].dial?.addresses = addresses
         table[slot].dial?.firstAddressIndex = addressCache.firstAddressIndex(for: endpoint, count: addresses.count)
+        if addresses.count > 1 { scheduleAlternative(slot) }
     }
 
     private mutating func connectDeferringEvents(_ slot: Int) {
@@ -85,16 +114,14 @@ extension ConnectionLoop {
     }
 
     /// Connects to the next address. If there is none left, reports the last failure.
-    private mutating func connectToNextAddress(_ slot: Int, after failure: SystemError?, _ events: inout [LoopEvent]) {
+    mutating func connectToNextAddress(_ slot: Int, after failure: SystemError?, _ events: inout [LoopEvent]) {
         var failure = failure
         if table[slot].descriptor >= 0 {
             _ = leasehold_close(table[slot].descriptor)
             table[slot].descriptor = -1
         }
         while var address = nextAddress(slot) {
-            let isMember = listeners.contains { $0.security?.callers == .nodes }
-            table[slot].source = HandshakeSource(address: NetworkSource(address), port: -1, isMember: isMember)
-            if isMember { memberSources.insert(table[slot].source.address) }
+            setSource(slot, address)
             var isPending: Int32 = 0
             do throws(SystemError) {
                 let number = try syscall(.connect) { unsafe leasehold_connect(&address.raw, &isPending) }
@@ -109,24 +136,30 @@ extension ConnectionLoop {
                 table[slot].descriptor = -1
             }
         }
+        if returnToEarlierSocket(slot) { return }
         let id = table.id(at: slot)
         releaseConnection(slot)
         events.append(.dialFailed(id, failure.map { .failed($0) } ?? .unresolvable))
+    }
+
+    mutating func setSource(_ slot: Int, _ address: SocketAddress) {
+        let isMember = listeners.contains { $0.security?.callers == .nodes }
+        table[slot].source = HandshakeSource(address: NetworkSource(address), port: -1, isMember: isMember)
+        if isMember { memberSources.insert(table[slot].source.address) }
     }
 
     private mutating func nextAddress(_ slot: Int) -> SocketAddress? {
         guard let dial = table[slot].dial, dial.triedAddressCount < dial.addresses.count else { return nil }
         let index = (dial.firstAddressIndex + dial.triedAddressCount) % dial.addresses.count
         table[slot].dial?.triedAddressCount += 1
+        table[slot].dial?.addressIndex = index
         addressCache.recordAttempt(dial.endpoint, address: index, succeeded: false)
         return dial.addresses[index]
     }
 
     mutating func reportConnected(_ slot: Int, _ events: inout [LoopEvent]) {
         if let dial = table[slot].dial {
-            addressCache.recordAttempt(
-                dial.endpoint, address: (dial.firstAddressIndex + dial.triedAddressCount - 1) % dial.addresses.count,
-                succeeded: true)
+            addressCache.recordAttempt(dial.endpoint, address: dial.addressIndex, succeeded: true)
         }
         table[slot].dial = nil
         events.append(.connected(table.id(at: slot)))

@@ -134,6 +134,7 @@ extension ConnectionLoop {
 
     /// Handles that an outgoing connection is established: begins the handshake, or reports the connection.
     mutating func handleEstablished(_ slot: Int, _ events: inout [LoopEvent]) {
+        closeEarlierSocket(slot)
         guard let security = table[slot].dial?.security else {
             table[slot].phase = .open
             updateInterest(slot)

@@ -51,12 +51,17 @@ package struct ConnectionLoop: ~Copyable {
     var scheduledDecryptions: [ConnectionID] = []
     var resolver: Resolver?
     var addressCache = AddressCache()
+    /// Whether dials use the last known addresses of a name that does not resolve.
+    var keepsAddresses = false
+    /// Dials for which an alternative is scheduled. Some may have ended.
+    var slowDials: [ConnectionID] = []
     /// A reserved descriptor. It is closed when descriptors run out, so that waiting connections can be accepted and
     /// rejected.
     var reservedDescriptor: Int32
 
     /// The number of connections that were rejected because of a connection limit.
     package internal(set) var rejectedConnections = 0
+    /// The last lookup that has failed or is overdue. Nil if that name has resolved since.
     package internal(set) var lastResolutionError: ResolutionError?
     /// The time limit for establishing an outgoing connection.
     package var dialTimeout = ConnectionTimeouts.dial
@@ -87,6 +92,8 @@ package struct ConnectionLoop: ~Copyable {
         static var resolver: UInt64 { 1 << 31 }
         static var handshakes: UInt64 { 1 << 29 }
         static var watched: UInt64 { 1 << 30 }
+        /// Combined with the slot of a dial.
+        static var earlierSocket: UInt64 { 1 << 28 }
         static var maxTag: Int { 1 << 24 }
     }
 
@@ -102,6 +109,7 @@ package struct ConnectionLoop: ~Copyable {
         for slot in 0..<table.initializedCount where table[slot].descriptor >= 0 {
             if let ticket = table[slot].handshakeTicket { handshakes?.thread.cancel(ticket) }
             _ = leasehold_close(table[slot].descriptor)
+            if let earlier = table[slot].dial?.earlierSocket { _ = leasehold_close(earlier.descriptor) }
         }
         for listener in listeners { _ = leasehold_close(listener.descriptor) }
         if reservedDescriptor >= 0 { _ = leasehold_close(reservedDescriptor) }
@@ -188,6 +196,7 @@ package struct ConnectionLoop: ~Copyable {
         if !scheduledDecryptions.isEmpty { swap(&decryptions, &scheduledDecryptions) }
         // Deferred events come first, so that the end of a connection is reported before events of its successor.
         swap(&events, &deferredEvents)
+        var earlierSockets: [Int] = []
         for index in 0..<count {
             let (data, readiness) = poller.event(index)
             let id = ConnectionID(data)
@@ -199,10 +208,13 @@ package struct ConnectionLoop: ~Copyable {
                 handleFinishedSteps(&events)
             } else if data & Source.watched != 0 {
                 events.append(.ready(tag: Int(data & ~Source.watched)))
+            } else if data & Source.earlierSocket != 0 {
+                earlierSockets.append(Int(data & ~Source.earlierSocket))
             } else {
                 accept(at: Int(data), &events)
             }
         }
+        for slot in earlierSockets { finishEarlierSocket(slot, &events) }
         if shared.readTurns.ownerCount > 0 { readInTurns(&events) }
         for id in decryptions { continueDecryption(id, &events) }
         if !handshakeQueue.isEmpty { continueHandshakes(&events) }
@@ -356,6 +368,7 @@ package struct ConnectionLoop: ~Copyable {
         if let ticket = table[slot].handshakeTicket { handshakes?.thread.cancel(ticket) }
         endHandshake(slot, hasFailed: true)
         setCharge(slot, 0)
+        closeEarlierSocket(slot)
         if table[slot].descriptor >= 0 { _ = leasehold_close(table[slot].descriptor) }
         table.freeSlot(slot)
     }

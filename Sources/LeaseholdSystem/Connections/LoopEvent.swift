@@ -34,7 +34,7 @@ package enum DialFailure: Hashable, Sendable, CustomStringConvertible {
     /// A short description for a log line.
     package var description: String {
         switch self {
-        case .unresolvable: "no address"
+        case .unresolvable: "the name does not resolve"
         case .timedOut: "no answer"
         case .failed(let error): "\(error)"
         case .tls(let failure): "\(failure)"

@@ -12,6 +12,8 @@ struct AddressCache {
         var isLookupPending = false
         /// A result that arrived after the connection attempt had ended.
         var unusedResult: (addresses: [SocketAddress], at: MonotonicTime)?
+        /// The result of the last successful lookup, however old.
+        var knownAddresses: [SocketAddress]?
         /// The index of the address to try first: the one tried last if it responded, otherwise the one after it.
         var firstAddressIndex = 0
     }
@@ -43,9 +45,16 @@ struct AddressCache {
         return true
     }
 
-    /// Records the end of a lookup.
-    mutating func endLookup(_ endpoint: Endpoint) {
-        if let position = index(of: endpoint) { entries[position].isLookupPending = false }
+    /// Records the end of a lookup, with its result if it has succeeded.
+    mutating func endLookup(_ endpoint: Endpoint, found addresses: [SocketAddress]? = nil) {
+        guard let position = index(of: endpoint) else { return }
+        entries[position].isLookupPending = false
+        if let addresses { entries[position].knownAddresses = addresses }
+    }
+
+    /// Returns the addresses to use while a name does not resolve.
+    func knownAddresses(of endpoint: Endpoint) -> [SocketAddress]? {
+        index(of: endpoint).flatMap { entries[$0].knownAddresses }
     }
 
     /// Stores a result that no connection attempt is waiting for.

@@ -18,14 +18,14 @@ package enum ClientVariable: String, Sendable {
     }
 }
 
-/// Parses a comma-separated list of endpoints. A port alone takes the host of the element before it. Returns nil if an
-/// element is invalid.
+/// Parses a comma-separated list of endpoints. A port alone takes the host of the element before it, and a host alone
+/// takes the default port. Returns nil if an element is invalid.
 package func parseEndpoints(_ text: String) -> [Endpoint]? {
     var list: [Endpoint] = []
     for element in text.split(at: ",", omittingEmptySubsequences: false) {
         if let port = UInt16(element), !element.hasPrefix("+"), case .internet(let host, _)? = list.last {
             list.append(.internet(host: host, port: port))
-        } else if let endpoint = Endpoint(element), isConcrete(endpoint) {
+        } else if let endpoint = Endpoint(portOptional: element), isConcrete(endpoint) {
             list.append(endpoint)
         } else {
             return nil

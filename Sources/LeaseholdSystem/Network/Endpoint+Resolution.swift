@@ -14,6 +14,8 @@ package struct ResolutionError: Error, Hashable, Sendable, CustomStringConvertib
 
     /// `db.example:7401: Name or service not known`.
     package var description: String { "\(endpoint): \(reason)" }
+    /// A clause for the errors of clients.
+    package var message: String { "the name \(printable(endpoint.host)) does not resolve: \(reason)" }
 }
 
 extension Endpoint {

@@ -33,7 +33,7 @@ CASES = [
     (64, "usage", ["renew", "x", "--claim", "abc"]),
     (64, "usage", ["release", "x", "--claim", "-1"]),
     (64, "usage", ["cancel", "x", "--request", "nonsense"]),
-    (64, "usage", ["get", "x", "--endpoints", "nonsense"]),
+    (64, "usage", ["get", "x", "--endpoints", "non:sense"]),
     (64, "usage", ["get", "x", "--timeout", "soon"]),
     (64, "usage", ["serve"]),
     (64, "usage", ["serve", "--nodes", "0.0.0.0"]),

@@ -3,6 +3,7 @@ apiVersion: v1
 kind: Service
 metadata: {{- include "leasehold.metadata" (list . "") | nindent 2 }}
 spec:
+  ipFamilyPolicy: PreferDualStack
   selector: {{- include "leasehold.nodeLabels" . | nindent 4 }}
   ports:
     - {name: client, port: 7401, targetPort: client}
@@ -13,6 +14,7 @@ apiVersion: v1
 kind: Service
 metadata: {{- include "leasehold.metadata" (list . "-nodes" (dict "app.kubernetes.io/component" "node")) | nindent 2 }}
 spec:
+  ipFamilyPolicy: PreferDualStack
   clusterIP: None
   publishNotReadyAddresses: true
   selector: {{- include "leasehold.nodeLabels" . | nindent 4 }}

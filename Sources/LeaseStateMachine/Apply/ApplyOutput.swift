@@ -9,6 +9,8 @@ package struct ApplyOutput: Sendable {
     package internal(set) var statuses: [ClaimStatus] = []
     /// The claim of each status. Empty while there are no records, which are its only use.
     package internal(set) var renewedClaims: [ClaimID] = []
+    /// A renewed claim whose ID is beyond this entry. Only a cluster that has lost entries can have issued it.
+    package internal(set) var futureClaim: ClaimID?
     /// The time that each extended claim had left before the renewal.
     package internal(set) var renewalMargins: [Nanoseconds] = []
     /// The events of the entry in order: first those of the command, then expirations.
@@ -68,6 +70,7 @@ package struct ApplyOutput: Sendable {
         outcome = nil
         isExecuted = false
         scheduledEnd = nil
+        futureClaim = nil
         replacedRules = nil
         if !statuses.isEmpty { statuses.removeAll(keepingCapacity: true) }
         if !renewedClaims.isEmpty { renewedClaims.removeAll(keepingCapacity: true) }

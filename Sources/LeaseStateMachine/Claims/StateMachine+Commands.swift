@@ -26,6 +26,7 @@ extension StateMachine {
                 for position in 0..<groupCount {
                     output.statuses.append(renew(try RenewalView(&reader), at: slots[position], into: &output))
                     if !recordStore.isEmpty { output.renewedClaims.append(ids[position]) }
+                    if ids[position].rawValue >= appliedIndex.rawValue { output.futureClaim = ids[position] }
                 }
                 remaining -= groupCount
             }

@@ -11,6 +11,7 @@ struct ReplicaMetrics: Sendable {
     var leaderChanges: UInt64 = 0
     private var grants: UInt64 = 0
     private var renewals: UInt64 = 0
+    private var futureClaims: UInt64 = 0
     private var endedTenures = EndReason.allCases.map { (reason: $0, count: UInt64(0)) }
     /// At most one element for each error code. Codes with alerts start at zero, so that monitoring detects their first
     /// increase.
@@ -36,6 +37,7 @@ struct ReplicaMetrics: Sendable {
         commitTime.record(now - header.wallTime)
         if case .refused(let error) = output.outcome { countRefusal(error.code) }
         renewals &+= UInt64(output.renewalMargins.count)
+        if output.futureClaim != nil { futureClaims &+= 1 }
         for margin in output.renewalMargins { renewalMargin.record(margin) }
         for event in output.events {
             switch event.kind {
@@ -57,6 +59,7 @@ struct ReplicaMetrics: Sendable {
     func write(to page: inout MetricsPage) {
         page.addCounter("leasehold_grants_total", "Leases granted.", grants)
         page.addCounter("leasehold_renewals_total", "Claims renewed.", renewals)
+        page.addCounter("leasehold_future_claims_total", "Log entries that renew a claim beyond the log.", futureClaims)
         page.addCounters(
             "leasehold_tenures_ended_total", "Tenures ended, by reason.", by: "reason",
             endedTenures.map { ($0.reason.description, $0.count) })

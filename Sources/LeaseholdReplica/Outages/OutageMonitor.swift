@@ -14,6 +14,8 @@ struct OutageMonitor: Sendable {
     private(set) var peers: [PeerOutage] = []
     var progress = Outage(reportAfter: stallReportAfter)
     var quarantine = Outage(reportAfter: .zero)
+    /// Limits the log lines about claim IDs beyond the log, which any client can send.
+    var futureClaimLog = Throttle(interval: .seconds(60))
     /// The last applied entry at the last check.
     var lastApplied = LogIndex.zero
     /// Limits the log lines about a conflict with the leader's log.

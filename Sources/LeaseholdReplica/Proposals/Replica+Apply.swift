@@ -36,6 +36,13 @@ extension Replica {
             audit?.recordEntry(header, of: raft.log, turn.applyOutput)
             if raft.isLeader, header.term == raft.term {
                 output.metrics.value.countEntry(header, turn.applyOutput, log: raft.log, now: now.wall)
+                if let claim = turn.applyOutput.futureClaim, health.outages.futureClaimLog.allow(now: now.monotonic) {
+                    log(
+                        .warning, "claim_from_future",
+                        "a client renews claim \(claim), but the log has only reached entry \(index). If the data "
+                            + "directories were rolled back, leases can have two holders: stop all nodes, and use "
+                            + "leasehold snapshot restore. Otherwise the client has sent a wrong claim ID")
+                }
             }
             switch turn.applyOutput.outcome {
             case .rightsChanged: enforceRights()

@@ -31,7 +31,9 @@ struct LateGrantTests {
             next = try #require(harness.takeRequests().last)
             #expect(next.header?.request != first.header?.request)
         }
-        harness.answer(next, grant)
+        let claim: UInt64 = hasClaimExpired ? 11 : 10
+        harness.answer(
+            next, .acquired(claim: ClaimID(claim), .holding(token: FencingToken(claim), validFor: .milliseconds(500))))
         #expect(harness.results.count == 1 && harness.core.managedLeaseCount == 1)
     }
 

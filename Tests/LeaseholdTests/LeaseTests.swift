@@ -55,7 +55,8 @@ struct LeaseTests {
         async let second = lease.waitUntilLost()
         await onOwnThread { node.stop() }
         let losses = try await [first, second, lease.waitUntilLost()]
-        #expect(Set(losses) == [LeaseLostError.of(lease, .expiredLocally)])
+        #expect(Set(losses).count == 1 && losses[0].reason == .expiredLocally)
+        #expect(losses[0].lastAttempt?.cause == "unreachable" && losses[0].lastAttempt?.node == node.endpoint)
         #expect(!lease.isHeld)
         #expect(lease.remaining == .zero)
         #expect(throws: losses[0]) { try lease.ensureHeld() }

@@ -125,7 +125,18 @@ class CoreProcess: SimulatedProcess {
         case .close(let connection):
             unread[connection] = nil
             world.close(from: processIndex, connection)
-        case .completed, .leaseChanged, .watchUpdated, .clusterChanged: break
+        case .completed(_, let result): checkRollbackAlarm(result, world)
+        case .leaseChanged, .watchUpdated, .clusterChanged: break
         }
+    }
+}
+
+extension SimulatedProcess {
+    /// No run may lose a committed entry (property 10), so every report of a rollback is false (13).
+    func checkRollbackAlarm(_ result: RequestResult, _ world: World) {
+        guard case .notDone(.rolledBack(let rollback)) = result else { return }
+        world.violate(
+            13, by: label, "reports a rollback: token \(rollback.token) after \(rollback.earlierToken)",
+            "the cluster has lost no committed entry")
     }
 }

@@ -6,6 +6,7 @@ import LeaseholdWire
 /// Handles the results of requests.
 extension SimulatedClient {
     func handleCompletion(_ handle: RequestHandle, _ result: RequestResult, _ world: World) {
+        checkRollbackAlarm(result, world)
         guard let position = callsInFlight.firstIndex(where: { $0.handle == handle }) else {
             return handleSnapshotResult(handle, result, world)
         }

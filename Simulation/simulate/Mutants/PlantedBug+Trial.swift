@@ -354,6 +354,8 @@ extension PlantedBug {
             Trial(
                 [11], "swarm", seeds: 500,
                 "a waiter counts the validity from a repeated acquire, which extends nothing")
+        case .grantComparedWithNewestToken:
+            Trial([13], "swarm", seeds: 300, "a client takes grants that overtake each other for a rollback")
         case .noticeWithoutRecord: Trial([35], "swarm", seeds: 300, "the notice of a grant lacks the record")
         case .validityIgnoresSuspension:
             Trial([11, 12, 14], "swarm", "clocks", seeds: 1000, "a client's clock does not count time in suspension")

@@ -92,6 +92,9 @@ package struct ClientLoop: ~Copyable {
         self.environment = link
     }
 
+    /// Which name does not resolve, and why. Nil if no such name is known.
+    package var resolutionFailure: String? { loop.lastResolutionError?.message }
+
     private static var timerTag: Int { 2 }
 
     private var now: MonotonicTime { environment?.environment.now ?? SystemClocks.monotonic }
@@ -222,6 +225,7 @@ package struct ClientLoop: ~Copyable {
         // The caller of a failed request may have replaced the files before it tries again.
         if cores[core].settingsRefusal != nil { credentials?.invalidate() }
         let node = cores[core].expectedNode(of: endpoint).map { ExpectedNode(id: $0) }
+        if environment == nil { loop.keepAddresses(of: cores[core].knownAddresses) }
         let dialed: ConnectionID? =
             if let environment {
                 environment.environment.dial(address)
@@ -271,7 +275,7 @@ package struct ClientLoop: ~Copyable {
             if case .tls(let reason) = failure { (tlsFailure, refusal) = (reason, SettingsRefusal(reason)) }
             guard let owner = owner(of: connection) else { return }
             owners[connection.slot] = nil
-            cores[owner.core].dialFailed(owner.endpoint, refusal: refusal, now: now)
+            cores[owner.core].dialFailed(owner.endpoint, refusal: refusal, error: "\(failure)", now: now)
             scheduleTurn(of: owner.core)
         case .received(let connection):
             guard let owner = owner(of: connection) else { return }

@@ -177,6 +177,7 @@ extension ClientEngine {
 
     private func unreachableReason(_ code: ConnectionErrorCode?) -> LeaseholdError.NotDoneReason {
         if let refusal = loop.cores[0].settingsRefusal { return .init(refusal) }
+        if code == nil, loop.tlsFailure == nil { return .unreachable(loop.resolutionFailure) }
         return .init(unreachable: code, message: loop.cores[0].connectionError?.message ?? "", loop.tlsFailure)
     }
 

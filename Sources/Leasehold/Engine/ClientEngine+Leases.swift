@@ -68,7 +68,7 @@ extension ClientEngine {
     }
 
     mutating func endLostTenure(_ tenure: SharedTenure, _ reason: LossReason, _ now: MonotonicTime) {
-        guard let work = thread.end(tenure, reason) else { return }
+        guard let work = thread.end(tenure, reason, after: loop.cores[0].lastFailure) else { return }
         cancelBody(work, of: tenure, tenure.lostError(TenureEndReason(reason)), now)
     }
 

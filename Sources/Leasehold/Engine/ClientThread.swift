@@ -117,8 +117,8 @@ final class ClientThread: Sendable {
     }
 
     /// Ends a tenure, and reports that once. Returns the work to cancel.
-    func end(_ tenure: SharedTenure, _ reason: LossReason) -> SharedTenure.Work? {
-        guard let ended = tenure.end(reason) else { return nil }
+    func end(_ tenure: SharedTenure, _ reason: LossReason, after failure: AttemptFailure?) -> SharedTenure.Work? {
+        guard let ended = tenure.end(reason, after: failure) else { return nil }
         callbackQueue.notify(.lost(tenure.lostError(TenureEndReason(reason))))
         return ended.work
     }

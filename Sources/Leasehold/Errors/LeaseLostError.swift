@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 
 /// The lease is no longer held.
 ///
@@ -11,12 +12,35 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
     public let token: Lease.Token
     /// Why the tenure ended.
     public let reason: TenureEndReason
+    /// Why the renewals have failed, if the reason is ``TenureEndReason/expiredLocally``.
+    ///
+    /// ``Lease/ensureHeld()`` can notice the deadline a moment before the client has found the cause, or a pause. The
+    /// errors of ``Lease/waitUntilLost()``, of `withLease` and of events are final.
+    public internal(set) var lastAttempt: FailedAttempt?
+
+    /// A failed attempt to reach the leader.
+    public struct FailedAttempt: Hashable, Sendable, CustomStringConvertible {
+        /// A stable code: `unreachable`, `no_leader`, or `unconfirmed` if a node refused the renewal or was too slow.
+        public let cause: String
+        /// The address of the node.
+        public let node: String
+        /// What went wrong there, for people.
+        public let error: String
+        /// A phrase for people.
+        public let description: String
+
+        init(_ failure: AttemptFailure) {
+            (cause, node, error, description) = (failure.cause.code, failure.address, failure.error, "\(failure)")
+        }
+    }
 
     /// A stable code for scripts, logs and metrics: `lost`. The ``reason`` has its own code.
     public var code: String { "lost" }
 
     /// A sentence for people.
-    public var description: String { "lease '\(name)' with token \(token) is lost: \(reason)" }
+    public var description: String {
+        "lease '\(name)' with token \(token) is lost: \(reason)" + (lastAttempt.map { ": \($0)" } ?? "")
+    }
 }
 
 /// Why a tenure ended. A tenure is the time from the grant of a lease to its end.

@@ -81,6 +81,10 @@ extension LeaseholdError {
         case .unreachable(let code): self = .notDone(.unreachable(code?.name))
         case .refused(let refusal): self.init(refusal)
         case .declined(let error): self.init(error)
+        case .rolledBack(let rollback):
+            self = .notDone(
+                .clusterRolledBack(token: Lease.Token(rollback.token), earlierToken: Lease.Token(rollback.earlierToken))
+            )
         case .abandoned: self = .notDone(.cancelled)
         case .shutDown: self = .notDone(.stopped)
         }

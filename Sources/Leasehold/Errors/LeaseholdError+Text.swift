@@ -1,5 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 
 extension LeaseholdError: CustomStringConvertible {
     /// The code, and a sentence for people.
@@ -118,6 +119,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .unreachable: "unreachable"
         case .unavailable: "overloaded"
         case .quarantined: "quarantined"
+        case .clusterRolledBack: "cluster_rolled_back"
         case .diskLow: "disk_low"
         case .denied: "denied"
         case .unauthenticated: "unauthenticated"
@@ -142,6 +144,8 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .quarantined(let remaining):
             "the cluster was restored from a backup and grants no leases for another "
                 + "\(formatRemaining(Nanoseconds(remaining))), because clients of the old cluster may still hold some"
+        case .clusterRolledBack(let token, let earlier):
+            Rollback(token: FencingToken(token.rawValue), earlierToken: FencingToken(earlier.rawValue)).description
         case .diskLow: "the disk space reserved for the journal is nearly used up"
         case .denied(let reason): reason
         case .unauthenticated(let reason): "the nodes refuse this identity: \(reason)"

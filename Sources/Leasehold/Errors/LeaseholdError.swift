@@ -85,13 +85,16 @@ public enum LeaseholdError: Error, Hashable, Sendable {
 
     /// Why nothing was done.
     public enum NotDoneReason: Hashable, Sendable {
-        /// No suitable node was reached in time. The text is the last error that a node reported, if there was one.
+        /// No suitable node was reached in time. The text is the last error of a node, of TLS or of a name lookup.
         case unreachable(String?)
         /// The cluster, or its leader, is overloaded or not ready. The delay is the one that it asked for, if it did.
         case unavailable(String, retryAfter: Duration?)
         /// The cluster was restored from a backup, and grants no lease for this time: clients of the old cluster may
         /// still hold theirs. An operator can end the quarantine.
         case quarantined(remaining: Duration)
+        /// The cluster has lost committed writes: it granted this client a token that is not above an earlier one. The
+        /// client accepts no more leases from it. An operator must restore it with `leasehold snapshot restore`.
+        case clusterRolledBack(token: Lease.Token, earlierToken: Lease.Token)
         /// The disk space for the cluster's journal is almost used up. New leases are refused.
         case diskLow
         /// The cluster does not allow this client to do it. Contains the missing right, and what the client may read.

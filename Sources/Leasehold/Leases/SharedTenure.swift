@@ -23,6 +23,7 @@ final class SharedTenure: Sendable {
         /// The newest known record, or its absence, with the version of that knowledge.
         var record: (value: LeaseRecord?, version: UInt64) = (nil, 0)
         var isLeaving = false
+        var lastFailure: AttemptFailure?
         var waiters: [Waiter] = []
         var lastWaiterID: UInt64 = 0
 
@@ -87,7 +88,8 @@ final class SharedTenure: Sendable {
     var claimID: Lease.ClaimID { Lease.ClaimID(details.claim) }
 
     func lostError(_ reason: TenureEndReason) -> LeaseLostError {
-        LeaseLostError(name: name, token: token, reason: reason)
+        let failure = reason == .expiredLocally ? state.withLock { $0.lastFailure } : nil
+        return LeaseLostError(name: name, token: token, reason: reason, lastAttempt: failure.map { .init($0) })
     }
 
     // MARK: For tasks
@@ -201,9 +203,10 @@ final class SharedTenure: Sendable {
     }
 
     /// Ends the tenure and resumes the tasks that wait for its end. Returns nil if it has already ended.
-    func end(_ reason: LossReason) -> Ended? {
+    func end(_ reason: LossReason, after failure: AttemptFailure? = nil) -> Ended? {
         let ended = state.withLock { state -> (Ended, [Waiter])? in
             guard state.validity.finish(reason) else { return nil }
+            state.lastFailure = failure
             return (Ended(work: state.validity.isReleased ? nil : state.work), state.takeWaiters())
         }
         Self.resume(ended?.1 ?? [], TenureEndReason(reason))

@@ -162,6 +162,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case validityFromReply = "validity-from-reply"
     case validityFromNotice = "validity-from-notice"
     case waiterExtendedByRetry = "waiter-extended-by-retry"
+    case grantComparedWithNewestToken = "grant-compared-with-newest-token"
     case noticeWithoutRecord = "notice-without-record"
     case validityIgnoresSuspension = "validity-ignores-suspension"
     case validityIgnoresDrift = "validity-ignores-drift"

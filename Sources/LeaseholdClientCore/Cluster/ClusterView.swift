@@ -31,6 +31,7 @@ struct ClusterView: Sendable {
     private(set) var newestLogTime = LogTime.zero
     /// Until when callers may hold claims that the client does not renew itself.
     private(set) var callerClaimsEndAt = MonotonicTime.zero
+    var witness = TokenWitness()
     private var replacement: Replacement?
 
     init(_ configuration: ClientConfiguration) {
@@ -99,7 +100,7 @@ struct ClusterView: Sendable {
         return Swift.max(since, now - changeDelay)
     }
 
-    /// Moves to another cluster. Log times and rules of the old one do not apply there.
+    /// Moves to another cluster. Log times, tokens and rules of the old one do not apply there.
     mutating func change(to other: ClusterID) {
         self = ClusterView(configuration)
         id = other

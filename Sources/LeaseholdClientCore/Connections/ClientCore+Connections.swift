@@ -21,10 +21,15 @@ extension ClientCore {
     }
 
     /// Reports that a dial has failed.
-    /// - Parameter refusal: The reason, if it lies in the client's settings.
-    package mutating func dialFailed(_ endpoint: EndpointID, refusal: SettingsRefusal? = nil, now: MonotonicTime) {
+    /// - Parameters:
+    ///   - refusal: The reason, if it lies in the client's settings.
+    ///   - error: The reason, for people.
+    package mutating func dialFailed(
+        _ endpoint: EndpointID, refusal: SettingsRefusal? = nil, error: String = "no connection", now: MonotonicTime
+    ) {
         advance(to: now)
         guard let index = connections.dialingEndpoint(endpoint) else { return }
+        recordFailure(.unreachable, at: index, error)
         handleDisconnection(index, at: context.now, refusal: refusal)
     }
 
@@ -32,6 +37,7 @@ extension ClientCore {
     package mutating func closed(_ connection: ConnectionID, now: MonotonicTime) {
         advance(to: now)
         guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else { return }
+        recordFailure(.unreachable, at: index, "the connection was closed")
         handleDisconnection(index, at: context.now)
     }
 
@@ -121,6 +127,7 @@ extension ClientCore {
                     shortestTTL: leases.shortestTTL ?? configuration.callerTTL,
                     canHedge: connections.canHedge, endpointCount: connections.endpoints.count)
             }
+            recordFailure(.unreachable, at: index, "no answer")
             // An idle client may notice this late, and must not delay the next dial for it.
             disconnect(index, at: timeout)
         }
@@ -176,6 +183,7 @@ extension ClientCore {
 
     /// Handles a node's report about the leader.
     mutating func handleLeaderReport(_ hint: LeaderHint, from index: Int) {
+        recordLeaderKnown(hint.node != nil, at: index)
         let (formerLeader, formerTerm) = (connections.reportedLeader, connections.reportedTerm)
         defer {
             // A node that reports its successor is running, and answers its requests itself.
@@ -213,6 +221,8 @@ extension ClientCore {
 
     /// Records that an attempt was not answered in time.
     mutating func handleTimeout(of attempt: Attempt) {
+        let isSilent = connections.endpoints[attempt.endpoint].lastAnsweredAt <= attempt.sentAt
+        recordFailure(isSilent ? .unreachable : .unconfirmed, at: attempt.endpoint, "no answer in time")
         if attempt.isForwarded {
             // Either the follower does not reach the leader, or this client does not reach the follower.
             handleForwardingFailure(of: attempt.endpoint, isTimeout: true)

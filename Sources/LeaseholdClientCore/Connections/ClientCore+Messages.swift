@@ -61,6 +61,7 @@ extension ClientCore {
     private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from index: Int) {
         context.marks.hit(.connectionRefused)
         connections.recordError(error.code, message: error.message)
+        recordFailure(.unconfirmed, at: index, error.message)
         disconnect(index, at: context.now, refusal: SettingsRefusal(error))
         if error.code == .wrongCluster, configuration.clusterID == .uninitialized { connections.askForCluster(index) }
     }
@@ -77,6 +78,7 @@ extension ClientCore {
             cluster.recordOwnCluster()
         } else if welcome.cluster != .uninitialized, !changeCluster(to: welcome.cluster, reportedBy: index) {
             connections.recordError(.wrongCluster)
+            recordFailure(.unconfirmed, at: index, "the node belongs to another cluster")
             disconnect(index, at: context.now)
             connections.recordCluster(welcome.cluster, of: index, isOwn: false, now: context.now)
             return

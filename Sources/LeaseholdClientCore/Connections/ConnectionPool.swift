@@ -22,6 +22,8 @@ struct ConnectionPool: Sendable {
     private static let maxReconnectDelayFactor = 15
     /// The shortest time between two dials of spare connections. Nobody waits for them.
     private static let spareDialInterval = Nanoseconds.seconds(2)
+    /// After this many useless reports, a leader of an older term is tried: a rollback lowers the cluster's term.
+    private static let maxStaleReports = 20
     private static let maxRecordedChanges = 64
 
     let configuration: ClientConfiguration
@@ -347,6 +349,9 @@ struct ConnectionPool: Sendable {
         _ hint: LeaderHint, from index: Int, isPinned: (Int) -> Bool, _ context: inout ClientContext
     ) -> ReportResult {
         postponePing(index, &context)
+        if hint.node != nil, hint.term < leaderTerm, searchFailures > Self.maxStaleReports {
+            (leaderTerm, reportedTerm) = (.zero, .zero)
+        }
         let isCurrent = hint.term >= leaderTerm
         endpoints[index].knowsLeader = isCurrent && hint.node != nil && hint.node != endpoints[index].node
         guard let node = hint.node else {

@@ -26,6 +26,8 @@ package struct ClientCore: Sendable {
     package internal(set) var deadline = MonotonicTime.never
     /// Identifies this run of the client to the cluster.
     package let instance: ClientInstance
+    /// What has kept the client from the leader since the last outcome of a command, if anything.
+    package internal(set) var lastFailure: AttemptFailure?
 
     let configuration: ClientConfiguration
     /// The output of the turn. Hot loops in other modules read it here: a `package` getter is not inlined, so calling it

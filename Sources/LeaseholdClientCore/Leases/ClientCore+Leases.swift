@@ -69,6 +69,8 @@ extension ClientCore {
         case .transferring(let successor): return .transferred(to: successor)
         case .free, .waiting, .held, .atRisk, .unconfirmed: break
         }
+        // A short delay at the end of an outage is not the cause.
+        if lastFailure != nil, delay < leases[index].details.ttl / 3 { return .expiredLocally }
         let wasPaused = deadline < leases[index].expiresAt && delay >= configuration.pauseThreshold
         return wasPaused ? .processPaused(delay) : .expiredLocally
     }

@@ -145,6 +145,7 @@ extension ClientCore {
         of lease: Int, _ token: FencingToken, _ status: ClaimStatus, _ record: StoredRecord?, to index: Int,
         sentAt: MonotonicTime
     ) {
+        if requests[index].isManaged, !acceptGrant(of: leases[lease].details.claim, token, to: index) { return }
         let end = cluster.validityEnd(of: status, sentAt: sentAt, now: context.now)
         if end <= context.now, leases[lease].lateGrants < Self.maxLateGrants {
             // The answer arrived too late to prove anything. The claim still holds the lease, and is renewed again.

@@ -59,6 +59,9 @@ extension ClientCore {
         case .refused:
             let refusal = try Refusal(decoding: answer.body)
             requests[index].resolveAttempt(at: position)
+            if requests[index].kind == .keepAlive {
+                recordFailure(.unconfirmed, at: endpoint, refusal.message.isEmpty ? refusal.code.name : refusal.message)
+            }
             if refusal.scope == .node {
                 if attempt.isForwarded, refusal.code == .notReady { handleForwardingFailure(of: endpoint) }
                 // A connection to a leader that refuses commands would only add to its load.
@@ -71,6 +74,7 @@ extension ClientCore {
         default:
             let isFromLeader = !requests[index].allowsStale && requests[index].pinnedEndpoint < 0
             connections.recordUsefulAnswer(from: endpoint, isFromLeader: isFromLeader)
+            if header.kind == .outcome { lastFailure = nil }
         }
         switch header.kind {
         case .outcome:
@@ -288,6 +292,7 @@ extension ClientCore {
         if let granted = context.grantedRecords.first { result.record = granted.record }
         var mustRelease = false
         if requests[index].isManaged, case .holding(let token, _) = status {
+            guard acceptGrant(of: claim, token, to: index) else { return }
             guard end > context.now else { return retryLateGrant(index) }
             let details = HeldLease(
                 name: acquire.name, claim: claim, token: token, ttl: acquire.ttl, heldUntil: end, requestID: request,
@@ -306,6 +311,14 @@ extension ClientCore {
         if mustRelease { release(claim, of: acquire.name, ttl: acquire.ttl) }
         // The caller's cancel may have failed. Then the claim would hold the lease, and nobody would use it.
         if mustCancel { undo(.cancel(Cancel(target: request, name: acquire.name)), ttl: acquire.ttl) }
+    }
+
+    /// Checks the token of a managed lease. After a rollback, fails the acquire, releases its claim and returns false.
+    mutating func acceptGrant(of claim: ClaimID, _ token: FencingToken, to index: Int) -> Bool {
+        guard let rollback = cluster.witness.recordGrant(token, floor: requests[index].tokenFloor) else { return true }
+        if case .acquire(let acquire) = requests[index].command { release(claim, of: acquire.name, ttl: acquire.ttl) }
+        complete(index, with: .notDone(.rolledBack(rollback)))
+        return false
     }
 
     /// Repeats an acquire whose grant has arrived after its validity, to learn the claim's current state. If the request

@@ -23,6 +23,15 @@ extension ClientCore {
     private mutating func send(_ index: Int) -> Bool {
         recordDemand(of: index)
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
+        if requests[index].isManaged, requests[index].firstSentAt == nil {
+            if let rollback = cluster.witness.rollback {
+                // Only the end of this connection lets the client find the restored cluster.
+                connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
+                complete(index, with: .notDone(.rolledBack(rollback)))
+                return true
+            }
+            requests[index].tokenFloor = cluster.witness.highestToken
+        }
         let kind = requests[index].kind
         let principal = connections.endpoints[endpoint].principal
         requests.encode(index, instance: instance, principal: principal, newestLogTime: cluster.newestLogTime)

@@ -21,6 +21,8 @@ package enum NotDone: Sendable, Hashable {
     case refused(Refusal)
     /// The request is invalid, or too old.
     case declined(LeaseError)
+    /// The client accepts no lease from this cluster. It releases a lease that the request has got.
+    case rolledBack(Rollback)
     case abandoned
     /// The client was shut down.
     case shutDown

@@ -26,6 +26,9 @@ package struct RunnerState: Sendable {
     package private(set) var hasLostGuardian = false
     /// The command's process ID, once the guardian has reported it.
     package private(set) var commandID: Int32?
+    /// Why no renewal had arrived when the command's time was over. Later renewals do not change it.
+    package private(set) var lateRenewal: (reason: LossReason, failure: AttemptFailure?)?
+    private var previousFailure: AttemptFailure?
     /// For each lease, until when it is held.
     private var leaseEnds: [MonotonicTime]
     private var loss: (reason: LossReason, lease: Int)?
@@ -72,6 +75,16 @@ package struct RunnerState: Sendable {
 
     /// The deadlines since the last renewal.
     package var deadlines: CommandDeadlines { CommandDeadlines(heldUntil: heldUntil, ttl: ttl, grace: grace) }
+
+    /// Records a turn of the client, before its changes of leases. The guardian ends a command before the client loses
+    /// the lease, so the client cannot name the reason.
+    /// - Parameter dueAt: When the client had asked for this turn.
+    package mutating func recordTurn(dueAt: MonotonicTime, failure: AttemptFailure?, now: MonotonicTime) {
+        defer { previousFailure = failure }
+        guard lateRenewal == nil, now >= deadlines.terminateAt else { return }
+        let wasPaused = now > dueAt && now - dueAt >= ttl / 8
+        lateRenewal = wasPaused ? (.processPaused(now - dueAt), nil) : (.expiredLocally, failure ?? previousFailure)
+    }
 
     /// The state of the lease with this index has changed. Returns the message for the guardian.
     package mutating func handleLeaseState(_ state: LeaseState, of lease: Int = 0, now: MonotonicTime)

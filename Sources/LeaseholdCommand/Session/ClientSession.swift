@@ -150,7 +150,9 @@ package struct ClientSession: ~Copyable {
     /// The error for a request that was not done.
     package func notDoneError(_ reason: NotDone) -> CommandError {
         if case .unreachable = reason, let error = identityError ?? limitError { return error }
-        return CommandError(reason, endpoints: endpoints, timeout: timeout)
+        let error = CommandError(reason, endpoints: endpoints, timeout: timeout)
+        guard case .unreachable = reason, let failure = loop.resolutionFailure else { return error }
+        return CommandError(error.code, "\(error.message); \(failure)")
     }
 
     /// Why no node accepts this identity, or why none is trusted. Nil if there is no such reason.

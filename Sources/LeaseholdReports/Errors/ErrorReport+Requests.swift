@@ -11,6 +11,7 @@ extension ErrorReport {
         case .refused(let refusal): self.init(refusal, asking: list, within: timeout)
         case .unreachable(let code?): self.init(code, asking: list)
         case .unreachable(nil), .abandoned: self = .noLeader(list, timeout)
+        case .rolledBack(let rollback): self.init("cluster_rolled_back", "\(rollback)")
         case .shutDown: self.init("internal", "the client was shut down")
         }
     }

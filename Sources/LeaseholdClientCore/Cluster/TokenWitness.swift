@@ -1,0 +1,40 @@
+package import LeaseholdBase
+
+/// The proof that a cluster has lost committed entries: it has granted a token that is not above an earlier one.
+package struct Rollback: Hashable, Sendable, CustomStringConvertible {
+    package let token: FencingToken
+    package let earlierToken: FencingToken
+
+    package init(token: FencingToken, earlierToken: FencingToken) {
+        (self.token, self.earlierToken) = (token, earlierToken)
+    }
+
+    package var description: String {
+        "the cluster was rolled back: it granted token \(token) after token \(earlierToken); this client accepts no "
+            + "lease from it until an operator restores it with leasehold snapshot restore"
+    }
+}
+
+/// Checks that the tokens of one cluster increase. No node can do that after all disks were rolled back.
+///
+/// A token is the index of a committed entry. So it is above every token that the client had received before it first
+/// sent the acquire. Tokens that arrive later prove nothing, because answers overtake each other.
+///
+/// Only managed leases count. A gateway has none: its callers repeat requests that other gateways have sent earlier, and
+/// one caller must not be able to stop the others.
+struct TokenWitness: Sendable {
+    private(set) var highestToken = FencingToken(0)
+    /// The first proof. It is final, because the tokens of such a cluster soon pass ``highestToken`` again.
+    private(set) var rollback: Rollback?
+
+    /// Records a grant. Returns a rollback if the client must not use it.
+    /// - Parameter floor: ``highestToken`` at the first attempt of the acquire.
+    mutating func recordGrant(_ token: FencingToken, floor: FencingToken) -> Rollback? {
+        #if PLANTED_BUGS
+        let floor = planted(.grantComparedWithNewestToken) && token != highestToken ? highestToken : floor
+        #endif
+        if token <= floor, rollback == nil { rollback = Rollback(token: token, earlierToken: floor) }
+        highestToken = Swift.max(highestToken, token)
+        return rollback
+    }
+}

@@ -109,7 +109,42 @@ static int read_process(const char *id, leasehold_process *process) {
     return 1;
 }
 
+// The process IDs in the /proc of another namespace would direct signals to the wrong processes.
+static int has_own_proc(void) {
+    char id[16] = {0};
+    return readlink("/proc/self", id, sizeof id - 1) > 0 && atoi(id) == getpid();
+}
+
+int32_t leasehold_probe_supervision(void) {
+    if (!has_own_proc()) return 1;
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0) return -errno;
+    char byte, id[16];
+    pid_t child = fork();
+    if (child == 0) {
+        close(ends[0]);
+        // With hidepid, this hides a process even from its own user.
+        prctl(PR_SET_DUMPABLE, 0);
+        shutdown(ends[1], SHUT_WR);
+        while (read(ends[1], &byte, 1) < 0 && errno == EINTR) {}
+        _exit(0);
+    }
+    int32_t result = child < 0 ? -errno : 0;
+    close(ends[1]);
+    if (child > 0) {
+        while (read(ends[0], &byte, 1) < 0 && errno == EINTR) {}
+        snprintf(id, sizeof id, "%d", child);
+        leasehold_process process;
+        if (!read_process(id, &process) || process.parent != getpid()) result = 2;
+        if (kill(child, SIGKILL) < 0) result = 3;
+    }
+    close(ends[0]);
+    while (child > 0 && waitpid(child, NULL, 0) < 0 && errno == EINTR) {}
+    return result;
+}
+
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity) {
+    if (!has_own_proc()) return -ESRCH;
     DIR *directory = opendir("/proc");
     if (directory == NULL) return -errno;
     int32_t count = 0;
@@ -143,6 +178,7 @@ int32_t leasehold_timer_set(int32_t timer, uint64_t time) {
 
 int32_t leasehold_become_subreaper(void) { return -ENOSYS; }
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
+int32_t leasehold_probe_supervision(void) { return -ENOSYS; }
 int32_t leasehold_channel_create(int32_t ends[2]) { return -ENOSYS; }
 int32_t leasehold_timer_create(void) { return -ENOSYS; }
 int32_t leasehold_timer_set(int32_t timer, uint64_t time) { return -ENOSYS; }

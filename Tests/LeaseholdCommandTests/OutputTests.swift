@@ -49,7 +49,7 @@ struct OutputTests {
                 """
                 unreachable no_quorum not_ready overloaded disk_low loses_quorum loses_holders not_caught_up \
                 change_in_progress \
-                snapshot_gone snapshot_in_progress quota_exceeded quarantined tls_unavailable
+                snapshot_gone snapshot_in_progress quota_exceeded quarantined cluster_rolled_back tls_unavailable
                 """
             ),
             (70, "internal"),
@@ -57,7 +57,7 @@ struct OutputTests {
             (73, "address_in_use directory_locked"), (74, "io_error"), (75, "held budget_exceeded version_mismatch"),
             (76, "outcome_unknown transfer_failed"),
             (77, "denied unauthenticated"),
-            (78, "wrong_identity certificate_invalid untrusted_node tls_required tls_not_spoken"),
+            (78, "wrong_identity certificate_invalid untrusted_node tls_required tls_not_spoken processes_hidden"),
             (79, "ended claim_unknown request_expired not_waiting transfer_blocked"),
             (124, "max_hold_exceeded"), (126, "command_not_runnable"), (127, "command_not_found"),
         ]

@@ -59,6 +59,7 @@ int32_t leasehold_address_unix(const char *path, leasehold_address *address);
 // Resolves a name, which may wait for a name server. Returns the number of addresses, or -1 with a reason.
 int32_t leasehold_resolve(
     const char *host, uint16_t port, leasehold_address *addresses, int32_t capacity, char *reason, size_t reason_size);
+// [::] stands for all addresses of both families, and for 0.0.0.0 on a system without IPv6.
 int32_t leasehold_listen(const leasehold_address *address, int32_t backlog);
 // Returns the port that a socket is bound to, or zero if it has none.
 int32_t leasehold_bound_port(int32_t descriptor);
@@ -252,8 +253,11 @@ int32_t leasehold_become_subreaper(void);
 // Reports a state change of any child. Returns its PID and sets *code, *signal or *stopped (the signal that stopped
 // it). Returns 0 if nothing changed, and -ECHILD if there is no child.
 int32_t leasehold_reap_any(int32_t *code, int32_t *signal, int32_t *stopped);
-// Lists the visible processes. Returns how many, at most capacity.
+// Lists the visible processes. Returns how many, at most capacity. Fails if /proc is not of this PID namespace.
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity);
+// Starts a child that forbids core files, looks for it in /proc, and kills it. Returns 0 if that works, 1 if /proc is
+// not of this PID namespace, 2 if it hides the child, and 3 if the signal is not permitted.
+int32_t leasehold_probe_supervision(void);
 int32_t leasehold_kill_group(int32_t group, int32_t signal);
 int32_t leasehold_process_group(void);
 int32_t leasehold_close_at_exec(int32_t descriptor);

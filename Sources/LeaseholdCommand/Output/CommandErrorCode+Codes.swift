@@ -35,6 +35,7 @@ extension CommandErrorCode {
     package static let snapshotInProgress = Self("snapshot_in_progress", exitStatus: 69)
     package static let quotaExceeded = Self("quota_exceeded", exitStatus: 69)
     package static let quarantined = Self("quarantined", exitStatus: 69)
+    package static let clusterRolledBack = Self("cluster_rolled_back", exitStatus: 69)
     package static let tlsUnavailable = Self("tls_unavailable", exitStatus: 69)
     package static let `internal` = Self("internal", exitStatus: 70)
     package static let directoryReplaced = Self("directory_replaced", exitStatus: 72)
@@ -53,6 +54,7 @@ extension CommandErrorCode {
     package static let untrustedNode = Self("untrusted_node", exitStatus: 78)
     package static let tlsRequired = Self("tls_required", exitStatus: 78)
     package static let tlsNotSpoken = Self("tls_not_spoken", exitStatus: 78)
+    package static let processesHidden = Self("processes_hidden", exitStatus: 78)
     package static let ended = Self("ended", exitStatus: 79)
     package static let claimUnknown = Self("claim_unknown", exitStatus: 79)
     package static let requestExpired = Self("request_expired", exitStatus: 79)
@@ -69,11 +71,12 @@ extension CommandErrorCode {
         .notSupported, .memberUnknown, .memberRefused, .bearerTokenUnknown, .levelUnsupported, .journalCorrupt,
         .snapshotCorrupt, .unreachable, .noQuorum, .notReady, .overloaded, .diskLow, .losesQuorum, .losesHolders,
         .notCaughtUp, .changeInProgress, .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined,
-        .tlsUnavailable, .internal,
+        .clusterRolledBack, .tlsUnavailable, .internal,
         .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .versionMismatch,
         .outcomeUnknown, .transferFailed, .denied, .unauthenticated, .wrongIdentity, .certificateInvalid,
         .untrustedNode, .tlsRequired,
-        .tlsNotSpoken, .ended, .claimUnknown, .requestExpired, .notWaiting, .transferBlocked, .maxHoldExceeded,
+        .tlsNotSpoken, .processesHidden, .ended, .claimUnknown, .requestExpired, .notWaiting, .transferBlocked,
+        .maxHoldExceeded,
         .commandNotRunnable, .commandNotFound,
     ]
 

@@ -33,10 +33,9 @@ struct PartitionCommands {
     private var killRounds = 0
     private var nextKillRound = MonotonicTime.zero
 
-    /// Makes this process a subreaper. Nil if the system does not list processes.
-    init?(_ plan: RunOptions) throws(SystemError) {
+    /// Makes this process a subreaper.
+    init(_ plan: RunOptions) throws(SystemError) {
         let processes = ProcessTable.current().entries
-        guard processes.contains(where: { $0.id == CurrentProcess.id }) else { return nil }
         try Descendants.becomeSubreaper()
         self.plan = plan
         unrelatedChildren = Set(processes.filter { $0.parent == CurrentProcess.id }.map(\.id))
@@ -50,7 +49,16 @@ struct PartitionCommands {
         }
     }
 
+    /// Whether a command without a working guardian may have hidden processes. Its end is certain only when this
+    /// process has no children, so all commands must stop.
+    var mayHaveHiddenOrphans: Bool { killRounds > 0 && !plan.seesDescendants }
+
     // MARK: Events
+
+    /// Records a turn of the client, before its changes of leases.
+    mutating func recordTurn(dueAt: MonotonicTime, failure: AttemptFailure?, now: MonotonicTime) {
+        for index in commands.indices { commands[index].state.recordTurn(dueAt: dueAt, failure: failure, now: now) }
+    }
 
     /// Queues the start of a command.
     mutating func add(_ partition: Int, _ grant: Runner.Grant) {
@@ -105,19 +113,21 @@ struct PartitionCommands {
 
     /// Removes the commands whose processes have all ended, and returns them.
     mutating func takeEnded(now: MonotonicTime) throws(SystemError) -> [Command] {
-        try reapChildren()
+        let hasChildren = try reapChildren()
         // A guardian may have reported the end of its command without exiting.
         for index in commands.indices where now >= commands[index].state.killDeadline { receiveMessages(index) }
-        killUnguardedProcesses(now: now)
+        killUnguardedProcesses(hasChildren: hasChildren, now: now)
         let ended = commands.filter { $0.state.outcome != nil }
         commands.removeAll { $0.state.outcome != nil }
         return ended
     }
 
-    private mutating func reapChildren() throws(SystemError) {
+    /// Returns whether children are left.
+    private mutating func reapChildren() throws(SystemError) -> Bool {
         while true {
             switch try Descendants.nextChange() {
-            case .noChange, .noChildren: return
+            case .noChange: return true
+            case .noChildren: return false
             case .stopped: break
             case .ended(let id, _):
                 unrelatedChildren.remove(id)
@@ -146,7 +156,7 @@ struct PartitionCommands {
     /// Orphans of two guardians cannot be told apart, so those commands end together, when none is left. One look at the
     /// process table proves that: each orphan descends from a child of this process, and a child stays listed until
     /// this process reaps it.
-    private mutating func killUnguardedProcesses(now: MonotonicTime) {
+    private mutating func killUnguardedProcesses(hasChildren: Bool, now: MonotonicTime) {
         var (unguarded, spared): ([Int], Set<Int32>) = ([], unrelatedChildren)
         for index in commands.indices {
             guard let guardian = commands[index].guardian else { continue }
@@ -158,7 +168,9 @@ struct PartitionCommands {
         }
         guard !unguarded.isEmpty else { return killRounds = 0 }
         let found = Descendants.send([.kill], excluding: spared)
-        if found == 0 { for index in unguarded { commands[index].state.handleAllExited() } }
+        if plan.seesDescendants ? found == 0 : !hasChildren {
+            for index in unguarded { commands[index].state.handleAllExited() }
+        }
         killRounds += 1
         nextKillRound = now + Runner.pause(afterKillRounds: killRounds)
         if killRounds == Runner.reportAfterRounds { Runner.reportSurvivingProcesses(found) }

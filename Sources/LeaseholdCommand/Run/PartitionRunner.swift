@@ -46,11 +46,8 @@ struct PartitionRunner: ~Copyable {
             throw CommandError(.nameInvalid, "the name of a group has 1 to \(GroupLeaseName.maxGroupBytes) bytes")
         }
         if count > maxPartitionsWithUsualLimit { _ = CurrentProcess.raiseDescriptorLimit() }
-        let commands: PartitionCommands?
+        let commands: PartitionCommands
         do throws(SystemError) { commands = try PartitionCommands(plan) } catch { throw CommandError(error) }
-        guard let commands else {
-            throw CommandError(.ioError, "--partitions needs the list of processes to supervise commands; mount /proc")
-        }
         let signals: SignalQueue
         do throws(SystemError) { signals = try blockSignals(for: &session) } catch { throw CommandError(error) }
         return PartitionRunner(plan, session, signals, worker, commands)
@@ -86,6 +83,12 @@ struct PartitionRunner: ~Copyable {
     /// Returns false when the worker is done.
     private mutating func runTurn() throws(SystemError) -> Bool {
         for command in try commands.takeEnded(now: SystemClocks.monotonic) { handleEnd(of: command) }
+        if commands.mayHaveHiddenOrphans, !worker.isStopping {
+            fail(
+                CommandError(
+                    .processesHidden,
+                    "the worker has stopped, because it could not see whether the processes of a command had ended"))
+        }
         hasNewEvents = false
         for action in worker.nextActions(now: SystemClocks.monotonic) { perform(action) }
         if worker.isDone { return false }
@@ -94,7 +97,10 @@ struct PartitionRunner: ~Copyable {
             if !worker.isStopping { try commands.start(membership: registration?.lease.reference) }
         } catch { fail(CommandError(.ioError, "a command cannot be started: \(error)")) }
         session.loop.scheduleTurn(of: session.coreIndex)
+        let dueAt = session.loop.cores[session.coreIndex].deadline
         try session.loop.runTurn(until: hasNewEvents ? .zero : min(worker.deadline, commands.deadline))
+        let lastFailure = session.loop.cores[session.coreIndex].lastFailure
+        commands.recordTurn(dueAt: dueAt, failure: lastFailure, now: SystemClocks.monotonic)
         for event in session.loop.coreEvents { handle(event.effect) }
         while let signal = try signals.next() {
             switch signal {
@@ -119,7 +125,7 @@ struct PartitionRunner: ~Copyable {
             guard status != .exited(0), plan.acquire.wantsRecord else { break }
             Self.warn(
                 "the record file of \(lease.name) is not saved, because its command did not exit with 0 after TERM")
-        case .leaseLost(let reason): Self.warn(Runner.lost(lease.name, lease.token, reason).message)
+        case .leaseLost(let reason): Self.warn(Runner.lost(lease, reason, command.state).message)
         case .executionFailed(let code): fail(plan.executionError(Errno(rawValue: code)))
         }
         var write: RecordWrite?

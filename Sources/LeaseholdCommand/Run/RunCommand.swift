@@ -27,6 +27,7 @@ extension Subcommand {
             .value("grace", "TIME", "time between TERM and KILL (default a quarter of the TTL, at most 10s)"),
             .value("partitions", "COUNT", "share COUNT partitions with other workers; one command for each owned one"),
             .value("max-hold", "TIME", "end the command after this time, and exit with 124 (default no limit)"),
+            .boolean("allow-hidden", "run even where processes of the command cannot be found or ended"),
             .lockDelay,
         ] + Flag.capacity + Flag.budget + Flag.client,
         takesCommandLine: true,
@@ -77,7 +78,8 @@ extension Subcommand {
 
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
             that runs as another user, or that a service started for the command. The fencing token protects against
-            these: the resource must refuse a token lower than the highest it has seen.
+            these: the resource must refuse a token lower than the highest it has seen. Where /proc hides processes,
+            leasehold run exits with 78 before it acquires anything.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold run jobs/report --wait 30s -- sh -c 'echo under token $LEASE_TOKEN'"

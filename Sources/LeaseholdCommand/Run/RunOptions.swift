@@ -22,6 +22,8 @@ struct RunOptions {
     let partitionCount: Int?
     let outerLeases = OuterLease.list(from: CurrentProcess.environment(OuterLease.variable) ?? "")
     let sendsTerminateFirst: Bool
+    /// Whether the list of processes shows all descendants. Otherwise an empty list proves nothing.
+    let seesDescendants: Bool
     let endpoints: [Endpoint]
     let command: [[UInt8]]
 
@@ -52,8 +54,22 @@ struct RunOptions {
         }
         endpoints = try arguments.endpoints()
         command = arguments.commandLine
+        seesDescendants = try Self.checkSupervision(arguments)
         acquire.wantsRecord = arguments.has("record")
         acquire.isForced = arguments.has("force")
+    }
+
+    /// Returns whether all descendants can be found and killed. If not, throws unless the user accepts that.
+    private static func checkSupervision(_ arguments: Arguments) throws(CommandError) -> Bool {
+        let problem: String?
+        do throws(SystemError) { problem = try Descendants.findSupervisionProblem() } catch {
+            throw CommandError(error)
+        }
+        guard let problem, !arguments.has("allow-hidden") else { return problem == nil }
+        throw CommandError(
+            .processesHidden,
+            "the command was not started, because its processes could outlive the lease: \(problem). To accept the "
+                + "risk, add --allow-hidden")
     }
 
     private static func period(_ arguments: Arguments) throws(CommandError) -> Nanoseconds? {

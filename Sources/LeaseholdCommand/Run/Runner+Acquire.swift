@@ -69,7 +69,7 @@ extension Runner {
         _ order: AcquisitionPlan, _ line: inout StatusLine
     ) throws(Interruption) -> Acquisition {
         let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(1))
-        var failures = 0
+        var (failures, hasReportedRollback) = (0, false)
         var random = RandomSource(seed: session.loop.cores[session.coreIndex].instance.rawValue)
         while true {
             let failure: CommandError
@@ -83,6 +83,11 @@ extension Runner {
                 failure = cause
             }
             failures += 1
+            if failure.code == .clusterRolledBack, !hasReportedRollback {
+                hasReportedRollback = true
+                line.clear()
+                Self.warn("\(failure.message); waiting")
+            }
             let next = min(SystemClocks.monotonic + backoff.delay(afterFailures: failures, &random), order.deadline)
             while SystemClocks.monotonic < next {
                 try turn(until: min(next, line.nextUpdate))

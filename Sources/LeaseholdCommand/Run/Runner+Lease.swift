@@ -56,7 +56,9 @@ extension Runner {
     }
 
     /// The exit status of `leasehold run`.
-    borrowing func exitStatus(for outcome: RunnerState.Outcome, lease: HeldLease) throws(CommandError) -> Int32 {
+    borrowing func exitStatus(for outcome: RunnerState.Outcome, of run: RunnerState, lease: HeldLease)
+        throws(CommandError) -> Int32
+    {
         switch outcome {
         case .ended(.exited(let code)): return code
         case .ended(.killed(let signal)): return 128 + signal
@@ -66,23 +68,35 @@ extension Runner {
                 "the command was ended because it held \(plan.names.joined(separator: ", ")) for the "
                     + "\(formatDuration(plan.maxHold ?? .zero)) of --max-hold; find out why it took so long, or raise "
                     + "the limit")
-        case .leaseLost(let reason): throw Self.lost(lease.name, lease.token, reason)
+        case .leaseLost(let reason): throw Self.lost(lease, reason, run)
         case .leaseLostBeforeStart(let reason): throw CommandError.lostBeforeStart(lease.name, reason)
         case .executionFailed(let code): throw plan.executionError(Errno(rawValue: code))
         }
     }
 
     /// The error for a command that was ended by the loss of a lease.
-    static func lost(_ name: String, _ token: FencingToken, _ reason: LossReason?) -> CommandError {
-        let word = reason?.code ?? LossReason.expiredLocally.code
-        let (by, note) = reason?.administrator ?? ("", "")
+    static func lost(_ lease: HeldLease, _ reason: LossReason?, _ run: RunnerState) -> CommandError {
+        let reason = reason ?? run.lateRenewal?.reason ?? .expiredLocally
+        let failure = reason == .expiredLocally ? run.lateRenewal?.failure : nil
+        let (by, note) = reason.administrator ?? ("", "")
         let who = (by.isEmpty ? "" : " by \(printable(by))") + (note.isEmpty ? "" : ": \(printable(note))")
-        let cause = reason == nil ? "was not renewed in time" : "was lost (\(word)\(who))"
+        let cause =
+            switch reason {
+            case .expiredLocally: "was not renewed in time" + (failure.map { ": \($0)" } ?? "")
+            case .processPaused(let time):
+                "was not renewed in time: this process was paused for \(formatRemaining(time))"
+            default: "was lost (\(reason.code)\(who))"
+            }
+        let attempt = failure.map {
+            JSON.object([
+                ("cause", .string($0.cause.code)), ("node", .string($0.address)), ("error", .string($0.error)),
+            ])
+        }
         return CommandError(
-            .ended, "the command was ended because \(name), held under token \(token), \(cause)",
+            .ended, "the command was ended because \(lease.name), held under token \(lease.token), \(cause)",
             details: [
-                ("reason", .string(word)), ("by", by.isEmpty ? .null : .string(by)),
-                ("note", note.isEmpty ? .null : .string(note)),
+                ("reason", .string(reason.code)), ("by", by.isEmpty ? .null : .string(by)),
+                ("note", note.isEmpty ? .null : .string(note)), ("last_attempt", attempt ?? .null),
             ])
     }
 }
@@ -101,7 +115,9 @@ extension CommandErrorCode {
     /// Whether waiting may help.
     var isTransient: Bool {
         switch self {
-        case .held, .budgetExceeded, .quarantined, .unreachable, .overloaded, .diskLow, .outcomeUnknown, .ended: true
+        case .held, .budgetExceeded, .quarantined, .unreachable, .overloaded, .diskLow, .outcomeUnknown, .ended,
+            .clusterRolledBack:
+            true
         default: false
         }
     }

@@ -99,7 +99,7 @@ struct Runner: ~Copyable {
             let isDone = outcome == .ended(.exited(0)) && !hasTerminationSignal && plan.acquire.oncePer != nil
             if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone) }
             releaseAll(recordsSuccess: isDone)
-            return try exitStatus(for: outcome, lease: lease)
+            return try exitStatus(for: outcome, of: run, lease: lease)
         }
     }
 
@@ -142,13 +142,17 @@ struct Runner: ~Copyable {
                 }
             }
             if let outcome = run.outcome {
+                // The process may have been paused between two turns.
+                recordTurn(in: &run, dueAt: session.loop.cores[session.coreIndex].deadline)
                 if run.hasLostGuardian { Self.warn("the guardian was killed, and the command with it") }
                 return outcome
             }
             if resumeBackoff.nextResume <= SystemClocks.monotonic { resume(over: channel) }
             let pause = SystemClocks.monotonic + Self.pause(afterKillRounds: killRounds)
+            let dueAt = session.loop.cores[session.coreIndex].deadline
             try session.loop.runTurn(
                 until: min(killRounds > 0 ? pause : max(run.killDeadline, pause), resumeBackoff.nextResume))
+            recordTurn(in: &run, dueAt: dueAt)
             for event in session.loop.coreEvents {
                 guard case .leaseChanged(let handle, let state) = event.effect,
                     let index = grants.firstIndex(where: { $0.handle == handle }),
@@ -158,6 +162,11 @@ struct Runner: ~Copyable {
             }
             try forwardSignals(to: channel)
         }
+    }
+
+    private borrowing func recordTurn(in run: inout RunnerState, dueAt: MonotonicTime) {
+        let failure = session.loop.cores[session.coreIndex].lastFailure
+        run.recordTurn(dueAt: dueAt, failure: failure, now: SystemClocks.monotonic)
     }
 
     private mutating func receiveMessages(_ channel: borrowing MessageChannel, _ run: inout RunnerState) {
@@ -200,7 +209,8 @@ struct Runner: ~Copyable {
     /// Reports processes that survived KILL. Does not wait for a slow reader.
     static func reportSurvivingProcesses(_ count: Int) {
         StandardStream.error.writeNonblocking(
-            "leasehold: \(count) processes of the command are still running after KILL; waiting for them\n")
+            "leasehold: \(count > 0 ? "\(count)" : "hidden") processes of the command are still running after KILL; waiting for them\n"
+        )
     }
 
     static func warn(_ text: String) { StandardStream.error.write("leasehold: \(text)\n") }
@@ -209,7 +219,8 @@ struct Runner: ~Copyable {
 
     /// Kills all descendants of this process, including the guardian, and reaps them.
     private mutating func killAll(_ run: inout RunnerState) throws(SystemError) {
-        let seen = Descendants.send([.kill], excluding: unrelatedChildren)
+        let seen = Descendants.send(
+            [.kill], group: plan.seesDescendants ? nil : run.commandID, excluding: unrelatedChildren)
         killRounds += 1
         if killRounds == Self.reportAfterRounds {
             Self.reportSurvivingProcesses(seen)
@@ -222,9 +233,9 @@ struct Runner: ~Copyable {
             case .stopped: break
             case .noChildren: return run.handleAllExited()
             case .noChange:
-                // The other children were there before, or cannot be seen. One look may miss a process whose parent has
+                // The other children were there before. One look may miss a process whose parent has
                 // just ended.
-                let isQuiet = seen == 0 && !unrelatedChildren.isEmpty
+                let isQuiet = seen == 0 && !unrelatedChildren.isEmpty && plan.seesDescendants
                 if isQuiet, sawNoDescendants { run.handleAllExited() }
                 sawNoDescendants = isQuiet
                 return

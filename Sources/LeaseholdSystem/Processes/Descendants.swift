@@ -11,6 +11,16 @@ package enum Descendants {
         _ = try syscall(.prctl) { leasehold_become_subreaper() }
     }
 
+    /// Tries to find and kill a new child. Returns why that fails, for people, or nil if it works.
+    package static func findSupervisionProblem() throws(SystemError) -> String? {
+        switch try syscall(.spawn, { leasehold_probe_supervision() }) {
+        case 0: nil
+        case 1: "/proc is missing or belongs to another PID namespace; mount it in this one"
+        case 2: "/proc hides processes; mount it without hidepid, or set ProtectProc=default in the systemd unit"
+        default: "a security policy forbids signals to child processes; allow them"
+        }
+    }
+
     package enum Change: Hashable, Sendable {
         case ended(Int32, ExitStatus)
         /// The child was stopped by a signal.

@@ -61,7 +61,8 @@ extension GatewayCore {
         }
         let own = Self.ownClient
         let check = CallerCheckRequest(caller.identity, needsRights: access == .withRights)
-        guard let handle = try? driver[own].checkCaller(check, timeout: Self.callerCheckTimeout, now: now) else {
+        let timeout = leaderlessTimeout(for: request.http, client: own, now) ?? Self.callerCheckTimeout
+        guard let handle = try? driver[own].checkCaller(check, timeout: timeout, now: now) else {
             throw HTTPError(
                 .tooManyRequests, "overloaded", "nothing was done: this server is checking too many callers")
         }

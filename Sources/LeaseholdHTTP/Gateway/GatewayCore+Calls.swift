@@ -18,6 +18,9 @@ extension GatewayCore {
         var context = CallContext(
             receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: settings.endpointList,
             timeout: settings.requestTimeout, describe: settings.describe)
+        if case .leasehold(_, .renew, _) = request {
+            context.timeout = leaderlessTimeout(for: http, client: connections[id.slot].client, now) ?? context.timeout
+        }
         context.wallTime = driver.wallTime
         if case .kubernetes(.write) = request, isOfOneClient(http) {
             context.holderWrites = connections[id.slot].holderWrites
@@ -28,6 +31,21 @@ extension GatewayCore {
         if connections[id.slot].call?.channel.isBlocking == true { blockingCount += 1 }
         callers.beginUse(of: connections[id.slot].client)
         continueCall(of: id, .begin, now)
+    }
+
+    /// The short timeout for a request of a library while a leader has been missing for longer than an election takes.
+    ///
+    /// A library gives up silent attempts early. Without a response, it would blame the network for a lost lease.
+    func leaderlessTimeout(for request: HTTPRequest, client: Int, _ now: MonotonicTime) -> Nanoseconds? {
+        guard Self.lacksLeader(&driver[client]), readinessError(now: now) != nil,
+            request.count(of: "leasehold-cluster") > 0
+        else { return nil }
+        return .milliseconds(250)
+    }
+
+    /// - Parameter core: It is not changed. A driver would copy it for a borrow.
+    private static func lacksLeader(_ core: inout ClientCore) -> Bool {
+        core.lastFailure?.cause == .noLeader && core.knownLeader == nil
     }
 
     /// Whether the connection of a request belongs to one client. Only the operator knows: many proxies share their
@@ -117,6 +135,10 @@ extension GatewayCore {
 
     /// Ends a call with an error: as its response, or as the last line of its stream.
     mutating func failCall(of id: ConnectionID, _ error: HTTPError, _ now: MonotonicTime) {
+        var error = error
+        if error.report.code == "unreachable", connections[id.slot].mayKnowCluster, let cause = driver.dialFailure {
+            error = HTTPError(error.status, error.report.code, "\(error.report.message); \(cause)")
+        }
         if connections[id.slot].isCallStreaming {
             return send(connections[id.slot].interface.lastLine(for: error), isLast: true, to: id, now)
         }

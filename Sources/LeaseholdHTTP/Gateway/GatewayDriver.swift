@@ -15,7 +15,7 @@ package protocol GatewayDriver: AnyObject {
     func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?)
     /// Lets a client take part in the next turn.
     func scheduleTurn(of client: Int)
-    /// Why the last connection to a node could not be protected. Nil if a node has answered since.
+    /// Why the last connection to a node could not be protected, or which name does not resolve.
     var dialFailure: String? { get }
 
     // MARK: Connections of HTTP clients

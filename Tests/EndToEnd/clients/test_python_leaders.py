@@ -172,8 +172,8 @@ def test_stopped_worker_is_replaced_and_notices_its_loss(node):
     standby.wait_for_work()
     leader.process.send_signal(signal.SIGCONT)
     wait_for(lambda: leader.tenures, 30, "the end of the tenure of the stopped worker")
-    assert leader.tenures[0][3] == "expired_locally", "reason for the loss"
+    assert leader.tenures[0][3] == "process_paused", "reason for the loss"
     # The former leader waits for the lease again. It ends first, or it would get the lease from the standby.
     leader.end()
     standby.end()
-    check_tenures([leader, standby], ["expired_locally", None])
+    check_tenures([leader, standby], ["process_paused", None])

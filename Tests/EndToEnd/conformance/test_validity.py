@@ -9,7 +9,7 @@ from harness.driver import TIMEOUT
 from harness.fault_proxy import DROP, Fault
 from harness.shifted_clocks import ShiftedClocks
 
-#: Swift tells a paused process from one that got no answer.
+#: On a busy machine, any test can pause its client.
 LOCAL_EXPIRATION = ("expired_locally", "process_paused")
 
 

@@ -83,7 +83,7 @@ WRONG_CLIENTS = [
         "overlap by",
         [
             ("_lease.py", "import math\n", "import asyncio\nimport math\n"),
-            ("_lease.py", "reason = self.reason\n", "reason = self.reason if asyncio.current_task().cancelling() else None\n"),
+            ("_lease.py", "if ending := _ending(self._", "if ending := asyncio.current_task().cancelling() and _ending(self._"),
         ],
     ),
     WrongClient(
@@ -504,5 +504,31 @@ WRONG_CLIENTS = [
                 "if not self._exchanges.pop(exchange.attempt, None): return",
             ),
         ],
+    ),
+    WrongClient(
+        "rule23_accepts_any_token",
+        "rule23_client_accepts_no_grant_between_a_rollback_and_the_restore",
+        "the work has started under a lower token",
+        [(CLAIMS, "claim.token_floor = cluster.highest_token", "claim.token_floor = 0")],
+    ),
+    WrongClient(
+        "rule23_compares_with_the_newest_token",
+        "rule23_grant_that_was_overtaken_is_no_rollback",
+        "cluster_rolled_back",
+        [("_core/cluster.py", "token <= floor", "token < self.highest_token")],
+    ),
+    WrongClient(
+        "rule24_takes_an_answer_for_silence",
+        "rule24_loss_names_a_cluster_without_a_leader",
+        "another cause",
+        [(REQUESTS, 'cause = "no_leader"', 'cause = "unreachable"')],
+        case="plain",
+    ),
+    WrongClient(
+        "rule25_forgets_addresses",
+        "rule25_holder_reconnects_during_a_dns_outage",
+        "was lost",
+        [("_transport.py", "return self._known_addresses[key]", "return self._known_addresses.pop(key)")],
+        case="refused",
     ),
 ]

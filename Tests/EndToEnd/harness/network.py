@@ -3,7 +3,9 @@
 import contextlib
 import ctypes
 import os
+import pathlib
 import shutil
+import socket
 
 from harness import processes
 from harness.timing import wait_for
@@ -98,3 +100,27 @@ class LAN:
     def heal(self):
         for machine in self.machines:
             machine.configure("nft", "flush chain ip faults input")
+
+
+class Names:
+    """Host names for the programs that `prefix` starts. Create it inside `isolated()`, where no name server runs."""
+
+    def __init__(self, directory, *lines):
+        self._hosts, resolver = pathlib.Path(directory, "hosts"), pathlib.Path(directory, "resolv.conf")
+        self.set(*lines)
+        resolver.write_text("nameserver 127.0.0.1\n")
+        script = f'mount --bind {self._hosts} /etc/hosts; mount --bind {resolver} /etc/resolv.conf; exec "$@"'
+        self.prefix = ["unshare", "--mount", "sh", "-ec", script, "sh"]
+
+    def set(self, *lines):
+        """Replaces the lines of the file `hosts`."""
+        self._hosts.write_text("".join(f"{line}\n" for line in ("127.0.0.1 localhost", *lines)))
+
+    @contextlib.contextmanager
+    def outage(self, is_silent):
+        """Removes all names. The name server refuses queries, or never answers them."""
+        with socket.socket(type=socket.SOCK_DGRAM) as server:
+            if is_silent:
+                server.bind(("127.0.0.1", 53))
+            self.set()
+            yield

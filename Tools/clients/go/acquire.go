@@ -69,6 +69,7 @@ type acquisition struct {
 	// claimID is 0 while there is no claim.
 	claimID uint64
 	cluster string
+	mark    tokenMark // as of before the acquire
 	// record is set once the claim is granted, and its record is known.
 	record    *Record
 	isGranted bool
@@ -173,6 +174,18 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	var result statusJSON
 	c := a.client
+	if _, rollback := c.cluster.mark(); rollback != nil {
+		// This read finds the restored cluster.
+		probe := clusterRequest()
+		probe.slots = c.requestSlots
+		if err := c.send(ctx, probe); err != nil {
+			return claimStatus{err: err}
+		}
+	}
+	var rollback *Error
+	if a.mark, rollback = c.cluster.mark(); rollback != nil {
+		return claimStatus{err: rollback}
+	}
 	r := &request{
 		message:  post("acquire", a.toJSON(c.config.Holder)),
 		parse:    decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
@@ -198,8 +211,12 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	return result.toStatus(r.sentAt)
 }
 
-// handleGrant gets the record of a claim that holds its lease.
+// handleGrant checks the token of a claim that holds its lease, and gets its record.
 func (a *acquisition) handleGrant(ctx context.Context, status claimStatus) error {
+	if err := a.client.cluster.recordGrant(a.cluster, status.token, a.mark); err != nil {
+		a.leaveQueue()
+		return err
+	}
 	if !a.isGranted {
 		// A grant at the end of the wait still gets the time for its renewal.
 		a.isGranted = true
@@ -234,6 +251,8 @@ func (a *acquisition) handleError(err error) error {
 		return a.notGrantedError()
 	case reason == "expired", reason == "claim_unknown", reason == "restored", reason != "" && a.isStandby:
 		a.leaveQueue()
+	case failure.Code == ErrClusterRolledBack && !a.isStandby:
+		return err
 	case failure.lastCode == "request_expired":
 		// The log time came from a node that was cut off for long. The cluster has now reported a fresh one.
 	case isOutage(failure.Code) && (a.wasAccepted || a.isStandby):

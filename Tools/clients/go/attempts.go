@@ -89,7 +89,13 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		}
 		inFlight = slices.DeleteFunc(inFlight, func(other *attempt) bool { return other == a })
 	}
+	report := func(a *attempt, failure *Error) {
+		if r.onFailure != nil {
+			r.onFailure(c.endpoints[a.endpoint].failedAttempt(failure))
+		}
+	}
 	fail := func(a *attempt, failure *Error) {
+		report(a, failure)
 		c.cluster.recordFailure(a.endpoint)
 		failures[a.endpoint], r.hasFailedAttempt = failure, true
 	}
@@ -143,6 +149,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				r.isAnswered, r.sentAt, r.endpoint = true, a.sentAt, a.endpoint
 				return failure
 			case refused:
+				report(a, failure)
 				if r.isRenewal {
 					c.cluster.recordFailure(a.endpoint) // The leases must not depend on one endpoint being right.
 				}
@@ -211,6 +218,7 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 	case failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown:
 		// The message of the node advises callers that retry by hand.
 		failure = newError(ErrUnreachable, "%s has no answer from a leader", endpoint.url)
+		failure.isLeaderless = true
 	case resp.StatusCode >= 500 && !isOutage(failure.Code):
 		failure = newError(ErrUnreachable, "%s fails with %s: %s", endpoint.url, failure.Code, failure.Message)
 	}

@@ -38,7 +38,7 @@ func TestValidityCountsFromTheSendTime(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		f.on("acquire", fakeReply{200, grant("x"), 900 * time.Millisecond})
 		err := client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
-			expect(t, "token", lease.Token(), 1<<53+1)
+			expect(t, "token", lease.Token()%2, 1)
 			f.on("renew", fakeReply{})
 			<-ctx.Done()
 			expect(t, "time of the loss", f.elapsed(), 15*time.Second)
@@ -335,4 +335,17 @@ func TestDurationsWithoutAUnitAreRefused(t *testing.T) {
 		message := fmt.Sprint(check(30)[i])
 		expect(t, message, strings.Contains(message, "30ns") && strings.Contains(message, "time.Second"), true)
 	}
+}
+
+func TestNoAcquireFollowsATokenThatIsNotAboveAnEarlierOne(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("acquire", fakeReply{status: 200, body: grant("x")})
+		for _, code := range []Code{"", ErrClusterRolledBack, ErrClusterRolledBack} {
+			err := c.Hold(t.Context(), "x", Options{}, func(context.Context, *Lease) error { return nil })
+			expect(t, "code", codeOf(err), code)
+		}
+		time.Sleep(time.Second)
+		expect(t, "acquires", len(f.received("acquire")), 2)
+		expect(t, "releases", len(f.received("release")), 2)
+	})
 }

@@ -23,6 +23,8 @@ type clusterView struct {
 	logTime      uint64
 	logTimeUntil instant // when logTime is too old for a new request
 	preferred    int
+	highestToken uint64
+	rollback     *Error // final for this cluster, whose tokens soon pass highestToken again
 
 	// other is a cluster that endpoints have reported since the last response of the client's own.
 	other   string
@@ -91,6 +93,7 @@ func (v *clusterView) moveIfReplaced() bool {
 		return false
 	}
 	v.id, v.other, v.logTime, v.logTimeUntil = v.other, "", 0, 0
+	v.highestToken, v.rollback = 0, nil
 	return true
 }
 

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	defaultTimeout = 10 * time.Second
-	maxEndpoints   = 32
+	defaultTimeout    = 10 * time.Second
+	maxEndpoints      = 32
+	defaultClientPort = "7401"
 	// httpPortOffset is the distance from the client port of a node to its HTTP port.
 	httpPortOffset = 200
 )
@@ -86,6 +87,8 @@ func httpAddresses(clientAddresses []string) ([]string, error) {
 		portText := address
 		if newHost, newPort, err := net.SplitHostPort(address); err == nil {
 			host, portText = cmp.Or(newHost, host), newPort
+		} else if newHost, _, err := net.SplitHostPort(address + ":"); err == nil && strings.Trim(address, "+-0123456789") != "" {
+			host, portText = newHost, defaultClientPort
 		}
 		port, err := strconv.Atoi(portText)
 		if err != nil || port < 1 || port > 65535-httpPortOffset {

@@ -195,6 +195,8 @@ func (e *endpoint) describe(err error) *Error {
 		return own
 	case errors.As(err, &verification):
 		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; check LEASE_TLS", e.url, verification.Err)
+	case errors.As(err, new(*net.DNSError)):
+		return newError(ErrUnreachable, "the name of %s does not resolve: %v", e.url, err)
 	// A node without TLS answers a handshake with this alert.
 	case errors.As(err, new(tls.RecordHeaderError)), strings.Contains(alert, "insufficient security"):
 		return newError(ErrTLSNotSpoken, "%s does not use TLS; use http://, or enable TLS there", e.url)

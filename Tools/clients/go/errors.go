@@ -37,6 +37,7 @@ const (
 	ErrUnreachable        Code = "unreachable"         // No leader was reached, and nothing has changed.
 	ErrOutcomeUnknown     Code = "outcome_unknown"     // The request may have taken effect, or may still do so.
 	ErrWrongCluster       Code = "wrong_cluster"       // The endpoints belong to another cluster than before.
+	ErrClusterRolledBack  Code = "cluster_rolled_back" // The cluster has lost writes. An operator must restore it.
 	ErrDeadlock           Code = "deadlock"            // The call would wait for a lease that its caller holds.
 	ErrTooManyNames       Code = "too_many_names"      // [Client.HoldAll] got more than 100 names.
 	ErrStopped            Code = "stopped"             // The client was closed.
@@ -58,8 +59,10 @@ type Error struct {
 	Name string
 	// Reason says why a claim has ended, with [ErrLost] and [ErrEnded]. The cluster reports "expired", "revoked",
 	// "broken", "transferred", "released", "cancelled" and "restored". The client adds "expired_locally",
-	// "claim_unknown" and "unauthorized".
+	// "process_paused", "claim_unknown" and "unauthorized".
 	Reason string
+	// LastAttempt says why the renewals have failed, with the reason "expired_locally". It can be nil.
+	LastAttempt *FailedAttempt
 	// Holder is the label of the present holder, with [ErrHeld]. It is empty after a wait.
 	Holder string
 	// Remaining is the time until the claim ends without a renewal, with [ErrHeld] and [ErrEnded].
@@ -68,6 +71,8 @@ type Error struct {
 	// lastCode is the last failure of a request whose outcome is unknown. It must not match in errors.Is, because it
 	// says that nothing has changed.
 	lastCode Code
+	// isLeaderless says that a node has answered, and reaches no leader.
+	isLeaderless bool
 	// contextErr is set if a context has ended a request whose outcome is unknown.
 	contextErr error
 }
@@ -107,6 +112,7 @@ func endReason(err error) string {
 
 var lossDescriptions = map[string]string{
 	"expired_locally": "no renewal was confirmed before the TTL had passed",
+	"process_paused":  "the process was paused, and could not renew it in time",
 	"expired":         "the cluster received no renewal before the TTL had passed",
 	"released":        "it was released",
 	"revoked":         "an administrator has revoked it",

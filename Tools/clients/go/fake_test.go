@@ -144,9 +144,12 @@ func (f *fakeCluster) serve(conn net.Conn) {
 	}
 }
 
+var grantCount atomic.Uint64
+
+// grant returns tokens that are odd and above 2^53, so no float64 can represent them.
 func grant(name string) string {
-	return fmt.Sprintf(`{"name": %q, "claim": "7", "token": "9007199254740993", "valid_ms_from_request": 15000,
-		"record": null, "released": true}`, name)
+	return fmt.Sprintf(`{"name": %q, "claim": "7", "token": "%d", "valid_ms_from_request": 15000,
+		"record": null, "released": true}`, name, 1<<53+1+2*grantCount.Add(1))
 }
 
 func (f *fakeCluster) reply(r fakeRequest) fakeReply {

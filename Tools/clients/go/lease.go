@@ -24,6 +24,7 @@ type Lease struct {
 
 	mu         sync.Mutex
 	validUntil instant
+	diagnosis  diagnosis
 	// ending is set once, at the loss or when the work has returned.
 	ending *Error
 	isLost bool
@@ -102,6 +103,9 @@ func (l *Lease) extend(validUntil instant) instant {
 	now := l.client.now()
 	if l.expireLocked(now); l.ending == nil {
 		l.validUntil = max(l.validUntil, min(validUntil, now+l.ttl))
+		if validUntil != 0 {
+			l.diagnosis = diagnosis{activeAt: nextRenewal(l.validUntil, now, l.ttl)}
+		}
 	}
 	return l.validUntil
 }
@@ -111,28 +115,28 @@ func (l *Lease) end(reason string, isLoss bool) *Error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.expireLocked(l.client.now())
-	if l.endLocked(reason, isLoss); l.isLost {
+	if l.endLocked(lostError(l.claim.Name, reason), isLoss); l.isLost {
 		return l.ending
 	}
 	return nil
 }
 
 func (l *Lease) expireLocked(now instant) {
-	if now >= l.validUntil {
-		l.endLocked("expired_locally", true)
+	if now >= l.validUntil && l.ending == nil {
+		l.endLocked(l.diagnosis.expiration(l.claim.Name, l.ttl, now), true)
 	}
 }
 
 // endLocked runs no code of the user: package context calls functions on other goroutines, and so does the log.
-func (l *Lease) endLocked(reason string, isLoss bool) {
+func (l *Lease) endLocked(ending *Error, isLoss bool) {
 	if l.ending != nil {
 		return
 	}
-	l.ending, l.isLost = lostError(l.claim.Name, reason), isLoss
+	l.ending, l.isLost = ending, isLoss
 	if isLoss {
 		l.signal(l.ending)
 		close(l.lost)
-		l.client.log.warn("lost a lease", "name", l.claim.Name, "token", l.token, "reason", reason)
+		l.client.log.warn("lost a lease", "name", l.claim.Name, "token", l.token, "reason", ending.Reason, "error", ending)
 	}
 	l.client.renewer.remove(l.renewal)
 	l.client.renewer.leaseCount.Add(-1)
@@ -142,10 +146,17 @@ func (l *Lease) endLocked(reason string, isLoss bool) {
 func (l *Lease) startRenewing() {
 	l.renewal = &renewal{
 		claim: l.claim, cluster: l.cluster, ttl: l.ttl, index: -1,
-		handle: l.handleRenewal, expire: func() { l.validity() },
+		handle: l.handleRenewal, expire: func() { l.validity() }, onFailure: l.recordFailure,
 	}
+	l.diagnosis.activeAt = nextRenewal(l.validUntil, l.client.now(), l.ttl)
 	l.client.renewer.leaseCount.Add(1)
-	l.client.renewer.schedule(l.renewal, nextRenewal(l.validUntil, l.client.now(), l.ttl), l.validUntil)
+	l.client.renewer.schedule(l.renewal, l.diagnosis.activeAt, l.validUntil)
+}
+
+func (l *Lease) recordFailure(attempt *FailedAttempt) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.diagnosis.record(attempt, l.client.now())
 }
 
 // handleRenewal applies the result of a renewal, and schedules the next one.
@@ -161,6 +172,7 @@ func (l *Lease) handleRenewal(status claimStatus) {
 	validUntil, now := l.extend(status.validUntil), l.client.now()
 	dueAt := nextRenewal(validUntil, now, l.ttl)
 	if status.token == 0 {
+		l.recordFailure(nil)
 		dueAt = now + backoff(1, silenceFor(l.ttl), maxSilence)
 	}
 	l.client.renewer.schedule(l.renewal, dueAt, validUntil)

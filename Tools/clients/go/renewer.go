@@ -52,6 +52,8 @@ type renewal struct {
 	// handle gets the result of each renewal, and expire is called at the deadline. Neither may block.
 	handle func(claimStatus)
 	expire func()
+	// onFailure, if set, gets each failed attempt.
+	onFailure func(*FailedAttempt)
 
 	// The mutex of the renewer protects the fields below.
 
@@ -196,6 +198,13 @@ func (r *renewer) send(batch []*renewal, claims []json.RawMessage, deadline inst
 		}),
 	}
 	req.isRenewal = true
+	req.onFailure = func(attempt *FailedAttempt) {
+		for _, entry := range batch {
+			if entry.onFailure != nil {
+				entry.onFailure(attempt)
+			}
+		}
+	}
 	err := c.send(c.running, req)
 	if c.running.Err() != nil {
 		return

@@ -14,6 +14,8 @@ type request struct {
 	message
 	// parse reads a successful response. If it fails, the attempt counts as unanswered.
 	parse func(*response) error
+	// onFailure, if set, gets each attempt that fails or stays silent. It must not block.
+	onFailure func(*FailedAttempt)
 	// slots limits the requests of this kind. It is nil if the caller does that.
 	slots semaphore
 	// timeout defaults to that of the client.

@@ -9,7 +9,7 @@ with client.lease("jobs/nightly") as lease:
 from ._async_client import AsyncClient
 from ._blocks import LeaseBlock, LeasesBlock, RegistrationBlock
 from ._client import Client
-from ._core.errors import HeldError, LeaseholdError, LeaseLostError
+from ._core.errors import FailedAttempt, HeldError, LeaseholdError, LeaseLostError
 from ._core.results import Change, Holder, LeaseStatus, Record
 from ._exit import exit_process
 from ._lease import AsyncLease, AsyncPartition, AsyncRegistration, Lease, Partition, Registration
@@ -22,6 +22,7 @@ __all__ = [
     "AsyncRegistration",
     "Change",
     "Client",
+    "FailedAttempt",
     "HeldError",
     "Holder",
     "Lease",

@@ -137,7 +137,7 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
         for tenure in self._activity.tenures:
             ending = ending_of(tenure) if self._session.runtime.is_current else FORKED
             if ending is not None and ending.is_loss and self.loss is None:
-                self.loss = LeaseLostError(tenure.name, ending.reason)
+                self.loss = ending.error(tenure.name)
 
     def _record_loss(self) -> None:
         for claim in self._activity.claims:

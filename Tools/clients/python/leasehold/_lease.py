@@ -9,7 +9,6 @@ from typing import Callable, NoReturn
 from . import _system
 from ._arguments import check_bytes, check_value
 from ._core.activity import Activity
-from ._core.errors import LeaseLostError
 from ._core.group import PartitionHold
 from ._core.hold import Hold
 from ._core.membership import Membership
@@ -117,9 +116,8 @@ class BaseLease:
 
     def check(self) -> None:
         """Raises `LeaseLostError` if the lease is lost. Costs no request."""
-        reason = self.reason
-        if reason is not None:
-            raise LeaseLostError(self.name, reason)
+        if ending := _ending(self._session, self._tenure):
+            raise ending.error(self.name)
 
     def _record_success(self) -> None:
         # Work that was asked to end may have returned halfway.

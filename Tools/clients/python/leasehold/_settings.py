@@ -12,6 +12,7 @@ from ._core.http import Endpoint
 from ._transport import Credentials
 
 _LOCAL_ENDPOINTS = "127.0.0.1:7601,127.0.0.1:7602,127.0.0.1:7603"
+_DEFAULT_CLIENT_PORT = 7401
 #: The HTTP port of a node is this much above its client port.
 _HTTP_PORT_OFFSET = 200
 
@@ -47,9 +48,9 @@ def find_endpoints(
 def _http_addresses(client_addresses: str) -> list[str]:
     addresses, host = [], "127.0.0.1"
     for word in filter(None, map(str.strip, client_addresses.split(","))):
-        match = re.fullmatch(r"(?:([^/@]+):)?([0-9]{1,5})", word)
+        match = re.fullmatch(r"(?:([^/@]+):)?([0-9]{1,5})", word) or re.fullmatch(r"([\w.-]+|\[.+\])()", word)
         if not match:
-            raise ValueError("LEASE_ENDPOINTS must list addresses with ports, such as 10.0.0.1:7401,10.0.0.2:7401")
+            raise ValueError("LEASE_ENDPOINTS must list addresses such as a.example,10.0.0.2:7401")
         host = match[1] or host
-        addresses.append(f"{host}:{int(match[2]) + _HTTP_PORT_OFFSET}")
+        addresses.append(f"{host}:{int(match[2] or _DEFAULT_CLIENT_PORT) + _HTTP_PORT_OFFSET}")
     return addresses

@@ -244,7 +244,7 @@ class Transport:
             self._known_addresses[key] = [(family, address) for family, _, _, _, address in found]
         except OSError:
             if key not in self._known_addresses:
-                raise LeaseholdError("unreachable", f"the host name of {endpoint} cannot be resolved") from None
+                raise LeaseholdError("unreachable", f"the name of {endpoint} does not resolve") from None
         return self._known_addresses[key]
 
     def _handle_addresses(self, exchange: _Exchange, addresses: list[Any]) -> None:

@@ -1,5 +1,6 @@
 """Holding, waiting and records, in virtual time."""
 
+import itertools
 import json
 import math
 import random
@@ -44,13 +45,13 @@ class HolderTests(WorldTest):
     def test_late_renewal_does_not_bring_a_lease_back(self):
         tenure = self.hold().value
         tenure.extend(math.inf, tenure.valid_until)
-        self.assertEqual(tenure.ending(0).reason, "expired_locally")
+        self.assertEqual(tenure.ending(0).reason, "process_paused")
 
     def test_loss_is_reported_even_if_the_block_ends_first(self):
         held = self.hold()
         self.world.now += 20
         self.close(held)
-        self.assertEqual(self.world.losses, [("a", "expired_locally")])
+        self.assertEqual(self.world.losses, [("a", "process_paused")])
 
     def test_administrator_ends_the_lease_with_a_grace_period(self):
         held = self.hold()
@@ -59,6 +60,16 @@ class HolderTests(WorldTest):
         self.world.run(6, lambda: self.world.losses)
         self.assertEqual(self.world.losses, [("a", "broken")])
         self.assertAlmostEqual(held.value.time_left(self.world.now), 7.99)
+
+    def test_no_acquire_follows_a_token_that_is_not_above_an_earlier_one(self):
+        held = self.hold()
+        self.close(held)
+        self.world.cluster._numbers = itertools.count(held.value.token - 1)
+        for _ in range(2):
+            ticket = self.start()
+            self.world.run(1)
+            self.assertEqual(ticket.error.code, "cluster_rolled_back")
+        self.assertEqual(self.world.cluster.executed, ["acquire", "release"] * 2)
 
     def test_release_reveals_a_loss(self):
         held = self.hold()

@@ -124,7 +124,7 @@ class BlockTests(ClientTest):
             with self.client.lease("b", on_lost=losses.put) as lease:
                 self.advance(15)
                 self.assertTrue(lease.lost.wait())
-                self.assertEqual(losses.get(timeout=HANG).reason, "expired_locally")
+                self.assertEqual(losses.get(timeout=HANG).reason, "process_paused")
         with self.client.lease("c"):
             self.assertTrue(losses.empty())
 

@@ -21,6 +21,7 @@ from leasehold._settings import find_credentials, find_endpoints
             {"LEASE_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "http://b/locks/,c:1"},
             "http://b/locks https://c:1",
         ),
+        (None, False, {"LEASE_ENDPOINTS": "a,[::1]"}, "http://a:7601 http://[::1]:7601"),
         (["d:1", "http://d:1/"], False, {"LEASE_HTTP_ENDPOINTS": "b:1"}, "http://d:1"),
     ],
 )
@@ -28,7 +29,7 @@ def test_endpoints(argument, has_tls, variables, expected):
     assert " ".join(map(str, find_endpoints(argument, has_tls, variables))) == expected
 
 
-@pytest.mark.parametrize("addresses", ["node", "a:65400", "http://a:7401"])
+@pytest.mark.parametrize("addresses", ["node:", "a:65400", "http://a:7401"])
 def test_wrong_addresses_are_refused(addresses):
     with pytest.raises(ValueError):
         find_endpoints(None, False, {"LEASE_ENDPOINTS": addresses})

@@ -1,3 +1,4 @@
+import type { TokenMark } from "./cluster.js";
 import { HeldError, LeaseholdError } from "./errors.js";
 import { backoff, codeOf, endReason, isOutage, messageOf, silenceFor } from "./policy.js";
 import { RENEWAL_TIMEOUT_MS } from "./renewer.js";
@@ -47,6 +48,8 @@ export class Acquisition {
   readonly #signal: AbortSignal;
   readonly #isHeldByCaller: (claim: Claim) => boolean;
   #claim: Claim | undefined;
+  /** The highest token before the acquire of the claim. */
+  #mark: TokenMark | undefined;
   #wasAccepted = false;
   #failures = 0;
   #refusals = 0;
@@ -75,7 +78,7 @@ export class Acquisition {
         const isGone = reason !== undefined && !("remaining_ms" in (error as LeaseholdError).details);
         if (isGone || this.#claim?.cluster !== this.#session.requests.cluster.id) this.#claim = undefined;
         const canRetry = !this.#signal.aborted && this.#canRetry(error);
-        if (reason || !canRetry) this.#leaveQueue();
+        if (reason || !canRetry || codeOf(error) === "cluster_rolled_back") this.#leaveQueue();
         this.#signal.throwIfAborted();
         if (reason === "cancelled" && this.#waitUntil < Infinity) throw this.#heldError();
         if (!canRetry) throw error;
@@ -95,6 +98,7 @@ export class Acquisition {
     const code = codeOf(error);
     const reason = endReason(error);
     if (reason) return isStandby || ["expired", "claim_unknown", "restored"].includes(reason);
+    if (code === "cluster_rolled_back") return isStandby;
     if (code === "unauthenticated" || code === "certificate_invalid") {
       return this.#wasAccepted && ++this.#refusals <= CREDENTIAL_RETRIES;
     }
@@ -107,6 +111,10 @@ export class Acquisition {
     const { ttlMs } = this.#options;
     let status: PollResult | undefined;
     if (!this.#claim) {
+      // This read finds the restored cluster.
+      if (requests.cluster.rollback) await requests.probe({ signal: this.#signal });
+      if (requests.cluster.rollback) throw requests.cluster.rollback;
+      this.#mark = requests.cluster.mark;
       const answer = await this.#sendAcquire();
       this.#claim = { name: this.#name, claim: answer.value.claim, cluster: answer.cluster, ttlMs };
       this.#wasAccepted = true;
@@ -119,6 +127,7 @@ export class Acquisition {
     for (let polls = 0; ; polls++) {
       const grant = status?.value.grant;
       if (status && grant) {
+        requests.cluster.recordGrant(claim.cluster, grant.token, this.#mark);
         const validUntil = status.sentAt + grant.validForMs;
         if (validUntil - clock.now() >= ttlMs / 3)
           return { claim, token: grant.token, validUntil, record: grant.record };

@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import tls from "node:tls";
 import { CertificateFolder, readBearerToken } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
+import { keepingAddresses } from "./lookup.js";
 import { messageOf } from "./policy.js";
 import type { Settings } from "./settings.js";
 import { doNothing } from "./signals.js";
@@ -55,7 +56,7 @@ export class HTTPEndpoint implements Endpoint {
     this.#isSecure = url.protocol === "https:";
     this.#bearerTokenFile = settings.bearerTokenFile;
     // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
-    const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
+    const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS, lookup: keepingAddresses() };
     this.#agent = this.#isSecure ? secureAgent(options, settings.tls) : new http.Agent(options);
   }
 
@@ -123,6 +124,9 @@ export class HTTPEndpoint implements Endpoint {
     }
     if (/alert insufficient security|wrong version number|packet length too long/.test(text)) {
       return failure("tls_not_spoken", "does not use TLS; use http://, or start the node with --tls");
+    }
+    if ((error as NodeJS.ErrnoException).syscall === "getaddrinfo") {
+      return failure("unreachable", `has a name that does not resolve: ${text}`);
     }
     const alert = /alert ((\w+ )?certificate( \w+)?|unknown ca|access denied|decrypt error)/.exec(text);
     if (alert) return failure("unauthenticated", `refuses the client's certificate: ${alert[1]}`);

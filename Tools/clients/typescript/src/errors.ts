@@ -28,6 +28,7 @@ export class HeldError extends LeaseholdError {
 
 const LOSS_EXPLANATIONS = new Map([
   ["expired_locally", "no renewal was confirmed before the TTL had passed"],
+  ["process_paused", "the process was paused or its event loop was blocked, so it was not renewed in time"],
   ["expired", "the cluster received no renewal before the TTL had passed"],
   ["released", "it was released"],
   ["revoked", "an administrator has revoked it"],
@@ -38,18 +39,44 @@ const LOSS_EXPLANATIONS = new Map([
   ["unauthorized", "this client may no longer hold it"],
 ]);
 
+/** Explains why a lease was not renewed. */
+export interface FailedAttempt {
+  /** `unconfirmed` means that a node has answered with another error. */
+  readonly cause: "unreachable" | "unconfirmed" | "no_leader";
+  /** The URL of the endpoint. */
+  readonly node: string;
+  /** What went wrong there, for people. */
+  readonly error: string;
+}
+
+/** A higher rank explains more: if two of three nodes are down, the answer of the third one is the cause. */
+export const CAUSES = {
+  unreachable: { rank: 0, summary: "no node answered" },
+  unconfirmed: { rank: 1, summary: "the cluster was reachable, but confirmed nothing" },
+  no_leader: { rank: 2, summary: "the cluster had no leader" },
+};
+
 /** The lease was lost while it was in use. If the work failed too, its error is the `cause`. */
 export class LeaseLostError extends LeaseholdError {
   override name = "LeaseLostError";
   declare readonly code: "lost";
   /** The name of the lease. */
   readonly leaseName: string;
-  /** Why it was lost, such as `expired_locally`, `revoked` or `broken`. */
+  /** Why it was lost, such as `expired_locally`, `process_paused`, `revoked` or `broken`. */
   readonly reason: string;
+  /** Why the renewals have failed, if the reason is `expired_locally`. */
+  readonly lastAttempt: FailedAttempt | undefined;
 
-  constructor(leaseName: string, reason: string, options?: { cause?: unknown }) {
-    super("lost", `the lease ${leaseName} was lost: ${LOSS_EXPLANATIONS.get(reason) ?? reason}`, options);
+  constructor(
+    leaseName: string,
+    reason: string,
+    options?: { cause?: unknown; lastAttempt?: FailedAttempt | undefined },
+  ) {
+    const last = options?.lastAttempt;
+    const detail = last ? `: ${CAUSES[last.cause].summary} (last attempt at ${last.node}: ${last.error})` : "";
+    super("lost", `the lease ${leaseName} was lost: ${LOSS_EXPLANATIONS.get(reason) ?? reason}${detail}`, options);
     this.leaseName = leaseName;
     this.reason = reason;
+    this.lastAttempt = last;
   }
 }

@@ -1,7 +1,7 @@
 import type { Cancel, Clock } from "./clock.js";
 import type { ClusterView } from "./cluster.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
-import { LeaseholdError } from "./errors.js";
+import { type FailedAttempt, LeaseholdError } from "./errors.js";
 import { backoff, classify, codeOf, isOutage, messageOf, silenceBackoff } from "./policy.js";
 import { doNothing, onAbort } from "./signals.js";
 import { asBigInt, asString, optional, parseBody, parseError, type Response } from "./wire.js";
@@ -19,6 +19,8 @@ export interface ExchangeOptions<T> {
   message(isFirst: boolean): Message;
   /** Converts a successful response. If it throws, the attempt counts as failed. */
   parse(response: Response): T;
+  /** Gets each attempt that fails or stays silent. */
+  readonly onFailure?: ((attempt: FailedAttempt) => void) | undefined;
   readonly deadline: number;
   /** After how long without a response the next attempt starts. */
   readonly silenceMs: number;
@@ -99,6 +101,7 @@ export class Exchange<T> {
       this.#suspects.add(previous.index);
       this.#silentAttempts++;
       this.#lastError = new LeaseholdError("unreachable", `${previous.endpoint.address} did not answer in time`);
+      this.#report(previous, this.#lastError);
     }
     const sentAt = clock.now();
     const index = previous ? (previous.index + 1) % endpoints.length : cluster.preferred;
@@ -173,6 +176,7 @@ export class Exchange<T> {
   #handleError(flight: Flight, error: LeaseholdError, status: number): void {
     const kind = classify(error.code, status);
     if (kind === "conclusive" || kind === "final") {
+      this.#report(flight, error);
       this.#fail(error);
       if (kind === "conclusive") this.mayTakeEffect = false;
       if (error.code === "request_expired") this.#network.cluster.recordFailure(flight.index);
@@ -185,7 +189,7 @@ export class Exchange<T> {
     const { address } = flight.endpoint;
     if (error.code === "unreachable" || error.code === "outcome_unknown") {
       // The node's advice is for callers that retry by hand.
-      this.#retry(flight, new LeaseholdError("unreachable", `${address} has no answer from a leader`));
+      this.#retry(flight, new LeaseholdError("unreachable", `${address} has no answer from a leader`), true);
     } else if (status >= 500 && !isOutage(error.code)) {
       this.#retry(flight, new LeaseholdError("unreachable", `${address} fails with ${error.code}: ${error.message}`));
     } else {
@@ -193,7 +197,14 @@ export class Exchange<T> {
     }
   }
 
-  #retry(flight: Flight, error: LeaseholdError): void {
+  #report({ endpoint }: Flight, { code, message }: LeaseholdError, isLeaderless = false): void {
+    const other = code === "unreachable" ? code : "unconfirmed";
+    const cause = isLeaderless || code === "not_ready" ? "no_leader" : other;
+    this.#options.onFailure?.({ cause, node: endpoint.address, error: message });
+  }
+
+  #retry(flight: Flight, error: LeaseholdError, isLeaderless = false): void {
+    this.#report(flight, error, isLeaderless);
     const { clock, cluster, endpoints } = this.#network;
     cluster.recordFailure(flight.index);
     const isRefusal = classify(error.code) === "endpoint";

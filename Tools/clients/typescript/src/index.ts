@@ -1,3 +1,3 @@
 export { Client } from "./client.js";
-export { HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
+export { type FailedAttempt, HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
 export type * from "./types.js";

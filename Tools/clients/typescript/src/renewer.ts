@@ -1,5 +1,5 @@
 import type { Cancel } from "./clock.js";
-import { LeaseholdError } from "./errors.js";
+import { type FailedAttempt, LeaseholdError } from "./errors.js";
 import { Heap } from "./heap.js";
 import { backoff, codeOf, endReason, messageOf, silenceFor } from "./policy.js";
 import type { Requests } from "./requests.js";
@@ -86,6 +86,7 @@ export class Renewer {
     const { ttlMs } = tenure.claim;
     // Never renew again at once, whatever validity a node reports.
     const dueAt = Math.max(tenure.validUntil - (ttlMs * 2) / 3, this.#requests.clock.now() + ttlMs / 20);
+    tenure.expectRenewal(dueAt);
     this.#schedule(tenure, dueAt, dueAt - ttlMs / 20);
   }
 
@@ -118,13 +119,19 @@ export class Renewer {
     const { clock } = this.#requests;
     const request = renewal(batch.map((tenure) => tenure.claim));
     const pauseMs = backoff(1, request.silenceMs, request.silenceMs);
-    const retry = (tenure: Tenure, now: number) => this.#schedule(tenure, now + pauseMs, now + pauseMs);
+    const retry = (tenure: Tenure, now: number) => {
+      tenure.recordFailure();
+      this.#schedule(tenure, now + pauseMs, now + pauseMs);
+    };
+    const onFailure = (attempt: FailedAttempt) => {
+      for (const tenure of batch) tenure.recordFailure(attempt);
+    };
     const beforeAttempt = () => {
       if (!batch.some((tenure) => tenure.isHeld())) throw new LeaseholdError("stopped", "the leases have ended");
     };
     try {
       const deadline = clock.now() + RENEWAL_TIMEOUT_MS;
-      const { value: results, sentAt } = await this.#requests.send({ ...request, deadline, beforeAttempt });
+      const { value: results, sentAt } = await this.#requests.send({ ...request, deadline, beforeAttempt, onFailure });
       const now = clock.now();
       batch.forEach((tenure, index) => {
         const result = results[index];

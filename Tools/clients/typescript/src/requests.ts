@@ -148,9 +148,9 @@ export class Requests implements Network {
       const retry = isFirst ? undefined : request.retry;
       return { method: request.method, path: retry?.path ?? request.path, body: retry?.body ?? request.body, headers };
     };
-    const { parse, ttlMs, holdMs, signal, isBackground } = request;
+    const { parse, ttlMs, holdMs, signal, isBackground, onFailure } = request;
     const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
-    return new Exchange(this, { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground });
+    return new Exchange(this, { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, onFailure });
   }
 
   /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */

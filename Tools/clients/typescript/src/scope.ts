@@ -105,7 +105,8 @@ class Scope {
       // The reason of the signal would hide that a cancelled write may still take effect (rule 10).
       const isAbort = isStop && codeOf(error) !== "outcome_unknown";
       if (!this.loss) throw isAbort ? signal.reason : error;
-      throw isAbort ? this.loss : new LeaseLostError(this.loss.leaseName, this.loss.reason, { cause: error });
+      const { leaseName, reason, lastAttempt } = this.loss;
+      throw isAbort ? this.loss : new LeaseLostError(leaseName, reason, { cause: error, lastAttempt });
     }
     await this.release(true);
     if (this.loss) throw this.loss;

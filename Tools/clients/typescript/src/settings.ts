@@ -3,6 +3,7 @@
 import { LeaseholdError } from "./errors.js";
 import type { ClientOptions } from "./types.js";
 
+const DEFAULT_CLIENT_PORT = 7401;
 const MAX_ENDPOINTS = 32;
 const HTTP_PORT_OFFSET = 200;
 
@@ -38,10 +39,10 @@ function split(list: string | readonly string[]): string[] {
 function httpAddresses(list: string): string[] {
   let host: string | undefined;
   return split(list).map((address) => {
-    const match = /^(?:(.+):)?(\d+)$/.exec(address);
+    const match = /^(?:(.+):)?(\d+)$/.exec(address) ?? /^([\w.-]+|\[.+\])$/.exec(address);
     host = match?.[1] ?? host;
     if (!match || !host) throw new TypeError(`LEASE_ENDPOINTS takes addresses such as host:7401, not '${address}'`);
-    return `${host}:${Number(match[2]) + HTTP_PORT_OFFSET}`;
+    return `${host}:${Number(match[2] ?? DEFAULT_CLIENT_PORT) + HTTP_PORT_OFFSET}`;
   });
 }
 

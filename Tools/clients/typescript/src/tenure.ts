@@ -1,5 +1,5 @@
 import type { Cancel, Clock } from "./clock.js";
-import { LeaseLostError } from "./errors.js";
+import { CAUSES, type FailedAttempt, LeaseLostError } from "./errors.js";
 
 /** A claim that the cluster has accepted. */
 export interface Claim {
@@ -19,6 +19,10 @@ export class Tenure {
   loss: LeaseLostError | undefined;
   readonly #clock: Clock;
   readonly #onLoss: (loss: LeaseLostError) => void;
+  /** When the renewal was due, and then when an attempt last failed. */
+  #activeAt = Infinity;
+  #longestGapMs = 0;
+  #lastAttempt: FailedAttempt | undefined;
   #isFinished = false;
   #cancelTimer: Cancel;
 
@@ -33,7 +37,7 @@ export class Tenure {
 
   /** Reads the clock, because a blocked event loop has run no timers (rule 2). */
   isHeld(): boolean {
-    if (this.#clock.now() >= this.validUntil) this.lose("expired_locally");
+    if (this.#clock.now() >= this.validUntil) this.#expire();
     return !this.loss && !this.#isFinished;
   }
 
@@ -48,9 +52,30 @@ export class Tenure {
     this.#cancelTimer = this.#startTimer();
   }
 
-  lose(reason: string): void {
+  /** Forgets the failures before a successful renewal. */
+  expectRenewal(dueAt: number): void {
+    [this.#activeAt, this.#longestGapMs, this.#lastAttempt] = [dueAt, 0, undefined];
+  }
+
+  /** Records a failure to renew (rule 24). The answer of a node counts until that node is unreachable too. */
+  recordFailure(attempt?: FailedAttempt): void {
+    const [now, last] = [this.#clock.now(), this.#lastAttempt];
+    [this.#longestGapMs, this.#activeAt] = [Math.max(this.#longestGapMs, now - this.#activeAt), now];
+    if (attempt && (!last || last.node === attempt.node || CAUSES[attempt.cause].rank >= CAUSES[last.cause].rank)) {
+      this.#lastAttempt = attempt;
+    }
+  }
+
+  /** A running client makes an attempt in each tenth of the TTL, so a gap of a third is a pause. */
+  #expire(): void {
+    this.recordFailure();
+    if (this.#longestGapMs >= this.claim.ttlMs / 3) this.lose("process_paused");
+    else this.lose("expired_locally", this.#lastAttempt);
+  }
+
+  lose(reason: string, lastAttempt?: FailedAttempt): void {
     if (this.loss || this.#isFinished) return;
-    this.loss = new LeaseLostError(this.claim.name, reason);
+    this.loss = new LeaseLostError(this.claim.name, reason, { lastAttempt });
     this.#cancelTimer();
     this.#onLoss(this.loss);
   }
@@ -68,6 +93,6 @@ export class Tenure {
   }
 
   #startTimer(): Cancel {
-    return this.#clock.at(this.validUntil, () => this.lose("expired_locally"));
+    return this.#clock.at(this.validUntil, () => this.#expire());
   }
 }

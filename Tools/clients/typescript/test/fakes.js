@@ -39,8 +39,12 @@ export function refusal(status, error, details) {
   return { status, error, message: error, ...details };
 }
 
+let lastToken = 9007199254740993n;
+
+/** Tokens are odd and above 2^53, so no `number` can represent them. */
 export function grant(name, validMs = 3000) {
-  return { name, claim: "9007199254740993", token: "9007199254740995", valid_ms_from_request: validMs, record: null };
+  lastToken += 2n;
+  return { name, claim: "9007199254740993", token: `${lastToken}`, valid_ms_from_request: validMs, record: null };
 }
 
 /** The answers of a cluster in which every lease is free. */

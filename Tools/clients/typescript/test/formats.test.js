@@ -28,6 +28,7 @@ test("endpoints come from the options, then from the environment", () => {
   for (const [options, environment, expected] of [
     [{}, { LEASE_HTTP_ENDPOINTS: "" }, "http://127.0.0.1:7601/,http://127.0.0.1:7602/,http://127.0.0.1:7603/"],
     [{}, { LEASE_ENDPOINTS: "[::1]:7401, 7402", LEASE_TLS: "certs" }, "https://[::1]:7601/,https://[::1]:7602/"],
+    [{}, { LEASE_ENDPOINTS: "a,[::1]" }, "http://a:7601/,http://[::1]:7601/"],
     [{}, { LEASE_ENDPOINTS: "a:1", LEASE_HTTP_ENDPOINTS: "https://b/locks" }, "https://b/locks/"],
     [{ endpoints: ["c:1"] }, { LEASE_HTTP_ENDPOINTS: "b:1" }, "http://c:1/"],
   ]) {

@@ -26,12 +26,24 @@ test("validity counts from the send time", async () => {
   assert.deepEqual(outcome, {});
   await clock.advance(1);
   assert.equal(outcome.error.reason, "expired_locally");
+  assert.equal(outcome.error.lastAttempt.cause, "unreachable");
+});
+
+test("no acquire follows a token that is not above an earlier one", async () => {
+  const same = grant("a");
+  const { clock, session, sent } = fakeSession((attempt) => (attempt.path === "acquire" ? same : healthy(attempt)));
+  for (const code of [undefined, "cluster_rolled_back", "cluster_rolled_back"]) {
+    const outcome = observe(holdOne(session, "a", options, never, () => 1));
+    await clock.advance(100);
+    assert.equal(outcome.error?.code, code);
+  }
+  assert.deepEqual([count(sent, "acquire"), count(sent, "release")], [2, 2]);
 });
 
 test("check notices a loss without a timer, and the result is dropped", async () => {
   const { clock, session } = fakeSession();
   const call = holdOne(session, "a", options, never, ({ check, signal, token }) => {
-    assert.equal(token, 9007199254740995n);
+    assert.equal(token % 2n, 1n);
     clock.time += 3000;
     assert.throws(check, { code: "lost" });
     assert.equal(signal.reason.code, "lost");

@@ -75,6 +75,8 @@ class Claim:
     ticket: Any = None
     id: str | None = None
     cluster: str | None = None
+    #: The highest token of the client before the acquire. The grant must have a higher one.
+    token_floor: int = 0
     tenure: Tenure | None = None
     #: The acquire, the renewal of a waiter, or the read of the record that is in flight.
     request: Request | None = None

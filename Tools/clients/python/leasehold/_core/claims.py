@@ -8,7 +8,7 @@ from typing import Any
 
 from .claim import Claim, Phase, RecordState, Status, end_reason, grace_end, parse_status
 from .cleanups import Cleanups
-from .errors import HeldError, LeaseholdError, LeaseLostError
+from .errors import HeldError, LeaseholdError
 from .messages import Completed, Effect, Lost, Notice, encode_json, encode_value, format_duration
 from .records import read_record
 from .renewals import RENEWAL_TIMEOUT, renew_together
@@ -111,7 +111,7 @@ class ClaimTable:
         elif claim.phase is Phase.HELD and ending.is_loss:
             claim.phase = Phase.LOST
             self._joinable.discard(claim)
-            error, ticket = LeaseLostError(claim.options.name, ending.reason), claim.early_loss_ticket
+            error, ticket = ending.error(claim.options.name), claim.early_loss_ticket
             self._effects.append(Lost(claim.context, error) if ticket is None else Completed(ticket, error=error))
 
     def abandon(self, reason: str, now: float) -> list[Claim]:
@@ -178,7 +178,11 @@ class ClaimTable:
     # Acquiring and waiting
 
     def _send_acquire(self, claim: Claim, deadline: float, now: float) -> None:
-        options = claim.options
+        options, cluster = claim.options, self._requests.cluster
+        if cluster.rollback:
+            self._requests.start_search(now)
+            return self._handle_rollback(claim, cluster.rollback, now)
+        claim.token_floor = cluster.highest_token
         body: dict[str, Any] = {
             "name": options.name,
             "ttl": format_duration(options.ttl),
@@ -255,6 +259,10 @@ class ClaimTable:
         options = claim.options
         if status.error is not None:
             return self._handle_wait_error(claim, status.error, now)
+        if status.token is not None:
+            self._requests.cluster.record_grant(status.token, claim.token_floor)
+            if self._requests.cluster.rollback:
+                return self._handle_rollback(claim, self._requests.cluster.rollback, now)
         is_new = claim.phase is Phase.ACQUIRING
         claim.phase, claim.last_error = Phase.WAITING, None
         valid_until = started_at + status.valid_for - claim.exit_margin
@@ -262,7 +270,7 @@ class ClaimTable:
             message = f"this caller already holds {options.name}, and would wait for itself; pass the lease on instead"
             return self._fail(claim, LeaseholdError("deadlock", message, {"name": options.name}), now)
         if status.token is not None and valid_until - now >= options.ttl / 3:
-            tenure = Tenure(options.name, str(claim.id), status.token, valid_until)
+            tenure = Tenure(options.name, str(claim.id), status.token, options.ttl, valid_until)
             return self._handle_grant(claim, tenure, status.record, now)
         if status.token is not None:
             # The response was delayed, or an earlier attempt got the grant. A renewal gives a whole TTL.
@@ -279,6 +287,13 @@ class ClaimTable:
         else:
             # A node may answer before the wait has passed.
             self._schedule(claim, now if is_new else started_at + claim.hold / 10, now)
+
+    def _handle_rollback(self, claim: Claim, proof: str, now: float) -> None:
+        error = LeaseholdError("cluster_rolled_back", proof)
+        if not claim.options.is_standby:
+            return self._fail(claim, error, now)
+        self.cleanups.release(claim, now)
+        self._queue_again(claim, error, now)
 
     def _stop_polling(self, claim: Claim, now: float) -> None:
         self._overflow.pop(claim, None)
@@ -380,6 +395,7 @@ class ClaimTable:
         ttl = claim.options.ttl
         # Never renew again at once, whatever validity the node reports.
         self._schedule(claim, max(tenure.valid_until + claim.exit_margin - ttl * 2 / 3, now + ttl / 20), now)
+        tenure.expect_renewal(claim.due_at)
 
     def _update_exit_time(self, claim: Claim) -> None:
         if claim.exit_margin and claim.tenure and claim.phase is Phase.HELD and claim.early_loss_ticket is None:
@@ -422,6 +438,7 @@ class ClaimTable:
             # The lease stays held until its time has passed, but cannot be renewed.
             self.lose(claim, "unauthorized", now, tenure.valid_until)
         else:
+            tenure.record_failure(None, now)
             self._schedule(claim, now + claim.silence / 2, now)
 
     # Ending

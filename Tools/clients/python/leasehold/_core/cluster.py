@@ -23,6 +23,10 @@ class ClusterView:
         #: The newest log time that a node of this cluster has reported.
         self.log_time = 0
         self._log_time_seen_at = -math.inf
+        #: The highest token that this cluster has granted to the client.
+        self.highest_token = 0
+        #: The proof of a rollback. It is final for this cluster, whose tokens soon pass `highest_token` again.
+        self.rollback: str | None = None
         self._endpoint_count = endpoint_count
         self._other: str | None = None
         self._other_since = self._other_seen_at = -math.inf
@@ -46,6 +50,18 @@ class ClusterView:
         self._other_seen_at = self._reports[endpoint] = now
         return False
 
+    def record_grant(self, token: int, floor: int) -> None:
+        """Sets `rollback` unless the token is above `floor`, which is `highest_token` from before its acquire.
+
+        Tokens that have arrived since prove nothing, because responses overtake each other.
+        """
+        if token <= floor and self.rollback is None:
+            self.rollback = (
+                f"the cluster was rolled back: it granted token {token} after token {floor}; this client accepts no "
+                "lease from it until an operator restores it with leasehold snapshot restore"
+            )
+        self.highest_token = max(self.highest_token, token)
+
     def record_failure(self, endpoint: int) -> None:
         """Records that an attempt at an endpoint has failed."""
         self._reports.setdefault(endpoint, -math.inf)
@@ -57,6 +73,7 @@ class ClusterView:
         return 2 * sum(now - at < CHANGE_DELAY for at in self._reports.values()) > self._endpoint_count
 
     def move(self) -> None:
-        """Adopts the replacement. The log time of the old cluster does not apply there."""
+        """Adopts the replacement. The log time and the tokens of the old cluster do not apply there."""
         self.id, self._other = self._other, None
+        self.highest_token, self.rollback = 0, None
         self.log_time, self._log_time_seen_at = 0, -math.inf

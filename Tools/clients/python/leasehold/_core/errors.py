@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 #: Errors in the content of a request. No retry changes them.
 INVALID_CODES = frozenset(
@@ -34,6 +34,7 @@ SETTING_CODES = frozenset(
 
 _LOSS_REASONS = {
     "expired_locally": "no renewal was confirmed before the TTL had passed",
+    "process_paused": "the process was paused, or a call kept the GIL, so it was not renewed in time",
     "released": "it was released",
     "cancelled": "its acquire was cancelled",
     "expired": "the cluster received no renewal before the TTL had passed",
@@ -47,6 +48,26 @@ _LOSS_REASONS = {
     "dropped": "the result of client.lease() was discarded before its block ended",
     "internal": "the client has failed; see its log",
 }
+#: A later cause explains more: if two of three nodes are down, the answer of the third one is the cause.
+CAUSES = {
+    "unreachable": "no node answered",
+    "unconfirmed": "the cluster was reachable, but confirmed nothing",
+    "no_leader": "the cluster had no leader",
+}
+
+
+class FailedAttempt(NamedTuple):
+    """Explains why a lease was not renewed."""
+
+    #: `unreachable`, `no_leader`, or `unconfirmed` if a node has answered with another error.
+    cause: str
+    #: The URL of the endpoint.
+    node: str
+    #: What went wrong there, for people.
+    error: str
+
+    def __str__(self) -> str:
+        return f"{CAUSES[self.cause]} (last attempt at {self.node}: {self.error})"
 
 
 class LeaseholdError(Exception):
@@ -81,15 +102,18 @@ class LeaseLostError(LeaseholdError):
 
     __module__ = "leasehold"
 
-    def __init__(self, name: str, reason: str) -> None:
-        super().__init__("lost", f"the lease {name} was lost: {_LOSS_REASONS.get(reason, reason)}")
+    def __init__(self, name: str, reason: str, last_attempt: FailedAttempt | None = None) -> None:
+        detail = f": {last_attempt}" if last_attempt else ""
+        super().__init__("lost", f"the lease {name} was lost: {_LOSS_REASONS.get(reason, reason)}{detail}")
         #: The lease.
         self.name = name
-        #: Why it was lost, such as `expired_locally`, `revoked` or `broken`.
+        #: Why it was lost, such as `expired_locally`, `process_paused`, `revoked` or `broken`.
         self.reason = reason
+        #: Why the renewals have failed, if the reason is `expired_locally`.
+        self.last_attempt = last_attempt
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return type(self), (self.name, self.reason), self.__dict__
+        return type(self), (self.name, self.reason, self.last_attempt), self.__dict__
 
 
 def error_from_json(answer: dict[str, Any]) -> LeaseholdError:

@@ -59,7 +59,7 @@ class Hold(Activity):
         tenures = [claim.tenure for claim in self.claims if claim.tenure]
         for tenure in tenures:
             if error is None and (ending := tenure.ending(now)):
-                error = LeaseLostError(tenure.name, ending.reason)
+                error = ending.error(tenure.name)
         wait = max(0.0, self._wait_until - now)
         if isinstance(error, LeaseLostError) and wait > 0:
             self._close_claims(now)

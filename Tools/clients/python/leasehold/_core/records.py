@@ -6,7 +6,7 @@ import functools
 from typing import Any, Callable
 
 from .claim import Claim, RecordState, end_reason, grace_end
-from .errors import LeaseholdError, LeaseLostError
+from .errors import LeaseholdError
 from .messages import Completed, Effect, Response, encode_json, encode_value, path_with_query
 from .requests import Request, RequestTable, Result
 from .tenure import Tenure
@@ -135,7 +135,7 @@ class HolderOperations:
                 message = f"the record of {tenure.name} has changed; call reload(), and save again"
                 result = result._replace(error=LeaseholdError(error.code, message, error.details))
             elif tenure.ending(now) and error.code == "unreachable":
-                result = result._replace(error=LeaseLostError(tenure.name, tenure.finish(now).reason))
+                result = result._replace(error=tenure.finish(now).error(tenure.name))
             self._finish(claim, Completed(ticket, error=self._error(claim, tenure, result, now)), now)
 
         # The version keeps a delayed attempt from overwriting a later write.
@@ -163,4 +163,4 @@ class HolderOperations:
             return result.error
         grace_until = grace_end(result.error, result.started_at)
         self._lose(claim, reason, now, grace_until)
-        return LeaseLostError(tenure.name, tenure.lose(reason, now, grace_until).reason)
+        return tenure.lose(reason, now, grace_until).error(tenure.name)

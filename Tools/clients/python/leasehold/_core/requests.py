@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Sequence
 
 from .cluster import CHANGE_DELAY, ClusterView
-from .errors import LeaseholdError, error_from_json
+from .errors import FailedAttempt, LeaseholdError, error_from_json
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
 from .timers import Timers
 
@@ -105,6 +105,8 @@ class Request:
     retry_path: str | None = None
     #: Requests of one lane take turns. Renewals and held requests have none, so that nothing delays them.
     lane: str | None = "calls"
+    #: Gets each attempt that fails or stays silent.
+    on_failure: Callable[[FailedAttempt, float], None] | None = None
 
     sequence: int | None = None
     log_time: int = 0
@@ -114,6 +116,7 @@ class Request:
     is_renumbered: bool = False
     next_attempt_at: float = -math.inf
     last_endpoint: int | None = None
+    newest_attempt: Attempt | None = None
     failures: int = 0
     silent_attempts: int = 0
     #: The endpoints at which the next attempt needs a new connection.
@@ -259,8 +262,9 @@ class RequestTable:
         return LeaseholdError("unreachable", f"{self.endpoints[index]} did not answer in time")
 
     def _start_attempt(self, request: Request, now: float) -> None:
-        if request.attempts and request.attempts[-1].endpoint == request.last_endpoint:
+        if request.attempts and request.attempts[-1] is request.newest_attempt:
             request.last_error = self._silence_error(request)
+            self._report(request, request.attempts[-1], request.last_error, now)
             request.silent_attempts += 1
             request.suspect_endpoints.add(request.attempts[-1].endpoint)
             self.avoid(request.attempts[-1].endpoint)
@@ -292,6 +296,7 @@ class RequestTable:
         attempt.needs_new_connection = endpoint in request.suspect_endpoints
         request.suspect_endpoints.discard(endpoint)
         request.attempts.append(attempt)
+        request.newest_attempt = attempt
         self._schedule(request, now + self._next_silence(request) + (request.hold if is_first else 0.0))
         self._request_by_attempt[attempt] = request
         self._effects.append(attempt)
@@ -374,7 +379,7 @@ class RequestTable:
         is_resolved = error is not None and error.code not in ("outcome_unknown", "internal")
         if not is_own_cluster or (error and error.code == "wrong_cluster"):
             self._end_attempt(request, attempt, is_resolved)
-            self._start_search(now)
+            self.start_search(now)
             message = f"{endpoint} belongs to another cluster than {self.cluster.id}; check the endpoints"
             return self._retry(request, attempt, LeaseholdError("wrong_cluster", message), now)
         self._end_attempt(request, attempt, is_resolved or error is None)
@@ -396,7 +401,8 @@ class RequestTable:
     def _handle_error(self, request: Request, attempt: Attempt, error: LeaseholdError, status: int, now: float) -> None:
         if error.code in ("unreachable", "outcome_unknown"):
             # The advice of the node is for callers that retry by hand.
-            error = LeaseholdError("unreachable", f"{self.endpoints[attempt.endpoint]} has no answer from a leader")
+            message = f"{self.endpoints[attempt.endpoint]} has no answer from a leader"
+            error = LeaseholdError("unreachable", message, {"cause": "no_leader"})
         elif status >= 500 and error.code not in TRANSIENT_CODES | _CLUSTER_CODES | _ENDPOINT_CODES:
             # A fault of a server is an outage, which a waiter sits out.
             error = LeaseholdError("unreachable", f"{self.endpoints[attempt.endpoint]} fails with {error}")
@@ -421,11 +427,20 @@ class RequestTable:
         else:
             if error.code == "request_expired":
                 error = LeaseholdError(error.code, "the cluster no longer remembers requests of that age")
+            self._report(request, attempt, error, now)
             if error.code != "not_found":
                 self.avoid(attempt.endpoint)
             self._give_up(request, error, now)
 
+    def _report(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
+        if request.on_failure:
+            cause = "unreachable" if error.code == "unreachable" else "unconfirmed"
+            if error.code == "not_ready" or error.details.get("cause") == "no_leader":
+                cause = "no_leader"
+            request.on_failure(FailedAttempt(cause, self.endpoints[attempt.endpoint], error.message), now)
+
     def _retry(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
+        self._report(request, attempt, error, now)
         self.avoid(attempt.endpoint)
         if error.code in TRANSIENT_CODES:
             request.unusable_endpoints.discard(attempt.endpoint)
@@ -461,7 +476,7 @@ class RequestTable:
         self.release_number(request)
         request.report(result, now)
 
-    def _start_search(self, now: float) -> None:
+    def start_search(self, now: float) -> None:
         """Asks all endpoints for their cluster until one reports the client's own, even if no caller needs them."""
         if self._search not in self._requests:
             self._search = self.submit(

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import math
 from typing import NamedTuple
+
+from .errors import CAUSES, FailedAttempt, LeaseLostError
 
 
 class Ending(NamedTuple):
@@ -11,6 +14,11 @@ class Ending(NamedTuple):
     reason: str
     #: False if its block has ended while the lease was held.
     is_loss: bool
+    last_attempt: FailedAttempt | None = None
+
+    def error(self, name: str) -> LeaseLostError:
+        """The error for a use of the lease with this name."""
+        return LeaseLostError(name, self.reason, self.last_attempt)
 
 
 class Tenure:
@@ -20,7 +28,7 @@ class Tenure:
     the first ending win.
     """
 
-    def __init__(self, name: str, claim_id: str, token: int, valid_until: float) -> None:
+    def __init__(self, name: str, claim_id: str, token: int, ttl: float, valid_until: float) -> None:
         self.name = name
         self.claim_id = claim_id
         self.token = token
@@ -29,11 +37,33 @@ class Tenure:
         self.record: bytes | None = None
         self.record_version: str | None = None
         self._ending: dict[None, Ending] = {}
+        self._ttl = ttl
+        self.expect_renewal(math.inf)
+
+    def expect_renewal(self, due_at: float) -> None:
+        """Forgets the failures before a successful renewal. Only for the core."""
+        #: When the renewal was due, and then when an attempt last failed.
+        self._active_at = due_at
+        self._longest_gap = 0.0
+        self._last_attempt: FailedAttempt | None = None
+
+    def record_failure(self, attempt: FailedAttempt | None, now: float) -> None:
+        """Records a failure to renew. The answer of a node counts until it is unreachable too. Only for the core."""
+        self._longest_gap, self._active_at = max(self._longest_gap, now - self._active_at), now
+        last, rank = self._last_attempt, list(CAUSES).index
+        if attempt and (not last or last.node == attempt.node or rank(attempt.cause) >= rank(last.cause)):
+            self._last_attempt = attempt
+
+    def _expiration(self, now: float) -> Ending:
+        # A running client makes an attempt in each tenth of the TTL.
+        if max(now - self._active_at, self._longest_gap) >= self._ttl / 3:
+            return Ending("process_paused", True)
+        return Ending("expired_locally", True, self._last_attempt)
 
     def ending(self, now: float) -> Ending | None:
         """Returns why the tenure has ended, or None if the lease is held."""
         if now >= self.valid_until:
-            return self._ending.setdefault(None, Ending("expired_locally", True))
+            return self._ending.setdefault(None, self._expiration(now))
         return self._ending.get(None)
 
     def finish(self, now: float) -> Ending:

@@ -17,7 +17,7 @@ package struct MemberTimer: Hashable, Sendable {
 ///     | fault u8 | receiver is rolled back u8 | committed index u64 | its term u64 |
 ///     | count u8 | declared addresses | application | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
-///     | count u8 | timers: ID u64, silent and caught up in ms | optional fields |
+///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition | optional fields |
 package struct NodeReport: Hashable, Sendable {
     /// How far a node is in stopping.
     package enum StopStage: UInt8, Sendable {
@@ -73,6 +73,8 @@ package struct NodeReport: Hashable, Sendable {
     package var firstEntry: [UInt8] = []
     /// The sender's timers of the members. Empty in the first frame of a connection.
     package var timers: [MemberTimer] = []
+    /// For operators. No decision depends on it. Nil in the first frame of a connection.
+    package var condition: NodeCondition?
 
     package init(peerAddress: String, clientAddress: String, process: Incarnation, identity: NodeIdentity) {
         self.peerAddress = peerAddress
@@ -113,6 +115,8 @@ package struct NodeReport: Hashable, Sendable {
             bytes.append(milliseconds: timer.silent)
             bytes.append(milliseconds: timer.caughtUp)
         }
+        bytes.append(flag: condition != nil)
+        condition?.encode(into: &bytes)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -151,6 +155,7 @@ package struct NodeReport: Hashable, Sendable {
             (timer.silent, timer.caughtUp) = (try reader.milliseconds(), try reader.milliseconds())
             timers.append(timer)
         }
+        if try reader.flag() { condition = try NodeCondition(decoding: &reader) }
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

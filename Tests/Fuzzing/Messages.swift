@@ -79,6 +79,9 @@ extension MessageKind {
             peerAddress: "a:7501", clientAddress: "a:7401", process: Incarnation(9), identity: identity)
         (report.cluster, report.declared, report.firstEntry) = (cluster, ["a:7501", "b:7501"], [1, 2, 3])
         report.membership = Membership(clusterID: cluster, members: [member], voters: [member.id], predecessor: cluster)
+        report.condition = NodeCondition(node: member.id, role: .leader)
+        report.condition?.links = [NodeCondition.Link(to: NodeID(1), error: .noAnswer, isOutage: true)]
+        report.condition?.problems = [Problem(.diskLow, "full", next: "free some space")]
         return report
     }
     static let member = Member(

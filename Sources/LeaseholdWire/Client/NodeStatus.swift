@@ -124,6 +124,8 @@ package struct NodeStatus: Hashable, Sendable {
     package var members: [MemberStatus]
     /// Nil unless the node was started with `--nodes`.
     package var automation: AutomationStatus?
+    /// The node's own condition, followed by those that other members have reported to it.
+    package var conditions: [NodeCondition] = []
 
     package init(
         cluster: ClusterID, identity: NodeIdentity, role: NodeRole, term: Term, leader: NodeID?, last: LogIndex,
@@ -193,6 +195,8 @@ package struct NodeStatus: Hashable, Sendable {
             bytes.append(shortText: member.peerAddress)
             bytes.append(shortText: member.clientAddress)
         }
+        bytes.append(UInt8(min(conditions.count, WireLimits.statusMembers)))
+        for condition in conditions.prefix(WireLimits.statusMembers) { condition.encode(into: &bytes) }
         version.encode(into: &bytes)
         bytes.append(clock.rawValue)
         levels.encode(into: &bytes)
@@ -234,6 +238,9 @@ package struct NodeStatus: Hashable, Sendable {
                     node: NodeID(try reader.uint64()), isVoter: try reader.flag(),
                     peerAddress: try reader.shortText(upTo: WireLimits.addressBytes),
                     clientAddress: try reader.shortText(upTo: WireLimits.addressBytes)))
+        }
+        for _ in 0..<(try reader.count(upTo: WireLimits.statusMembers)) {
+            conditions.append(try NodeCondition(decoding: &reader))
         }
         version = try ProgramVersion(decoding: &reader)
         // A later version may report a status that this build does not know.

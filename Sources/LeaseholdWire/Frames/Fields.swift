@@ -20,6 +20,13 @@ extension ByteReader {
         return text
     }
 
+    /// Reads a number of elements in one byte.
+    mutating func count(upTo limit: Int) throws(ByteDecodingError) -> Int {
+        let count = Int(try byte())
+        guard count <= limit else { throw .invalid }
+        return count
+    }
+
     /// Reads a Boolean: one byte, 0 or 1.
     package mutating func flag() throws(ByteDecodingError) -> Bool {
         switch try byte() {

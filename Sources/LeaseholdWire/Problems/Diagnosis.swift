@@ -1,0 +1,104 @@
+package import LeaseholdBase
+
+/// Derives the problems of a cluster from the conditions of its nodes. The command line, the HTTP interface and the
+/// metrics all use it.
+package struct Diagnosis: Sendable {
+    private let members: [MemberStatus]
+    private let conditions: [NodeCondition]
+    private let silent: [(node: NodeID, error: LinkError)]
+
+    /// - Parameters:
+    ///   - conditions: The first one of each member counts.
+    ///   - silent: Members that the caller must be able to reach, and that do not answer it.
+    package init(members: [MemberStatus], conditions: [NodeCondition], silent: [(node: NodeID, error: LinkError)] = [])
+    {
+        (self.members, self.silent) = (members, silent)
+        self.conditions = members.compactMap { member in conditions.first { $0.node == member.node } }
+    }
+
+    /// Nil if the node has not reported, or is silent.
+    package func condition(of node: NodeID) -> NodeCondition? {
+        isSilent(node) ? nil : conditions.first { $0.node == node }
+    }
+
+    /// Whether a node is connected to others, but has not reported yet.
+    package func isUnknown(_ node: NodeID) -> Bool {
+        !isSilent(node) && condition(of: node) == nil && conditions.contains { $0.reaches(node) }
+    }
+
+    private func isSilent(_ node: NodeID) -> Bool { silent.contains { $0.node == node } }
+
+    /// Whether any up-to-date node confirms a leader with a majority.
+    package var hasQuorum: Bool { conditions.contains { $0.isUpToDate && !isSilent($0.node) } }
+
+    /// How many voters may fail without an outage, whichever they are.
+    ///
+    /// Any voter may have to lead next, so only voters that all reach each other count. With several broken links, the
+    /// result can be too low.
+    package var failuresTolerated: Int {
+        let voters = members.filter(\.isVoter)
+        var group = voters.compactMap { condition(of: $0.node) }.filter(\.canStandIn)
+        while true {
+            let broken = group.map { one in
+                group.count { $0.node != one.node && !(one.reaches($0.node) && $0.reaches(one.node)) }
+            }
+            guard let most = broken.max(), most > 0, let worst = broken.firstIndex(of: most) else { break }
+            group.remove(at: worst)
+        }
+        return hasQuorum ? max(0, group.count - (voters.count / 2 + 1)) : 0
+    }
+
+    /// The problem of the whole cluster, and then those of each member.
+    package var problems: [Problem] {
+        var problems: [Problem] = []
+        if !hasQuorum {
+            let cause = "no node that answers has a leader"
+            problems.append(Problem(.noQuorum, cause, next: "start or connect a majority of the voters"))
+        }
+        // The errors of a node that is cut off say nothing about the others.
+        let observers = conditions.filter { !isCutOff($0) }
+        for member in members {
+            let own = conditions.first { $0.node == member.node }?.problems ?? []
+            for var problem in [connectionProblem(of: member, observers)].compactMap(\.self) + own {
+                problem.node = member.node
+                problems.append(problem)
+            }
+        }
+        return problems
+    }
+
+    private func isCutOff(_ condition: NodeCondition) -> Bool {
+        !condition.links.isEmpty && condition.links.allSatisfy(\.isOutage)
+            && conditions.contains { $0.node != condition.node && $0.isUpToDate }
+    }
+
+    private func connectionProblem(of member: MemberStatus, _ observers: [NodeCondition]) -> Problem? {
+        let own = condition(of: member.node)
+        if let own, isCutOff(own) {
+            let error = Self.mostSpecific(own.links.compactMap(\.error))
+            return Problem(
+                .nodeCutOff, "it reaches no other node: \(error.text)",
+                next: error.kind == .notListening ? LinkError.noAnswer.nextStep : error.nextStep)
+        }
+        let isRunning = own != nil || isUnknown(member.node)
+        let failing = observers.filter { observer in
+            observer.link(to: member.node).map { isRunning ? $0.isOutage : $0.error != nil } ?? false
+        }
+        guard !failing.isEmpty else {
+            guard !isRunning else { return nil }
+            let error = silent.first { $0.node == member.node }?.error ?? .noAnswer
+            return Problem(
+                .nodeUnreachable, "no status from \(member.clientAddress): \(error.text)", next: error.nextStep)
+        }
+        let error = Self.mostSpecific(failing.compactMap { $0.link(to: member.node)?.error })
+        let names = (failing.count == 1 ? "node " : "nodes ") + failing.map { "\($0.node)" }.joined(separator: ", ")
+        let cause = "\(names) cannot reach \(member.peerAddress): \(error.text)"
+        guard isRunning else { return Problem(.nodeUnreachable, cause, next: error.nextStep) }
+        let isBlocked = error.kind == .silent || error.kind == .notListening
+        return Problem(.linkDown, cause, next: isBlocked ? "check firewalls and --listen-peer" : error.nextStep)
+    }
+
+    private static func mostSpecific(_ errors: [LinkError]) -> LinkError {
+        errors.max { $0.kind.rawValue < $1.kind.rawValue } ?? .noAnswer
+    }
+}

@@ -1,0 +1,76 @@
+package import LeaseholdBase
+
+/// The stable name of a kind of problem. The page `operate/monitoring.md` has a row for each.
+package enum ProblemCode: String, Sendable, CaseIterable {
+    case noQuorum = "no_quorum"
+    case nodeUnreachable = "node_unreachable"
+    case nodeCutOff = "node_cut_off"
+    case linkDown = "link_down"
+    case nodeBehind = "node_behind"
+    case stopWaiting = "stop_waiting"
+    case clockWrong = "clock_wrong"
+    case diskLow = "disk_low"
+    case diskSlow = "disk_slow"
+    case diskHung = "disk_hung"
+    case fileHung = "file_hung"
+    case configurationInvalid = "configuration_invalid"
+    case listsDiffer = "lists_differ"
+    case automationWaiting = "automation_waiting"
+    case certificateInvalid = "certificate_invalid"
+    case certificateExpires = "certificate_expires"
+    case auditFailed = "audit_failed"
+    case backupFailed = "backup_failed"
+    case restoreConflict = "restore_conflict"
+    case quarantine
+    /// A kind that only a later version knows.
+    case other
+
+    /// Whether a voter with this problem cannot stand in for another one, even if it is ready.
+    package var impairsVoter: Bool {
+        switch self {
+        case .stopWaiting, .diskLow, .diskHung: true
+        default: false
+        }
+    }
+}
+
+/// Something that an operator should repair.
+package struct Problem: Hashable, Sendable, CustomStringConvertible {
+    package let code: ProblemCode
+    /// Set by ``Diagnosis``. Nil there if the problem concerns the whole cluster.
+    package var node: NodeID?
+    package let cause: String
+    package let nextStep: String
+
+    private static var maxCauseBytes: Int { 512 }
+
+    package init(_ code: ProblemCode, _ cause: String, next nextStep: String) {
+        (self.code, self.cause, self.nextStep) = (code, cause, nextStep)
+    }
+
+    package var description: String {
+        "\(node.map { "node \($0)" } ?? "cluster"): \(cause); \(nextStep) (\(code.rawValue))"
+    }
+
+    func encode(into bytes: inout [UInt8]) {
+        bytes.append(shortText: code.rawValue)
+        bytes.append(longText: cause, upTo: Self.maxCauseBytes)
+        bytes.append(shortText: nextStep)
+    }
+
+    init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
+        let name = try reader.shortText(upTo: 255)
+        code = ProblemCode.allCases.first { $0.rawValue == name } ?? .other
+        cause = try reader.longText(upTo: Self.maxCauseBytes)
+        nextStep = try reader.shortText(upTo: 255)
+    }
+}
+
+extension MetricsPage {
+    /// Adds the number of problems of each kind.
+    package mutating func addProblems(_ problems: [Problem]) {
+        addGauges(
+            "leasehold_problems", "The problems that this process knows of, by code.", by: "code",
+            ProblemCode.allCases.map { code in (code.rawValue, UInt64(problems.count { $0.code == code })) })
+    }
+}

@@ -11,6 +11,7 @@
 const int32_t leasehold_error_would_block = EAGAIN;
 const int32_t leasehold_error_interrupted = EINTR;
 const int32_t leasehold_error_in_progress = EINPROGRESS;
+const int32_t leasehold_error_address_not_available = EADDRNOTAVAIL;
 const int32_t leasehold_error_address_in_use = EADDRINUSE;
 const int32_t leasehold_error_connection_refused = ECONNREFUSED;
 const int32_t leasehold_error_connection_reset = ECONNRESET;

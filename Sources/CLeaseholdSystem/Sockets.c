@@ -3,6 +3,7 @@
 #include "Private.h"
 
 #include <fcntl.h>
+#include <ifaddrs.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -39,6 +40,22 @@ int32_t leasehold_address_numeric(const char *host, uint16_t port, leasehold_add
     copy_address(address, found->ai_addr, found->ai_addrlen);
     freeaddrinfo(found);
     return 0;
+}
+
+static int has_same_host(const struct sockaddr *one, const struct sockaddr *other) {
+    if (one == NULL || one->sa_family != other->sa_family) return 0;
+    int is_v4 = one->sa_family == AF_INET;
+    size_t offset = is_v4 ? offsetof(struct sockaddr_in, sin_addr) : offsetof(struct sockaddr_in6, sin6_addr);
+    return memcmp((const char *)one + offset, (const char *)other + offset, is_v4 ? 4 : 16) == 0;
+}
+
+int32_t leasehold_address_is_assigned(const leasehold_address *address) {
+    struct ifaddrs *all = NULL;
+    if (getifaddrs(&all) < 0) return -errno;
+    int found = 0;
+    for (struct ifaddrs *one = all; one != NULL; one = one->ifa_next) found |= has_same_host(one->ifa_addr, raw(address));
+    freeifaddrs(all);
+    return found;
 }
 
 int32_t leasehold_address_is_any(const leasehold_address *address) {

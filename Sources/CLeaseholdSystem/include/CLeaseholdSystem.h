@@ -12,6 +12,7 @@
 
 // Error numbers that the Swift code distinguishes.
 extern const int32_t leasehold_error_would_block;
+extern const int32_t leasehold_error_address_not_available;
 extern const int32_t leasehold_error_interrupted;
 extern const int32_t leasehold_error_in_progress;
 extern const int32_t leasehold_error_address_in_use;
@@ -55,6 +56,8 @@ int32_t leasehold_address_numeric(const char *host, uint16_t port, leasehold_add
 int32_t leasehold_address_is_any(const leasehold_address *address);
 // Returns 1 if only this machine can connect to the address: a loopback address or a Unix domain socket. Else 0.
 int32_t leasehold_address_is_local(const leasehold_address *address);
+// Whether a network interface of this machine has the IP address.
+int32_t leasehold_address_is_assigned(const leasehold_address *address);
 int32_t leasehold_address_unix(const char *path, leasehold_address *address);
 // Resolves a name, which may wait for a name server. Returns the number of addresses, or -1 with a reason.
 int32_t leasehold_resolve(

@@ -27,6 +27,8 @@ package struct Errno: RawRepresentable, Hashable, Sendable, CustomStringConverti
     package static var interrupted: Errno { Errno(rawValue: leasehold_error_interrupted) }
     /// Another socket is bound to the address.
     package static var addressInUse: Errno { Errno(rawValue: leasehold_error_address_in_use) }
+    /// This machine does not have the address.
+    package static var addressNotAvailable: Errno { Errno(rawValue: leasehold_error_address_not_available) }
     /// No socket accepts connections at the address.
     package static var connectionRefused: Errno { Errno(rawValue: leasehold_error_connection_refused) }
     /// The reader has closed the pipe or socket.

@@ -38,6 +38,12 @@ extension Endpoint {
         return unsafe leasehold_address_is_any(&address) == 0
     }
 
+    /// Whether this is a numeric address of this machine. With `ip_nonlocal_bind`, a successful bind does not prove that.
+    package var isOwnAddress: Bool {
+        guard var raw = numericAddress?.raw else { return false }
+        return unsafe leasehold_address_is_local(&raw) == 1 || leasehold_address_is_assigned(&raw) == 1
+    }
+
     /// Whether only this machine can connect to the endpoint. Resolves names, which may block.
     package func isLocal() throws(ResolutionError) -> Bool {
         for address in try resolve() {

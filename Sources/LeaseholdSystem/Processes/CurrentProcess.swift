@@ -33,6 +33,12 @@ package enum CurrentProcess {
     /// The arguments as bytes, starting with the name of the program. They need not be valid UTF-8.
     package static var arguments: [[UInt8]] {
         let count = Int(CommandLine.argc)
+        // The Swift runtime looks for them beside the environment, which a preloaded library may have moved.
+        guard count > 0 else {
+            var line: [UInt8] = []
+            _ = try? File("/proc/self/cmdline", .read).read(at: 0, count: 6 << 20, appendingTo: &line)
+            return line.split(separator: 0, omittingEmptySubsequences: false).dropLast().map(Array.init)
+        }
         return (0..<count).compactMap { index in
             guard let word = unsafe CommandLine.unsafeArgv[index] else { return nil }
             var bytes: [UInt8] = []
@@ -64,8 +70,8 @@ package enum CurrentProcess {
         return unsafe String(cString: value)
     }
 
-    /// Sets an environment variable for this process and its children. Only allowed while this process has a single
-    /// thread.
+    /// Sets an environment variable for this process and its children. Only allowed while no other thread reads
+    /// the environment.
     package static func setEnvironment(_ name: String, _ value: String) {
         _ = unsafe leasehold_set_environment(name, value)
     }

@@ -64,6 +64,11 @@ extension CertificateFolder {
         return try validity(of: client.verifiedChain(), by: "HTTP clients")
     }
 
+    /// When the last of the certificates and CAs becomes valid.
+    package var latestStart: WallTime? {
+        [certificates, authorities].flatMap { (try? Certificate.parse($0, path: path)) ?? [] }.map(\.validFrom).max()
+    }
+
     private static func lastCertificate(in text: [UInt8]) -> [UInt8] {
         let begin = "-----BEGIN CERTIFICATE-----".utf8
         return Array(text[(text.indices.last { text[$0...].starts(with: begin) } ?? 0)...])
@@ -115,6 +120,8 @@ extension CertificateFolder {
         return error(
             in: Self.certificatesName,
             "it is valid from \(calendarTime(own.validFrom)) to \(calendarTime(own.validUntil)), and this machine's clock "
-                + "says \(calendarTime(now)) UTC; renew it with leasehold cert renew, and copy the folder here")
+                + "says \(calendarTime(now)) UTC; "
+                + (own.validFrom > now
+                    ? "set the clock" : "renew it with leasehold cert renew, and copy the folder here"))
     }
 }

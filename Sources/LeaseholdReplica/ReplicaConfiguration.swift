@@ -151,7 +151,7 @@ extension ReplicaConfiguration {
     }
 
     /// The part that the journal needs.
-    var journalConfiguration: JournalConfiguration {
+    package var journalConfiguration: JournalConfiguration {
         var journal = JournalConfiguration(budgetBytes: Int(clamping: journalBytesMax))
         if let segmentBytes { journal.segmentBytes = segmentBytes }
         if let snapshotStepBytes { journal.snapshotStepBytes = snapshotStepBytes }

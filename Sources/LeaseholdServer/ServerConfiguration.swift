@@ -1,6 +1,7 @@
 package import LeaseholdBase
 package import LeaseholdReplica
 package import LeaseholdSystem
+package import LeaseholdWire
 
 package struct ServerConfiguration: Sendable {
     package var replica: ReplicaConfiguration
@@ -16,7 +17,7 @@ package struct ServerConfiguration: Sendable {
     package var isUnprotected = false
     /// The file of the audit log. Nil: the node has none.
     package var auditFile: String?
-    /// The file with the list of nodes, which is read once a second. Nil if the list cannot change.
+    /// The configuration file, which is read once a second for its list of nodes.
     package var nodeListFile: (path: String, read: @Sendable () -> NodeListWatch.Reading)?
     /// The limit on client connections, as far as there are file descriptors. Nil: it follows from the memory.
     package var maxClients: Int?
@@ -31,6 +32,8 @@ package struct ServerConfiguration: Sendable {
     /// Returns the callers that other threads have refused since the last call. Called like ``publishMetrics``, and
     /// only if that is set.
     package var takeRefusedCallers: (@Sendable () -> RefusedCallers)?
+    /// Returns why scheduled backups fail, if they do. It must not block.
+    package var backupProblem: (@Sendable () -> Problem?)?
 
     package init(
         replica: ReplicaConfiguration, directory: String, clientEndpoint: Endpoint, peerEndpoint: Endpoint

@@ -12,7 +12,7 @@ struct ClusterStatusTests {
         _ id: UInt64, _ role: NodeRole, term: UInt64 = 7, leader: UInt64? = 2, commit: UInt64 = 40,
         client: String? = nil, staleness: Nanoseconds = .milliseconds(40), members: [UInt64] = [1, 2, 3]
     ) -> NodeStatus {
-        NodeStatus(
+        var status = NodeStatus(
             cluster: ClusterID(high: 1, low: 2), identity: NodeIdentity(node: NodeID(id), incarnation: Incarnation(9)),
             role: role, term: Term(term), leader: leader.map { NodeID($0) }, last: LogIndex(42),
             commit: LogIndex(commit), applied: LogIndex(commit), process: 4_711,
@@ -29,6 +29,19 @@ struct ClusterStatusTests {
                     node: NodeID($0), isVoter: true, peerAddress: "127.0.0.1:750\($0)",
                     clientAddress: "127.0.0.1:740\($0)")
             })
+        status.conditions = [NodeCondition(node: NodeID(id), role: role)]
+        status.conditions[0].isUpToDate = status.isUpToDate
+        return status
+    }
+
+    @Test func longNamesAndProblemsFitInto100Columns() throws {
+        let name = String(repeating: "n", count: 250)
+        var status = Self.status(2, .leader, client: name)
+        status.conditions[0].version = name
+        status.conditions[0].problems = [Problem(.diskLow, "\(name) is full", next: "free some space")]
+        let cluster = try #require(ClusterStatus([status]))
+        #expect(cluster.table(isWide: false).split(at: "\n").allSatisfy { $0.utf8.count <= 100 })
+        #expect(cluster.table(isWide: true).contains("\nnode 2: \(name) is full; free some space (disk_low)\n"))
     }
 
     @Test func allMembersHaveAllKeys() throws {
@@ -57,13 +70,14 @@ struct ClusterStatusTests {
                 "level": null, "level_known": null, "staleness_ms": null, \
                 "heartbeat_ms": null, "election_timeout_ms": null, "protection": null, "certificate_days": null, \
                 "certificate_expires_soon": false, "certificate_rejected": null, "plaintext_connections": null, "disk": null}], \
-                "quarantine_ms": 0}
+                "quarantine_ms": 0, "problems": [{"code": "node_unreachable", "node": 3, \
+                "cause": "no status from 127.0.0.1:7403: no answer", \
+                "next_step": "check the machine, the network and firewalls"}]}
                 """)
-        #expect(cluster.table.contains("unreachable"))
-        let table = cluster.table
+        #expect(cluster.table(isWide: false).contains("unreachable"))
+        let table = cluster.table(isWide: true)
         #expect(table.contains("normal") && table.contains("1/2") && table.contains("50/3000 ms"))
         #expect(table.contains("migration, 9 days, expires soon, new files rejected, 3 plaintext"))
-        #expect(table.contains("node 2 keeps its old certificate: tls.crt is empty"))
         #expect(table.contains("1.2.3 (abc)") && !table.contains("level raise"))
         #expect(cluster.leader == NodeID(2))
         #expect(cluster.nodesFollowingLeader == 2)
@@ -93,7 +107,7 @@ struct ClusterStatusTests {
             return try #require(ClusterStatus(statuses))
         }
         let upgraded = try cluster([3, 2, 3])
-        #expect(upgraded.availableLevel == 2 && upgraded.table.contains("all members support level 2"))
+        #expect(upgraded.availableLevel == 2 && upgraded.table(isWide: false).contains("all members support level 2"))
         #expect(try upgraded.levelToRequest() == 2)
         for supported in [[1, 1, 1], [2, 2, 1], [2, 2]] as [[UInt64]] {
             #expect(try cluster(supported).availableLevel == nil)

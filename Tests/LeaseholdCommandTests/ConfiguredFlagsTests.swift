@@ -79,8 +79,8 @@ struct ConfiguredFlagsTests {
     @Test func variablesOfServersHaveNoOtherMeaning() {
         let others = ["NAME", "TOKEN", "CLAIM", "HOLDER", "RECORD", "TTL_MS", "OPENSSL", "BEARER_TOKEN_FILE"]
         let servers = CommandGroup.all.flatMap(\.commands).filter { $0.flags.contains { $0.name == "config" } }
-        #expect(servers.count == 4)
-        for flag in servers.flatMap(\.flags) {
+        #expect(servers.count == 5)
+        for flag in servers.filter({ $0.name != "status" }).flatMap(\.flags) {
             #expect(!others.contains { "LEASE_" + $0 == flag.variable })
         }
     }

@@ -47,7 +47,7 @@ struct OutputTests {
             (
                 69,
                 """
-                unreachable no_quorum not_ready overloaded disk_low loses_quorum loses_holders not_caught_up \
+                unreachable no_quorum unhealthy not_ready overloaded disk_low loses_quorum loses_holders not_caught_up \
                 change_in_progress \
                 snapshot_gone snapshot_in_progress quota_exceeded quarantined cluster_rolled_back tls_unavailable
                 """

@@ -242,7 +242,7 @@ struct FloodTests {
                     + "misbehaves, run: leasehold rights block client/tenant"
             ])
         var page = MetricsPage()
-        scene.node.replica.writeMetrics(to: &page, now: scene.node.now.wall)
+        scene.node.replica.writeMetrics(to: &page, now: scene.node.now)
         #expect(page.text.contains(#"leasehold_held_back_total{principal="client/tenant"} 14"#))
     }
 

@@ -21,7 +21,7 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: "leasehold level raise"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let status = try ClusterStatus.read(arguments, requiresQuorum: true)
+        let status = try ClusterStatus.read(arguments, requiring: \.hasQuorum)
         let level = try status.levelToRequest()
         // Sent even if the level stays, so that the leader confirms it and checks the caller's right.
         var session = try ClientSession(arguments)

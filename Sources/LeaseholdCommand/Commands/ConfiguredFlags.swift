@@ -1,5 +1,7 @@
 package import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdReplica
+internal import LeaseholdServer
 internal import LeaseholdSystem
 
 /// The flags of a server that come from the environment or from its configuration file.
@@ -30,7 +32,7 @@ package struct ConfiguredFlags: Sendable {
             guard let value = environment(flag.variable), !value.isEmpty else { return nil }
             return Setting(flag: flag, value: value, origin: flag.variable)
         }
-        let flags = flags.filter { $0.name != Flag.config.name }
+        let flags = flags.filter { $0.name != Flag.config.name && $0.name != Flag.check.name }
         var inFile: [Setting] = []
         if let path = given.text(Flag.config.name) ?? setting(of: .config)?.value {
             inFile = try Self.parse(try readFile(path), path: path, flags)
@@ -104,6 +106,10 @@ package struct ConfiguredFlags: Sendable {
 extension ConfiguredFlags {
     /// Reads the environment of this process, and the file.
     init(of command: Subcommand, given: Arguments) throws(CommandError) {
+        guard command.name != Subcommand.status.name else {
+            try self.init(forStatus: given)
+            return
+        }
         // These commands read the settings of a declared node.
         let readsNode = [Subcommand.snapshotRestore.name, Subcommand.initialize.name].contains(command.name)
         try self.init(
@@ -115,15 +121,35 @@ extension ConfiguredFlags {
         settings.removeAll { !accepted.contains($0.flag.name) }
     }
 
-    /// The value that a configuration file has for a flag now.
-    static func value(of flag: Flag, inFile path: String, _ flags: [Flag]) throws(CommandError) -> String? {
-        try parse(try text(at: path), path: path, flags).first { $0.flag.name == flag.name }?.value
+    /// Takes the endpoints and the certificate from the settings of a node. Other lines of its file are skipped: a mistake
+    /// there is one of the problems that the command must report.
+    private init(forStatus given: Arguments) throws(CommandError) {
+        try self.init([.config, .nodes, .tls], given: given, environment: CurrentProcess.environment) {
+            (path) throws(CommandError) in
+            let names = [Flag.nodes.name, Flag.tls.name]
+            return try Self.text(at: path).fileLines.map {
+                names.contains(Self.trimmed($0.prefix(before: "="))) ? $0 : ""
+            }
+            .joined(separator: "\n")
+        }
+        guard let index = settings.firstIndex(where: { $0.flag.name == Flag.nodes.name }) else { return }
+        let nodes = settings.remove(at: index)
+        guard given.text("endpoints") == nil, given.namedEndpoints == nil || given.text(Flag.config.name) != nil else {
+            return
+        }
+        let list = try NodeName.parseList(nodes.value).list.nodes.map(\.clientAddress).joined(separator: ",")
+        settings += Flag.client.filter { $0.name == "endpoints" }.map {
+            Setting(flag: $0, value: list, origin: nodes.origin)
+        }
     }
 
-    private static func text(at path: String) throws(CommandError) -> String {
+    static func text(at path: String) throws(CommandError) -> String {
         var bytes: [UInt8] = []
-        do throws(SystemError) { try File(path, .read).read(at: 0, count: maxFileBytes + 1, appendingTo: &bytes) } catch
-        {
+        do throws(SystemError) {
+            try FileWatchdog.watch(.configuration, at: path) { () throws(SystemError) in
+                _ = try File(path, .read).read(at: 0, count: maxFileBytes + 1, appendingTo: &bytes)
+            }
+        } catch {
             throw CommandError(.usage, "cannot read the configuration file \(path): \(error)")
         }
         guard bytes.count <= maxFileBytes, !bytes.contains(0), let text = String(validating: bytes, as: UTF8.self)
@@ -138,6 +164,12 @@ extension Flag {
     /// A command with this flag also takes its other flags from the environment.
     package static let config = Flag.value(
         "config", "FILE", "read flags from lines such as 'listen-http = 0.0.0.0:7601' (default LEASE_CONFIG)")
+
+    /// For commands that read the file of a node.
+    static let nodeConfig = Flag.value(
+        "config", "FILE", "on a node: take nodes and tls from its file (default LEASE_CONFIG)")
+    /// Only the command line can set it.
+    static let check = Flag.boolean("check", "test the settings and the certificates, and exit")
 
     /// The environment variable of a server's flag: `LEASE_LISTEN_PEER` for `--listen-peer`.
     package var variable: String {

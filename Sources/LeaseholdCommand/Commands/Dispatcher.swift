@@ -1,5 +1,7 @@
 package import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdReplica
+internal import LeaseholdServer
 internal import LeaseholdSystem
 
 /// Runs the command lines of `leasehold`.
@@ -26,6 +28,8 @@ package struct Dispatcher: Sendable {
                 try output.write(text)
                 return 0
             case .run(let command, let given):
+                try Self.startWatchdog(for: command)
+                defer { EventLogWriter.flush() }
                 let configured = try ConfiguredFlags(of: command, given: given)
                 let arguments = try arguments(of: line, adding: configured.words) ?? given
                 do throws(CommandError) {
@@ -37,6 +41,12 @@ package struct Dispatcher: Sendable {
             output.write(error)
             return error.exitStatus
         }
+    }
+
+    /// Before a server reads its first file.
+    private static func startWatchdog(for command: Subcommand) throws(CommandError) {
+        guard command.name == Subcommand.serve.name || command.name == Subcommand.gateway.name else { return }
+        do throws(SystemError) { try FileWatchdog.start() } catch { throw CommandError(error) }
     }
 
     /// The arguments of a command line with further flags. Nil if there are none.
@@ -83,7 +93,9 @@ package struct Dispatcher: Sendable {
             guard !folder.isEmpty else { throw CommandError(.usage, "--tls needs a folder") }
             CurrentProcess.setEnvironment(DialCredentials.variable, folder)
         }
-        do throws(TLSError) { _ = try DialCredentials.ofEnvironment() } catch { throw CommandError(error) }
+        do throws(TLSError) {
+            _ = try FileWatchdog.watch(.certificates, at: DialCredentials.folder, DialCredentials.ofEnvironment)
+        } catch { throw CommandError(error) }
     }
 
     /// Makes `--bearer-token-file` the identity of this process. Other commands, such as `serve`, never use a token.

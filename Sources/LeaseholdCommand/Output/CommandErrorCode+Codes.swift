@@ -24,6 +24,7 @@ extension CommandErrorCode {
     package static let snapshotCorrupt = Self("snapshot_corrupt", exitStatus: 65)
     package static let unreachable = Self("unreachable", exitStatus: 69)
     package static let noQuorum = Self("no_quorum", exitStatus: 69)
+    package static let unhealthy = Self("unhealthy", exitStatus: 69)
     package static let notReady = Self("not_ready", exitStatus: 69)
     package static let overloaded = Self("overloaded", exitStatus: 69)
     package static let diskLow = Self("disk_low", exitStatus: 69)
@@ -69,7 +70,8 @@ extension CommandErrorCode {
         .usage, .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
         .partitionCountMismatch, .recordTooLong, .versionRequired, .nameReserved, .deadlock,
         .notSupported, .memberUnknown, .memberRefused, .bearerTokenUnknown, .levelUnsupported, .journalCorrupt,
-        .snapshotCorrupt, .unreachable, .noQuorum, .notReady, .overloaded, .diskLow, .losesQuorum, .losesHolders,
+        .snapshotCorrupt, .unreachable, .noQuorum, .unhealthy, .notReady, .overloaded, .diskLow, .losesQuorum,
+        .losesHolders,
         .notCaughtUp, .changeInProgress, .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined,
         .clusterRolledBack, .tlsUnavailable, .internal,
         .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .versionMismatch,

@@ -43,20 +43,34 @@ enum BackupProcess {
         let deadline = SystemClocks.monotonic + timeout
         do throws(SystemError) {
             let child = try ChildProcess.spawn(executable: try CurrentProcess.respawnPath(), options)
-            status = try wait(for: child, until: deadline)
+            status = try wait(for: child, writingTo: BackupFile.directory(of: path), until: deadline)
         } catch { throw CommandError(.ioError, "its process cannot be started: \(error)") }
         if case .exited(let code) = status, let result = Result(rawValue: code) { return result }
         let reason = SystemClocks.monotonic >= deadline ? "took more than an hour" : "has ended (\(status))"
         throw CommandError(.ioError, "its process \(reason); check the disk and the free memory")
     }
 
-    private static func wait(for child: ChildProcess, until deadline: MonotonicTime) throws(SystemError) -> ExitStatus {
+    private static func wait(for child: ChildProcess, writingTo directory: String, until deadline: MonotonicTime)
+        throws(SystemError) -> ExitStatus
+    {
         while SystemClocks.monotonic < deadline {
+            let before = activity(of: child)
             if let status = try child.poll() { return status }
-            SystemClocks.sleep(.milliseconds(50))
+            FileWatchdog.watch(.backups, at: directory) {
+                repeat {
+                    SystemClocks.sleep(.milliseconds(50))
+                } while !before.isEmpty && activity(of: child) == before && SystemClocks.monotonic < deadline
+            }
         }
         try child.send(.kill)
-        return try child.wait()
+        return try FileWatchdog.watch(.backups, at: directory) { () throws(SystemError) in try child.wait() }
+    }
+
+    /// The state, processor time and page faults of the process. They stay the same while it hangs. Empty if unknown.
+    private static func activity(of child: ChildProcess) -> [UInt8] {
+        var bytes: [UInt8] = []
+        _ = try? File("/proc/\(child.id)/stat", .read).read(at: 0, count: 1_024, appendingTo: &bytes)
+        return bytes
     }
 
     /// Writes a backup if the arguments say so. Returns the exit status, or nil for any other process.

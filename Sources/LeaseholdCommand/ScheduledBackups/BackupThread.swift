@@ -4,6 +4,7 @@ internal import LeaseholdJournal
 internal import LeaseholdReplica
 internal import LeaseholdServer
 internal import LeaseholdSystem
+internal import LeaseholdWire
 
 /// Runs the scheduled backups of a node, on a thread of its own. The node never waits for it, not even to exit.
 struct BackupThread: Sendable {
@@ -12,6 +13,8 @@ struct BackupThread: Sendable {
         var readyUntil = MonotonicTime.zero
         var lastSuccess: WallTime?
         var failureCount = 0
+        /// Set from a failure until the next success.
+        var problem: Problem?
     }
 
     private static var readinessTimeout: Nanoseconds { .seconds(60) }
@@ -47,6 +50,7 @@ struct BackupThread: Sendable {
             shared.withLock { $0.readyUntil = until }
             next?(until)
         }
+        node.backupProblem = { [shared] in shared.withLock { $0.problem } }
         if let next = node.publishMetrics { node.publishMetrics = { next(addingMetrics(to: $0)) } }
         do throws(SystemError) {
             _ = try SystemThread(name: "lease-backups") {
@@ -78,14 +82,18 @@ struct BackupThread: Sendable {
             guard schedule.isDue(at: SystemClocks.now) else { continue }
             do throws(CommandError) { try attempt() } catch {
                 BackupProcess.logFailure(error)
-                recordFailure()
+                recordFailure(error.message)
             }
         }
     }
 
-    private mutating func recordFailure() {
+    private mutating func recordFailure(_ reason: String? = nil) {
         schedule.retryLater(at: SystemClocks.monotonic)
-        shared.withLock { $0.failureCount += 1 }
+        let cause = "its last backup has failed" + (reason.map { ": \($0)" } ?? "")
+        shared.withLock {
+            $0.failureCount += 1
+            $0.problem = Problem(.backupFailed, cause, next: "see backup_failed in its log")
+        }
     }
 
     /// Saves a backup, and then deletes obsolete ones.
@@ -100,7 +108,7 @@ struct BackupThread: Sendable {
         switch try BackupProcess.run(from: data, to: path) {
         case .saved:
             schedule.recordSuccess(begunAt: now)
-            shared.withLock { $0.lastSuccess = now.wall }
+            shared.withLock { ($0.lastSuccess, $0.problem) = (now.wall, nil) }
             remove(series.obsoleteAfterNext(keeping: keepCount))
             EventLogWriter().write(LogLine(.info, "backup_saved", path))
         case .failed: recordFailure()
@@ -134,8 +142,10 @@ struct BackupThread: Sendable {
         guard let owner else { throw .notDataDirectory(data) }
         let names: [String]
         do throws(SystemError) {
-            try FileSystem.makeDirectory(directory)
-            names = try FileSystem.list(directory)
+            names = try FileWatchdog.watch(.backups, at: directory) { () throws(SystemError) in
+                try FileSystem.makeDirectory(directory)
+                return try FileSystem.list(directory)
+            }
         } catch { throw CommandError(.ioError, "\(directory): \(error); check --backup-dir") }
         let series = BackupSeries(node: owner.node, incarnation: owner.incarnation, among: names)
         if schedule.lastSuccess == nil {
@@ -147,7 +157,11 @@ struct BackupThread: Sendable {
 
     private func remove(_ names: [String]) {
         for name in names {
-            do throws(SystemError) { try FileSystem.remove("\(directory)/\(name)") } catch {
+            do throws(SystemError) {
+                try FileWatchdog.watch(.backups, at: directory) { () throws(SystemError) in
+                    try FileSystem.remove("\(directory)/\(name)")
+                }
+            } catch {
                 let message = "\(directory)/\(name) is obsolete, but cannot be deleted: \(error)"
                 EventLogWriter().write(LogLine(.warning, "backup_not_deleted", message))
             }

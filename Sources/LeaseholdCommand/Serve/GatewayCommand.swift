@@ -46,17 +46,19 @@ extension Subcommand {
         configuration.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
         let addresses = endpoint.isAdvertisable ? [endpoint] : []
         if let loaded = try loadCertificates(node: nil, httpAddresses: addresses, arguments) {
-            let certificates = Monitor(loaded)
+            let certificates = try keepCurrent(loaded)
             configuration.writeMetrics = { page in certificates.withLock { $0 }.writeMetrics(to: &page) }
             configuration.credentials = loaded.http.map { first in
-                { @Sendable in
-                    for line in certificates.withLock({ $0.check(SystemClocks.now) }) { EventLogWriter().write(line) }
-                    return certificates.withLock { $0.http } ?? first
-                }
+                { @Sendable in certificates.withLock { $0.http } ?? first }
             }
         } else {
             _ = try isUnprotected([endpoint], arguments)
         }
+        configuration.writeMetrics = { [others = configuration.writeMetrics] page in
+            others(&page)
+            FileWatchdog.writeMetrics(to: &page)
+        }
+        try StartWait.awaitAddresses(of: [endpoint], arguments)
         var gateway: Gateway
         do throws(GatewayError) { gateway = try Gateway(configuration) } catch { throw CommandError(error) }
         do throws(SystemError) {
@@ -70,5 +72,22 @@ extension Subcommand {
             }
         } catch { throw CommandError(error) }
         return 0
+    }
+
+    /// Starts a thread that loads changed certificates.
+    private static func keepCurrent(_ loaded: CertificateStore) throws(CommandError) -> Monitor<CertificateStore> {
+        let current = Monitor(loaded)
+        do throws(SystemError) {
+            _ = try SystemThread(name: "lease-certs") {
+                var store = loaded
+                while true {
+                    let lines = FileWatchdog.watch(.certificates, at: loaded.paths) { store.check(SystemClocks.now) }
+                    current.withLock { $0 = store }
+                    for line in lines { EventLogWriter().write(line) }
+                    SystemClocks.sleep(.seconds(1))
+                }
+            }
+        } catch { throw CommandError(error) }
+        return current
     }
 }

@@ -63,7 +63,13 @@ struct HTTPThread {
         }
         return GatewayConfiguration.Node(
             isReady: { readyUntil.withLock { SystemClocks.monotonic < $0 } },
-            metrics: { metrics.withLock { SystemClocks.monotonic < $0.expiresAt ? $0.page : nil } })
+            metrics: {
+                let latest = metrics.withLock { $0 }
+                guard SystemClocks.monotonic >= latest.expiresAt else { return latest.page }
+                var page = MetricsPage()
+                FileWatchdog.writeMetrics(to: &page)
+                return page
+            })
     }
 
     private static func run(

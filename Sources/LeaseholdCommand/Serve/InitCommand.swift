@@ -9,7 +9,7 @@ extension Subcommand {
         name: "init",
         flags: [
             .value("endpoints", "A,B,C", "client addresses of the nodes (default: --nodes, or LEASE_ENDPOINTS)"),
-            .value("config", "FILE", "on a node: take nodes and tls from its file (default LEASE_CONFIG)"),
+            .nodeConfig,
             .value("nodes", "A,B,C", "the names of the nodes, as for leasehold serve"),
             .value("timeout", "TIME", "give up after this long (default 30s)"), .tls,
         ],

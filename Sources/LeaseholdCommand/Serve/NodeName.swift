@@ -1,7 +1,6 @@
 package import CommandLineToolkit
 internal import LeaseholdBase
 package import LeaseholdReplica
-internal import LeaseholdServer
 internal import LeaseholdSystem
 
 /// A name in `--nodes`: `HOST` or `HOST:PORT`, with the port for clients. The other ports follow from it.
@@ -68,16 +67,17 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     /// - Parameter hasAddress: Whether an IP address belongs to this machine.
     package static func own(
         among names: [NodeName], hostName: String, hasAddress: (String) -> Bool
-    ) throws(CommandError) -> NodeName {
+    ) throws(CommandError) -> NodeName? {
         let machine = hostName.asciiLowercased
         let exact = names.filter { $0.isNumeric ? hasAddress($0.host) : $0.host == machine || $0.host == "localhost" }
         let short = names.filter { $0.host.hasPrefix(machine + ".") || machine.hasPrefix($0.host + ".") }
         let found = exact.isEmpty ? short : exact
-        guard found.count == 1 else {
-            let problem = found.isEmpty ? "no name in --nodes matches" : "several names in --nodes match"
-            throw CommandError(.usage, "\(problem) this machine, \(hostName); give this node's name with --node-name")
+        guard found.count <= 1 else {
+            throw CommandError(
+                .usage,
+                "several names in --nodes match this machine, \(hostName); give this node's name with --node-name")
         }
-        return found[0]
+        return found.first
     }
 }
 
@@ -93,17 +93,14 @@ extension Flag {
 
 extension Arguments {
     /// Reads `--nodes` and `--node-name`, and sets the flags that have defaults with them.
-    mutating func takeDeclaration() throws(CommandError) -> Declaration {
+    /// - Parameter waiting: Whether to wait until the machine has one of the names.
+    mutating func takeDeclaration(waiting: Bool = false) throws(CommandError) -> Declaration {
         let (names, list) = try NodeName.parseList(try required(Flag.nodes.name))
-        let own =
-            if let name = text(Flag.nodeName.name) { try NodeName(name, flag: Flag.nodeName.name) } else {
-                try NodeName.own(among: names, hostName: CurrentProcess.hostName) { host in
-                    (try? Listener(at: .internet(host: host, port: 0)).endpoint) != nil
-                }
-            }
+        let own = try findOwnName(among: names, waiting: waiting)
         for (flag, value) in own.listenAddresses + [("data", "/var/lib/leasehold")] where text(flag) == nil {
             setText(flag, to: value)
         }
+        if text("listen-http") == "off" { setText("listen-http", to: nil) }
         var declaration = Declaration(own: own.node, list: list)
         if CurrentProcess.environment(Declaration.foundsAtOnceVariable) == "1" { declaration.foundingDelay = .zero }
         declaration.stopWait = try duration("stop-wait") ?? .zero
@@ -111,23 +108,19 @@ extension Arguments {
         return declaration
     }
 
-    /// Reads the list from the configuration file. Nil unless the list comes from there.
-    var nodeListFile: (path: String, read: @Sendable () -> NodeListWatch.Reading)? {
-        func variable(_ flag: Flag) -> String? {
-            CurrentProcess.environment(flag.variable).flatMap { $0.isEmpty ? nil : $0 }
+    private func findOwnName(among names: [NodeName], waiting: Bool) throws(CommandError) -> NodeName {
+        if let name = text(Flag.nodeName.name) { return try NodeName(name, flag: Flag.nodeName.name) }
+        var wait = StartWait(self)
+        while true {
+            let hostName = CurrentProcess.hostName
+            let own = try NodeName.own(among: names, hostName: hostName) {
+                Endpoint.internet(host: $0, port: 0).isOwnAddress
+            }
+            if let own { return own }
+            let message =
+                "no name in --nodes matches this machine, \(hostName); set its host name or address, or give --node-name"
+            guard waiting else { throw CommandError(.usage, message) }
+            try wait.pause(because: CommandError(.usage, message))
         }
-        let words = CurrentProcess.arguments.map { String(decoding: $0, as: UTF8.self).prefix(before: "=") }
-        guard let path = text(Flag.config.name) ?? variable(.config), variable(.nodes) == nil,
-            !words.contains("--nodes")
-        else { return nil }
-        let read: @Sendable () -> NodeListWatch.Reading = {
-            do throws(CommandError) {
-                guard let text = try ConfiguredFlags.value(of: .nodes, inFile: path, Subcommand.serve.flags) else {
-                    return .invalid("\(path) no longer sets nodes")
-                }
-                return .list(try NodeName.parseList(text).list)
-            } catch { return .invalid(error.message) }
-        }
-        return (path, read)
     }
 }

@@ -56,20 +56,37 @@ extension Subcommand {
         }
         // The process has a private key, and sees bearer tokens.
         CurrentProcess.disableCoreFiles()
-        let store: CertificateStore
-        do throws(TLSError) { store = try CertificateStore(configuration) } catch { throw CommandError(error) }
-        for line in store.initialWarnings { EventLogWriter().write(line) }
-        return store
+        var wait = StartWait(arguments)
+        while true {
+            let now = SystemClocks.wall
+            do throws(TLSError) {
+                return try FileWatchdog.watch(.certificates, at: folder) { () throws(TLSError) in
+                    let store = try CertificateStore(configuration)
+                    for line in store.initialWarnings { EventLogWriter().write(line) }
+                    return store
+                }
+            } catch {
+                let folders = [
+                    try? CertificateFolder(folder), httpFolder.flatMap { try? CertificateFolder(forHTTP: $0) },
+                ]
+                guard folders.contains(where: { $0?.latestStart ?? now > now }) else { throw CommandError(error) }
+                try wait.pause(because: CommandError(error))
+            }
+        }
     }
 
     /// Whether other machines can connect without TLS. Throws unless `--insecure` allows it, and logs a warning if it does.
     static func isUnprotected(_ endpoints: [Endpoint], _ arguments: Arguments) throws(CommandError) -> Bool {
         for endpoint in endpoints {
-            let isLocal: Bool
-            do throws(ResolutionError) { isLocal = try endpoint.isLocal() } catch {
-                throw CommandError(.ioError, "cannot listen at \(error)")
+            var (isLocal, wait) = (Bool?.none, StartWait(arguments))
+            while isLocal == nil {
+                do throws(ResolutionError) { isLocal = try endpoint.isLocal() } catch {
+                    let reason = CommandError(.ioError, "cannot listen at \(error)")
+                    guard case .internet = endpoint else { throw reason }
+                    try wait.pause(because: reason)
+                }
             }
-            guard !isLocal else { continue }
+            guard isLocal == false else { continue }
             guard arguments.has("insecure") else {
                 throw CommandError(
                     .tlsRequired,

@@ -1,5 +1,6 @@
 package import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdGateway
 package import LeaseholdReplica
 internal import LeaseholdServer
 internal import LeaseholdSystem
@@ -8,7 +9,7 @@ extension Subcommand {
     static let serve = Subcommand(
         name: "serve",
         flags: [
-            .config, .nodes, .nodeName,
+            .config, .check, .nodes, .nodeName,
             .value(
                 "stop-wait", "TIME", "serve this long after SIGTERM if a majority needs it (default 0)"),
             .value("data", "DIR", "the data directory (default /var/lib/leasehold)"),
@@ -46,6 +47,9 @@ extension Subcommand {
             Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASE_LISTEN_PEER.
             The command line takes precedence over the environment, and the environment over the file.
 
+            At its start, a node waits until the machine has its name and its addresses, and the clock has reached the start
+            of its certificate. With --check, these are errors. The command then changes nothing, so the node may be running.
+
             The first token of a new cluster comes from the wall clock of the node whose name sorts first, so that it is
             above the tokens of earlier clusters. No cluster is founded while that clock is before 2020 or after 2106.
 
@@ -79,14 +83,19 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         SignalPolicy.blockReloadSignal()
         var arguments = arguments
-        let declaration = try arguments.takeDeclaration()
-        if arguments.text("listen-http") == "off" { arguments.setText("listen-http", to: nil) }
+        let declaration = try arguments.takeDeclaration(waiting: true)
         var configuration = try configuration(arguments, declaration)
         let backups = try BackupThread(arguments, for: configuration)
-        var httpThread: HTTPThread?
-        if let http = try httpConfiguration(for: configuration, arguments) {
-            httpThread = try HTTPThread(http, for: &configuration)
+        let http = try httpConfiguration(for: configuration, arguments)
+        try setSecurity(of: &configuration, arguments)
+        try StartWait.awaitAddresses(
+            of: [configuration.clientEndpoint, configuration.peerEndpoint, http?.endpoint], arguments)
+        guard !arguments.has(Flag.check.name) else { return 0 }
+        if let reader = ConfigurationReader(arguments, declaration) {
+            configuration.nodeListFile = (reader.path, { reader.read() })
         }
+        var httpThread: HTTPThread?
+        if let http { httpThread = try HTTPThread(http, for: &configuration) }
         defer { httpThread?.stop() }
         try backups?.start(for: &configuration)
         do throws(ServerError) { try Server.run(configuration) } catch {
@@ -95,7 +104,8 @@ extension Subcommand {
         return 0
     }
 
-    private static func configuration(
+    /// Reads the flags, except those about TLS. Opens no file.
+    static func configuration(
         _ arguments: Arguments, _ declaration: Declaration
     ) throws(CommandError) -> ServerConfiguration {
         guard let client = try arguments.endpoint("listen-client") else {
@@ -118,10 +128,8 @@ extension Subcommand {
             replica: replica, directory: try DevClusterLayout.directory(try arguments.required("data")),
             clientEndpoint: client,
             peerEndpoint: peer)
-        configuration.nodeListFile = arguments.nodeListFile
         configuration.maxClients = try arguments.integer("max-clients", in: clientCounts)
         configuration.auditFile = arguments.text("audit")
-        try setSecurity(of: &configuration, arguments)
         return configuration
     }
 

@@ -9,21 +9,8 @@ extension ClusterProbe {
     package static func statuses(
         from endpoints: [Endpoint], within timeout: Nanoseconds
     ) throws(SystemError) -> [NodeStatus] {
-        try findNodes(from: endpoints, within: timeout).map(\.status)
-    }
-
-    /// Like ``statuses(from:within:)``, with the endpoint of each node.
-    /// - Parameters:
-    ///   - refused: Receives the endpoints of running nodes that report no status.
-    ///   - identityError: Receives the reason if no node accepts this identity, or has room for it.
-    package static func findNodes(
-        from endpoints: [Endpoint], within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in },
-        identityError: (CommandError) -> Void = { _ in }
-    ) throws(SystemError) -> [FoundNode] {
         let probe = try ClusterProbe.ask(.statusOfMembers, at: endpoints, within: timeout)
-        for endpoint in probe.refusals { refused(endpoint) }
-        if probe.nodes.isEmpty, let error = probe.identityError ?? probe.limitError { identityError(error) }
-        return probe.nodes.sorted { $0.status.identity.node < $1.status.identity.node }
+        return probe.nodes.map(\.status).sorted { $0.identity.node < $1.identity.node }
     }
 
     /// Waits until all reachable members have applied an entry, at most three seconds.

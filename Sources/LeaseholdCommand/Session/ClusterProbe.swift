@@ -55,6 +55,8 @@ package struct ClusterProbe: ~Copyable {
     private(set) var refusals: [Endpoint] = []
     /// Nodes that closed the connection: they accept no more clients, or are stopping.
     private(set) var closed: [Endpoint] = []
+    /// The endpoints to which no connection could be opened.
+    private(set) var dialFailures: [(endpoint: Endpoint, failure: DialFailure)] = []
     /// Why a node does not accept this identity, or why it is not trusted. Nil if no node had such a reason.
     private(set) var identityError: CommandError?
     /// Which limit on clients a node has reached. Nil if no node has refused the connection for that.
@@ -138,6 +140,9 @@ package struct ClusterProbe: ~Copyable {
     }
 
     private mutating func handle(_ event: LoopEvent) {
+        if case .dialFailed(let connection, let failure) = event, let index = index(of: connection) {
+            dialFailures.append((targets[index].endpoint, failure))
+        }
         switch event {
         case .connected(let connection):
             guard let index = index(of: connection) else { return }

@@ -4,7 +4,58 @@ internal import LeaseholdWire
 internal import Raft
 
 extension ClusterStatus {
-    package var table: String {
+    private static var maxColumns: Int { 100 }
+
+    package func table(isWide: Bool) -> String {
+        let problems = diagnosis.problems
+        var lines = [summary]
+        if let automation, !problems.contains(where: { $0.code == .automationWaiting }) {
+            lines.append("automation \(automation.state.name): \(automation.message)")
+        }
+        if let availableLevel {
+            lines.append(
+                "all members support level \(availableLevel): when you no longer need a rollback, run leasehold level raise"
+            )
+        }
+        lines += problems.isEmpty ? ["no problems"] : [""] + problems.map(\.description)
+        let text = lines.map(printable).map { (isWide ? $0 : Self.wrapped($0)) + "\n" }.joined()
+        return "cluster \(cluster)\n\n\(isWide ? wideTable : narrowTable)\n\(text)"
+    }
+
+    private var narrowTable: String {
+        var table = Table([
+            .number("id"), .text("address"), .text("role"), .text("ready"), .text("reaches"), .text("version"),
+        ])
+        for node in nodes {
+            let condition = diagnosis.condition(of: node.id)
+            let reached = condition.map { "\($0.links.count { $0.error == nil }) of \($0.links.count)" }
+            table.append([
+                "\(node.id)", Self.shortened(node.clientAddress, to: 47), roleName(of: node),
+                condition.map { $0.isReady ? "yes" : "no" } ?? "", reached ?? "",
+                Self.shortened(condition?.version ?? "", to: 14),
+            ])
+        }
+        return table.text
+    }
+
+    private static func shortened(_ text: String, to count: Int) -> String {
+        text.utf8.count <= count ? text : String(decoding: text.utf8.prefix(count - 3), as: UTF8.self) + "..."
+    }
+
+    /// Continues a long line with an indentation.
+    private static func wrapped(_ line: String) -> String {
+        var lines: [String] = []
+        for word in line.split(at: " ").map({ shortened($0, to: maxColumns - 2) }) {
+            if let last = lines.last, last.utf8.count + 1 + word.utf8.count <= maxColumns {
+                lines[lines.count - 1] += " " + word
+            } else {
+                lines.append(lines.isEmpty ? word : "  " + word)
+            }
+        }
+        return lines.joined(separator: "\n")
+    }
+
+    private var wideTable: String {
         var table = Table([
             .number("id"), .text("role"), .number("term"), .number("leader"), .number("last"), .number("commit"),
             .number("applied"), .number("pid"), .text("client address"), .text("peer address"), .text("clock"),
@@ -13,23 +64,16 @@ extension ClusterStatus {
         for node in nodes {
             let status = node.status
             table.append([
-                "\(node.id)", status?.role.name ?? "unreachable", text(status?.term), text(status?.leader),
+                "\(node.id)", roleName(of: node), text(status?.term), text(status?.leader),
                 text(status?.last), text(status?.commit), text(status?.applied), text(status?.process),
                 node.clientAddress, node.peerAddress, status?.clock.name ?? "", text(status?.version),
                 levels(status), timing(status), protection(status), status?.digest ?? "",
             ])
         }
-        let notice =
-            quarantineRemaining > .zero
-            ? "\nno leases are granted for another \(formatRemaining(quarantineRemaining)): the cluster was "
-                + "restored from a backup; see leasehold quarantine end --help\n" : ""
-        let rejections = nodes.compactMap { node in
-            node.status?.protection.certificateRejection.map { "\nnode \(node.id) keeps its old certificate: \($0)\n" }
-        }
-        return "cluster \(cluster)\n\n" + table.text + summary + notice + levelReminder + rejections.joined()
+        return table.text
     }
 
-    /// The size of the cluster, and what the automation does.
+    /// The size of the cluster, and how many failures it tolerates.
     private var summary: String {
         func counted(_ count: Int, _ noun: String) -> String { "\(count) \(noun)\(count == 1 ? "" : "s")" }
         let learners = nodes.count - voterCount
@@ -37,21 +81,8 @@ extension ClusterStatus {
             automation.map { counted($0.declared.count, "node") + " declared" }, counted(voterCount, "voter"),
             learners > 0 ? counted(learners, "learner") : nil,
         ]
-        let tolerance =
-            !hasQuorum
-            ? "no majority"
-            : failuresTolerated == 0 ? "tolerates no failure" : "tolerates \(counted(failuresTolerated, "failure"))"
-        let text = "\n\(sizes.compactMap(\.self).joined(separator: ", ")); \(tolerance)\n"
-        guard let automation else { return text }
-        let others = nodes.filter { $0.status?.automation.map { $0.declared != automation.declared } ?? false }
-        return text + "automation \(automation.state.name): \(automation.message)\n"
-            + others.map { "node \($0.id) has another list of nodes\n" }.joined()
-    }
-
-    private var levelReminder: String {
-        guard let availableLevel else { return "" }
-        return "\nall members support level \(availableLevel): when you no longer need a rollback, run "
-            + "leasehold level raise\n"
+        let tolerance = failuresTolerated.map { "; tolerates \($0 == 0 ? "no failure" : counted($0, "failure"))" }
+        return sizes.compactMap(\.self).joined(separator: ", ") + (hasQuorum ? tolerance ?? "" : "; no majority")
     }
 
     /// The level in force and, after a slash, the level that the node supports if that is higher.

@@ -1,84 +1,83 @@
 internal import CommandLineToolkit
 internal import LeaseholdBase
 internal import LeaseholdReports
+internal import LeaseholdServer
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
     static let status = Subcommand(
         name: "status",
-        flags: [.boolean("check", "exit with 69 unless a majority follows a leader")] + Flag.client,
-        summary: "Show the role, term, log position and state of every member.",
+        flags: [
+            .boolean("check", "exit with 69 if there is a problem"),
+            .boolean("wide", "show all columns, and do not wrap lines"), .nodeConfig,
+        ] + Flag.client,
+        summary: "Show the members, and the cause of each problem.",
         details: """
-            Asks each node for its own status. A node that does not answer is shown as unreachable. Nodes with the same
-            applied index must have the same digest. A clock is "fast" or "slow" if it demonstrably runs at another rate
-            than those of a majority; such a node does not lead while others can.
+            Asks each node about itself and its peers. One node that answers is enough, for example through a port-forward.
 
-            Level is the command level in force. If a node supports a higher level, that follows after a slash. When all
-            members do, a line reminds you of leasehold level raise. Timing is the node's heartbeat interval and election
-            timeout.
+            With --wide, nodes with the same applied index must have the same digest. A clock is "fast" or "slow" if it
+            demonstrably runs at another rate than those of a majority. Level is the command level in force. If a node
+            supports a higher level, that follows after a slash. Timing is the heartbeat interval and the election timeout.
 
-            With --check the command fails (no_quorum, exit 69) unless the cluster has a leader that a majority follows.
-            To probe a single node, for example in a container, use leasehold health.
+            With --check the command fails with no_quorum if the cluster has no leader, and with unhealthy for any other
+            problem. To probe a single node, for example in a container, use leasehold health.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold status --endpoints 127.0.0.1:7401"
     ) { (arguments) throws(CommandError) -> Int32 in
-        var refused: [Endpoint] = []
-        let status = try ClusterStatus.read(arguments, requiresQuorum: arguments.has("check")) { refused = $0 }
-        try arguments.output.write(status.json) { status.table + emptyNodeNotes(refused, status) }
+        let status = try ClusterStatus.read(
+            arguments, requiring: arguments.has("check") ? { $0.diagnosis.problems.isEmpty } : nil)
+        try arguments.output.write(status.json) { status.table(isWide: arguments.has("wide")) }
         return 0
     }
 }
 
 extension ClusterStatus {
     /// Asks the members of the cluster that the arguments name.
-    /// - Parameter empty: Receives the endpoints of nodes that are running and belong to no cluster.
-    static func read(_ arguments: Arguments, requiresQuorum: Bool, empty: ([Endpoint]) -> Void = { _ in })
-        throws(CommandError) -> ClusterStatus
+    /// - Parameter isAccepted: Unless a status passes this test within a second, its problems are thrown.
+    static func read(_ arguments: Arguments, requiring isAccepted: ((ClusterStatus) -> Bool)?) throws(CommandError)
+        -> ClusterStatus
     {
         let endpoints = try arguments.endpoints()
         let deadline = SystemClocks.monotonic + (try arguments.timeout())
         // An election takes less than a second, and an answer from a distant node a few round trips.
         let (electionEnd, answerEnd) = (SystemClocks.monotonic + .seconds(1), SystemClocks.monotonic + .seconds(3))
         var refused: [Endpoint] = []
-        var identityError: CommandError?
+        var errors = endpoints.map { (address: $0.description, error: LinkError.noAnswer) }
         while true {
-            let remaining = (requiresQuorum ? min(deadline, answerEnd) : deadline) - SystemClocks.monotonic
+            let remaining = (isAccepted == nil ? deadline : min(deadline, answerEnd)) - SystemClocks.monotonic
             guard remaining > .zero else {
-                throw refused.isEmpty ? .noAnswer(endpoints) : .uninitialized(refused, of: endpoints)
+                throw refused.isEmpty ? .noAnswer(errors) : .uninitialized(refused, of: endpoints)
             }
-            let found = try findNodes(at: endpoints, within: remaining, &refused, &identityError)
-            if let identityError { throw identityError }
-            if let status = ClusterStatus(try ClusterProbe.statusesOfSingleCluster(found)) {
-                empty(refused)
-                guard requiresQuorum, !status.hasQuorum else { return status }
-                guard SystemClocks.monotonic < min(deadline, electionEnd) else { throw .noQuorum(status) }
+            let probe = try probe(endpoints, within: remaining)
+            if probe.nodes.isEmpty, let error = probe.identityError ?? probe.limitError { throw error }
+            for endpoint in probe.refusals where !refused.contains(endpoint) { refused.append(endpoint) }
+            for index in endpoints.indices {
+                errors[index].error = probe.error(at: endpoints[index]) ?? errors[index].error
+            }
+            if let status = ClusterStatus(try ClusterProbe.statusesOfSingleCluster(probe.nodes), silent: errors) {
+                guard isAccepted?(status) == false else { return status }
+                guard SystemClocks.monotonic < min(deadline, electionEnd) else { throw .problems(of: status) }
             }
             SystemClocks.sleep(min(.milliseconds(100), max(deadline - SystemClocks.monotonic, .zero)))
         }
     }
-}
 
-/// Whether to restore a backup depends on whether silent members are down, or have lost their data.
-private func emptyNodeNotes(_ refused: [Endpoint], _ status: ClusterStatus) -> String {
-    let answered = status.nodes.filter { $0.status != nil }.compactMap { Endpoint($0.clientAddress) }
-    return refused.filter { !answered.contains($0) }.map {
-        "a node at \($0) is running with an empty data directory; its log says what it waits for\n"
-    }.joined()
-}
-
-private func findNodes(
-    at endpoints: [Endpoint], within timeout: Nanoseconds, _ refused: inout [Endpoint],
-    _ identityError: inout CommandError?
-) throws(CommandError) -> [ClusterProbe.FoundNode] {
-    do throws(SystemError) {
-        return try ClusterProbe.findNodes(from: endpoints, within: timeout) {
-            if !refused.contains($0) { refused.append($0) }
-        } identityError: {
-            identityError = $0
+    private static func probe(_ endpoints: [Endpoint], within timeout: Nanoseconds) throws(CommandError) -> ClusterProbe
+    {
+        do throws(SystemError) { return try ClusterProbe.ask(.statusOfMembers, at: endpoints, within: timeout) } catch {
+            throw CommandError(error)
         }
-    } catch { throw CommandError(error) }
+    }
+}
+
+extension ClusterProbe {
+    /// Why an endpoint gave no status. Nil if that is not known.
+    fileprivate func error(at endpoint: Endpoint) -> LinkError? {
+        if (refusals + closed).contains(endpoint) { return LinkError(.refused, "it refuses the request") }
+        return dialFailures.first { $0.endpoint == endpoint }.map { LinkError($0.failure) }
+    }
 }
 
 extension CommandError {
@@ -94,19 +93,15 @@ extension CommandError {
         )
     }
 
-    /// Nodes answer, but no majority follows a leader.
-    static func noQuorum(_ status: ClusterStatus) -> CommandError {
-        let silent = status.nodes.filter { $0.status == nil }.map { "node \($0.id) at \($0.clientAddress)" }
-        let advice =
-            silent.isEmpty
-            ? "all nodes answer; look for quorum_lost and leader_lost in their logs"
-            : "start or connect \(silent.joined(separator: ", "))"
-        return CommandError(.noQuorum, "no majority of the nodes follows a leader; \(advice)")
+    fileprivate static func problems(of status: ClusterStatus) -> CommandError {
+        let problems = status.diagnosis.problems
+        return CommandError(
+            status.hasQuorum ? .unhealthy : .noQuorum, problems.map(\.description).joined(separator: ". "),
+            details: [("problems", .array(problems.map(\.json)))])
     }
 
-    /// No node answers.
-    static func noAnswer(_ endpoints: [Endpoint]) -> CommandError {
-        let list = endpoints.map(\.description).joined(separator: ", ")
-        return CommandError(.unreachable, "no node answers at \(list)")
+    fileprivate static func noAnswer(_ errors: [(address: String, error: LinkError)]) -> CommandError {
+        let list = errors.map { $0.error == .noAnswer ? $0.address : "\($0.address) (\($0.error.text))" }
+        return CommandError(.unreachable, "no node answers at \(list.joined(separator: ", "))")
     }
 }

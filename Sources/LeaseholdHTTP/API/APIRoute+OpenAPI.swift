@@ -127,7 +127,7 @@ extension APIRoute {
         ("workers", "worker holder member owned_count"), ("partitions", "partition state owner token target"),
         ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
         ("jobs", "name period_ms overdue failing done_for_ms last_success last_failure"),
-        ("last_failure", runKeys + " reason"),
+        ("last_failure", runKeys + " reason"), ("problems", "code node cause next_step"),
         (
             "tenures",
             "token claim holder principal granted_at_ms ended_at_ms duration_ms reason by note successor succeeded"
@@ -144,7 +144,7 @@ extension APIRoute {
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
         "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
-        "level_available", "voters", "failures_tolerated", "declared", "partition", "owned_count",
+        "level_available", "voters", "failures_tolerated", "declared", "partition", "owned_count", "node",
     ]
     private static let booleans = [
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",

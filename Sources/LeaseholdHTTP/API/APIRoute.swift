@@ -195,7 +195,8 @@ package struct APIRoute: Sendable {
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes",
             result:
-                "cluster quorum leader voters failures_tolerated declared automation level_available nodes quarantine_ms"
+                "cluster quorum leader voters failures_tolerated declared automation level_available nodes quarantine_ms "
+                + "problems"
         ),
         APIRoute(
             .get, prefix + "cluster", .cluster, "Read the cluster ID and the log time, for a first request ID",

@@ -99,7 +99,7 @@ extension Replica {
             handleRead(operation ?? .get, body, requester, as: principal, now: now)
         case .checkCaller: handleCallerCheck(body, requester, as: principal, now: now)
         case .status:
-            let units = ReplicaLimits.statusBytes
+            let units = ReplicaLimits.statusBytes + health.statusTextBytes
             guard admit(requester, as: principal, to: .localReads, units: units, isUrgent: true) != nil else { return }
             respondStatus(to: requester, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
@@ -160,13 +160,6 @@ extension Replica {
     }
 
     private mutating func respondStatus(to requester: Requester, now: TimeReading) {
-        let role: NodeRole
-        switch raft.currentRole {
-        case .leader: role = .leader
-        case .candidate, .preCandidate: role = .candidate
-        case .follower, .stopped: role = raft.membership.learners.contains(configuration.id) ? .learner : .follower
-        }
-        let membership = raft.membership
         let digest = machine.digest.rawValue
         var protectionStatus = protection.status
         protectionStatus.certificateRemaining = protection.certificateEnds.map { $0 - now.wall }
@@ -181,11 +174,9 @@ extension Replica {
             quarantine: machine.quarantineRemaining,
             timing: NodeTiming(heartbeat: configuration.heartbeat, electionTimeout: configuration.electionTimeout),
             protection: protectionStatus, isDiskLow: journal.isDiskLow, readiness: readiness(at: now.monotonic),
-            members: membership.members.map {
-                MemberStatus(
-                    node: $0.id, isVoter: membership.isVoter($0.id), peerAddress: $0.peerAddress,
-                    clientAddress: $0.clientAddress)
-            })
+            members: raft.membership.memberStatuses)
+        status.conditions = SelfCheck.conditions(knownTo: self, now: now)
+        health.statusTextBytes = status.conditions.reduce(0) { $0 + $1.textByteCount }
         status.automation = automationStatus
         let header = responseHeader(for: requester, .status)
         output.send(to: requester.connection) { bytes in

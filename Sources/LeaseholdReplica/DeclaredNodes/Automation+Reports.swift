@@ -58,7 +58,10 @@ extension Automation {
         discovery.recordRequest(sequence, on: connection, now: context.now)
     }
 
-    mutating func handleDialFailure(of name: String) { _ = discovery.recordDial(of: name, nil) }
+    mutating func handleDialFailure(of name: String, _ error: LinkError?) {
+        _ = discovery.recordDial(of: name, nil)
+        if let error { discovery.recordError(error, of: name) }
+    }
 
     /// Handles the end of a dialed connection.
     /// - Parameter refusal: The reason, as the rest of a sentence about the other node.
@@ -99,6 +102,7 @@ extension Automation {
         sequence += 1
         var report = ownReport(context)
         (report.sequence, report.isReceiverRolledBack) = (sequence, isRolledBack)
+        if !isFirst, context.isInitialized { report.condition = context.condition }
         if isFirst {
             (report.membership, report.timers) = (nil, [])
         } else if discovery.contact(named: name)?.report.cluster ?? .uninitialized == .uninitialized {

@@ -144,8 +144,10 @@ struct Automation: Sendable {
     {
         guard own.hasLeader else {
             let isLasting = context.leaderless >= AutomationTimes.promotionDelay
-            let message =
-                "this node has no leader, and waits for a majority" + (isLasting ? "; \(Enrollment.restoreAdvice)" : "")
+            let isAlone = discovery.contacts.contains { $0.report.cluster == own.cluster && $0.report.hasLeader }
+            let advice =
+                isAlone ? "other nodes have one, so check the links: leasehold status" : Enrollment.restoreAdvice
+            let message = "this node has no leader, and waits for a majority" + (isLasting ? "; \(advice)" : "")
             return report(.waiting, message, isLogged: isLasting, now: context.now, &output)
         }
         let (members, list) = (context.membership.members, declaration.list)

@@ -29,6 +29,7 @@ struct AutomationContext {
     let isPaused: Bool
     let isLevelChanging: Bool
     let isMembershipChanging: Bool
+    let condition: NodeCondition
 
     var now: MonotonicTime { time.monotonic }
 }

@@ -98,6 +98,13 @@ struct Discovery: Sendable {
         links.contains { $0.connection == connection && $0.isAtName }
     }
 
+    /// Records why the dial of a name has failed.
+    mutating func recordError(_ error: LinkError, of name: String) {
+        guard let index = links.firstIndex(where: { $0.name == name }) else { return }
+        // The errors of a lost machine alternate, and a message is logged only if it lasts.
+        links[index].refusal = error.kind == .silent ? nil : "does not answer (\(error.text))"
+    }
+
     /// Records that a dialed connection has ended.
     mutating func recordLoss(of connection: ConnectionID, refusal: String? = nil) {
         guard let index = links.firstIndex(where: { $0.connection == connection }) else { return }

@@ -45,7 +45,8 @@ extension Replica {
             leaderless: now.monotonic - health.staleness.lastContact, membership: raft.membership,
             membershipIndex: raft.newestMembershipIndex, committedMembership: raft.committedMembership,
             firstEntry: bootstrap.payload ?? [], isPaused: isAutomationPaused, isLevelChanging: isLevelChanging,
-            isMembershipChanging: raft.membershipChangeInProgress != nil || operations.change != nil)
+            isMembershipChanging: raft.membershipChangeInProgress != nil || operations.change != nil,
+            condition: SelfCheck.condition(of: self, now: now))
     }
 
     /// Does the periodic work of a declared node. Each step can change the context of the next one.

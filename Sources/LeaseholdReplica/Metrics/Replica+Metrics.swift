@@ -7,7 +7,7 @@ internal import Raft
 extension Replica {
     /// Adds the metrics of this node to a page.
     /// - Complexity: O(watches + sessions).
-    package func writeMetrics(to page: inout MetricsPage, now: WallTime) {
+    package func writeMetrics(to page: inout MetricsPage, now: TimeReading) {
         page.addGauge("leasehold_leases_held", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
         page.addGauge("leasehold_claims_waiting", "Claims that wait in a queue.", machine.waiterCount)
         page.addGauge("leasehold_records", "Stored records.", machine.recordCount)
@@ -23,26 +23,29 @@ extension Replica {
         page.addGauge(
             "leasehold_raft_commit_index", "The last log entry known as committed.", raft.commitIndex.rawValue)
         page.addGauge("leasehold_raft_applied_index", "The last log entry applied.", appliedIndex.rawValue)
-        writeMembershipMetrics(to: &page)
+        writeMembershipMetrics(to: &page, now: now)
         page.addGauge("leasehold_client_connections", "Open connections at the client port.", sessions.clientCount)
         page.addGauge("leasehold_client_channels", "Identities that gateways carry in their connections.", channelCount)
         page.addGauge("leasehold_watchers", "Watches that this node serves.", watches.count)
         page.addGauge(
             "leasehold_watch_backlog", "Watches that are behind the newest event.", watches.watchers.behindCount)
         if let snapshot = journal.readableSnapshot {
-            let age: Nanoseconds = now - snapshot.header.wallTime
+            let age: Nanoseconds = now.wall - snapshot.header.wallTime
             page.addGauge("leasehold_snapshot_age_seconds", "The age of the newest snapshot.", age.milliseconds / 1_000)
         }
     }
 
-    private func writeMembershipMetrics(to page: inout MetricsPage) {
-        let (voters, reached) = (raft.membership.voters, peers.connected + [configuration.id])
-        let spare = voters.count { reached.contains($0) } - (voters.count / 2 + 1)
-        page.addGauge("leasehold_voters", "Members whose votes count.", voters.count)
+    private func writeMembershipMetrics(to page: inout MetricsPage, now: TimeReading) {
+        let diagnosis = Diagnosis(
+            members: raft.membership.memberStatuses, conditions: SelfCheck.conditions(knownTo: self, now: now))
+        // A diagnosis covers only members.
+        let isMember = raft.membership.member(configuration.id) != nil
+        page.addProblems(isMember ? diagnosis.problems : driverProblems)
+        page.addGauge("leasehold_voters", "Members whose votes count.", raft.membership.voters.count)
         page.addGauge("leasehold_learners", "Members that do not vote.", raft.membership.learners.count)
         page.addGauge(
-            "leasehold_failures_tolerated", "How many of the connected voters may fail without an outage.",
-            max(0, spare))
+            "leasehold_failures_tolerated", "How many voters may fail without an outage.",
+            diagnosis.failuresTolerated)
         guard let status = automationStatus else { return }
         page.addGauge("leasehold_nodes_declared", "The nodes in this node's --nodes list.", status.declared.count)
         page.addGauge(

@@ -9,6 +9,8 @@ struct NodeHealth: Sendable {
     /// Which outages there are, and which were logged.
     var outages: OutageMonitor
     var diskSpace = DiskSpaceState()
+    /// The bytes that problems have added to the last status. The next one is admitted at that size.
+    var statusTextBytes = 0
     /// The command level that was logged last.
     private var loggedLevel: UInt64
     /// A turn is taken every second at least, so this check needs no deadline.

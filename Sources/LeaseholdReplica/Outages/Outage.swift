@@ -16,7 +16,7 @@ package struct Outage: Sendable {
     package static let reportInterval: Nanoseconds = .seconds(60)
 
     private let reportAfter: Nanoseconds
-    private var startedAt: MonotonicTime?
+    private(set) var startedAt: MonotonicTime?
     private var isReported = false
     private var reports = Throttle(interval: reportInterval)
     private var unreportedCount = 0
@@ -24,6 +24,9 @@ package struct Outage: Sendable {
     /// Creates the state of a subject that is up.
     /// - Parameter reportAfter: How long an outage lasts before it is reported.
     package init(reportAfter: Nanoseconds) { self.reportAfter = reportAfter }
+
+    /// Whether the subject has been down long enough for a report.
+    func isLasting(at now: MonotonicTime) -> Bool { startedAt.map { now - $0 >= reportAfter } ?? false }
 
     /// Records the subject's current state.
     /// - Returns: What to log, if anything.

@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdWire
 
 /// The outages that this node looks for: the leader, the quorum, each other node, its own progress, and the quarantine
 /// after a restore.
@@ -13,6 +14,8 @@ struct OutageMonitor: Sendable {
     /// One for each link.
     private(set) var peers: [PeerOutage] = []
     var progress = Outage(reportAfter: stallReportAfter)
+    /// A voter is connected to the leader, and is not ready.
+    var lag = Outage(reportAfter: stallReportAfter)
     var quarantine = Outage(reportAfter: .zero)
     /// Limits the log lines about claim IDs beyond the log, which any client can send.
     var futureClaimLog = Throttle(interval: .seconds(60))
@@ -29,13 +32,30 @@ struct OutageMonitor: Sendable {
     /// Records whether another node is connected.
     /// - Returns: What to log, if anything.
     mutating func updatePeer(_ node: NodeID, isDown: Bool, now: MonotonicTime) -> Outage.Report? {
-        if let index = peers.firstIndex(where: { $0.node == node }) {
-            return peers[index].outage.update(isDown: isDown, now: now)
+        let index = ensurePeer(node)
+        if !isDown { peers[index].lastError = nil }
+        return peers[index].outage.update(isDown: isDown, now: now)
+    }
+
+    func peer(_ node: NodeID) -> PeerOutage? { peers.first { $0.node == node } }
+
+    mutating func recordError(_ error: LinkError, of node: NodeID) {
+        let index = ensurePeer(node)
+        peers[index].lastError = error
+    }
+
+    /// Forgets the error of an earlier dial. The refusal of a handshake may still apply.
+    mutating func recordDial(of node: NodeID) {
+        guard let index = peers.firstIndex(where: { $0.node == node }), peers[index].lastError?.kind != .refused else {
+            return
         }
-        var outage = Outage(reportAfter: Self.reportAfter)
-        let report = outage.update(isDown: isDown, now: now)
-        peers.append(PeerOutage(node: node, outage: outage))
-        return report
+        peers[index].lastError = nil
+    }
+
+    private mutating func ensurePeer(_ node: NodeID) -> Int {
+        if let index = peers.firstIndex(where: { $0.node == node }) { return index }
+        peers.append(PeerOutage(node: node, outage: Outage(reportAfter: Self.reportAfter)))
+        return peers.count - 1
     }
 
     /// Forgets the nodes to which there is no link.
@@ -46,4 +66,6 @@ struct OutageMonitor: Sendable {
 struct PeerOutage: Sendable {
     let node: NodeID
     var outage: Outage
+    /// Why the last attempt to connect has failed.
+    var lastError: LinkError?
 }

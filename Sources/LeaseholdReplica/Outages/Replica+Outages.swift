@@ -16,6 +16,9 @@ extension Replica {
         reportProgress(now: now)
         reportQuarantine(now: now)
         reportDivergence(now: now)
+        let reachesLeader = raft.leader.flatMap(peers.connection) != nil
+        let isBehind = reachesLeader && raft.membership.isVoter(configuration.id) && now >= readyUntil
+        _ = health.outages.lag.update(isDown: isBehind, now: now)
     }
 
     private mutating func reportPeers(now: MonotonicTime) {
@@ -25,9 +28,11 @@ extension Replica {
             switch health.outages.updatePeer(link.id, isDown: link.openConnection == nil, now: now) {
             case .started(let lasted, let unreported):
                 let earlier = unreported == 0 ? "" : ", and \(unreported) times before since the last report"
+                let error = health.outages.peer(link.id)?.lastError ?? .noAnswer
                 log(
                     .warning, "peer_unreachable",
-                    "no connection to node \(link.id) at \(link.addresses.primary) for \(lasted.inSeconds)\(earlier)")
+                    "no connection to node \(link.id) at \(link.addresses.primary) for \(lasted.inSeconds)\(earlier): "
+                        + error.text)
             case .ended(let lasted):
                 log(.info, "peer_reachable", "node \(link.id) is connected again after \(lasted.inSeconds)")
             case nil: break

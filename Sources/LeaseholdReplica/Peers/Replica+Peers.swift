@@ -1,7 +1,7 @@
 package import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdPeerWire
-internal import LeaseholdWire
+package import LeaseholdWire
 internal import Raft
 
 /// Connects ``Peers`` with the driver, consensus and the journal.
@@ -24,16 +24,21 @@ extension Replica {
             let context = automationContext(at: now)
             automation?.value.handleDial(of: name, at: address ?? name, connection, context, &sessions, &output)
         case .member(let node):
+            health.outages.recordDial(of: node)
             peers.beginHandshake(
                 with: node, on: connection, at: address, peerContext, &sessions, now: now.monotonic, &output)
         }
     }
 
     /// Reports that a dial failed: it was refused, timed out, or the host is unreachable.
-    package mutating func dialFailed(_ target: DialTarget, now: TimeReading) {
+    /// - Parameter error: Counts only if `address` is the node's name. Its other addresses may be out of date.
+    package mutating func dialFailed(
+        _ target: DialTarget, at address: String = "", with error: LinkError = .noAnswer, now: TimeReading
+    ) {
         switch target {
-        case .declared(let name): automation?.value.handleDialFailure(of: name)
+        case .declared(let name): automation?.value.handleDialFailure(of: name, address == name ? error : nil)
         case .member(let node):
+            if peers[node]?.addresses.primary == address { health.outages.recordError(error, of: node) }
             guard let index = peers.index(of: node), peers[index].recordDialFailure(now: now.monotonic, random: &random)
             else { return }
             reportLostConnection(to: node, now: now)
@@ -100,6 +105,9 @@ extension Replica {
         _ refusal: ConnectionErrorMessage, from node: NodeID, _ connection: ConnectionID, now: MonotonicTime
     ) {
         guard let link = peers.index(of: node, using: connection) else { return closeConnection(connection) }
+        if refusal.code != .wrongNode {
+            health.outages.recordError(LinkError(.refused, "refused: \(refusal.message)"), of: node)
+        }
         do throws(StopReason) {
             try peers.handleRefusal(
                 refusal, on: connection, of: link, peerContext, &sessions, &random, now: now, &output)

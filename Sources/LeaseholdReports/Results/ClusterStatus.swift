@@ -15,9 +15,12 @@ package struct ClusterStatus: Sendable {
     package let cluster: ClusterID
     /// Sorted by ID.
     package let nodes: [Node]
+    package let diagnosis: Diagnosis
 
     /// Combines reports; nil if there are none. The node with the newest log decides who is a member.
-    package init?(_ statuses: [NodeStatus]) {
+    /// - Parameter silent: Client addresses that the caller must be able to reach, and that gave no status. Other
+    ///   members may only be hidden by a proxy, so the view of their peers counts.
+    package init?(_ statuses: [NodeStatus], silent: [(address: String, error: LinkError)] = []) {
         let newest = statuses.max { ($0.commit, $0.term) < ($1.commit, $1.term) }
         guard let newest else { return nil }
         cluster = newest.cluster
@@ -39,12 +42,25 @@ package struct ClusterStatus: Sendable {
             nodes[index].isVoter = newest.members.contains { $0.node == nodes[index].id && $0.isVoter }
         }
         self.nodes = nodes.sorted { $0.id < $1.id }
+        diagnosis = Diagnosis(
+            members: newest.members,
+            conditions: statuses.compactMap(\.conditions.first) + statuses.flatMap { $0.conditions.dropFirst() },
+            silent: nodes.filter { $0.status == nil }.compactMap { node in
+                silent.first { $0.address == node.clientAddress }.map { (node.id, $0.error) }
+            })
+    }
+
+    /// The role of a node, as it has reported it to the caller or to its peers.
+    package func roleName(of node: Node) -> String {
+        (node.status?.role ?? diagnosis.condition(of: node.id)?.role)?.name
+            ?? (diagnosis.isUnknown(node.id) ? "unknown" : "unreachable")
     }
 
     /// The node that reports itself as the leader; if there are several, the one in the newest term.
     package var leader: NodeID? {
         let leaders = nodes.compactMap(\.status).filter { $0.role == .leader }
         return leaders.max { $0.term < $1.term }?.identity.node
+            ?? nodes.first { diagnosis.condition(of: $0.id)?.role == .leader }?.id
     }
 
     /// How much longer the cluster grants no leases after a restore, according to the node with the newest state; zero
@@ -64,9 +80,9 @@ package struct ClusterStatus: Sendable {
 
     package var voterCount: Int { nodes.count(where: \.isVoter) }
 
-    /// How many more voters may fail before the cluster stops. Only voters that answer and are ready count.
-    package var failuresTolerated: Int {
-        max(0, nodes.count { $0.isVoter && $0.status?.readiness == .ready } - (voterCount / 2 + 1))
+    /// How many more voters may fail before the cluster stops. Nil while the condition of a voter is unknown.
+    package var failuresTolerated: Int? {
+        nodes.contains { $0.isVoter && diagnosis.isUnknown($0.id) } ? nil : diagnosis.failuresTolerated
     }
 
     /// The report of the leader, which makes the changes, or else of another node. Nil without `--nodes`.
@@ -81,7 +97,7 @@ package struct ClusterStatus: Sendable {
     }
 
     /// Whether any up-to-date node confirms a leader with a majority.
-    package var hasQuorum: Bool { nodes.contains { $0.status?.isUpToDate == true } }
+    package var hasQuorum: Bool { diagnosis.hasQuorum }
 
     package var json: JSON {
         .object([
@@ -89,7 +105,7 @@ package struct ClusterStatus: Sendable {
             ("quorum", .bool(hasQuorum)),
             ("leader", .nullable(leader.map { .number($0.rawValue) })),
             ("voters", .number(voterCount)),
-            ("failures_tolerated", .number(failuresTolerated)),
+            ("failures_tolerated", .nullable(failuresTolerated.map { .number($0) })),
             ("declared", .nullable(automation.map { .number($0.declared.count) })),
             (
                 "automation",
@@ -97,16 +113,17 @@ package struct ClusterStatus: Sendable {
                     automation.map { .object([("state", .string($0.state.name)), ("message", .string($0.message))]) })
             ),
             ("level_available", .nullable(availableLevel.map { .number($0) })),
-            ("nodes", .array(nodes.map(Self.json))),
+            ("nodes", .array(nodes.map(json(of:)))),
             ("quarantine_ms", .number(quarantineRemaining.milliseconds)),
+            ("problems", .array(diagnosis.problems.map(\.json))),
         ])
     }
 
-    private static func json(_ node: Node) -> JSON {
+    private func json(of node: Node) -> JSON {
         let status = node.status
         return .object([
             ("id", .number(node.id.rawValue)),
-            ("role", .string(status?.role.name ?? "unreachable")),
+            ("role", .string(roleName(of: node))),
             ("term", .nullable(status.map { .number($0.term.rawValue) })),
             ("leader", .nullable(status?.leader.map { .number($0.rawValue) })),
             ("last", .nullable(status.map { .number($0.last.rawValue) })),
@@ -130,6 +147,15 @@ package struct ClusterStatus: Sendable {
             ("certificate_rejected", .nullable(status?.protection.certificateRejection.map(JSON.string))),
             ("plaintext_connections", .nullable(status.map { .number($0.protection.plaintextConnections) })),
             ("disk", .nullable(status.map { .string($0.isDiskLow ? "low" : "normal") })),
+        ])
+    }
+}
+
+extension Problem {
+    package var json: JSON {
+        .object([
+            ("code", .string(code.rawValue)), ("node", .nullable(node.map { .number($0.rawValue) })),
+            ("cause", .string(cause)), ("next_step", .string(nextStep)),
         ])
     }
 }

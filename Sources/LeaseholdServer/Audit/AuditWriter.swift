@@ -17,7 +17,7 @@ struct AuditWriter {
     private var nextRetry = MonotonicTime.zero
 
     init(_ file: AuditFile, wakeUp: WakeUp) throws(SystemError) {
-        worker = try FileWorker(name: "lease-audit", path: file.path, wakeUp: wakeUp)
+        worker = try FileWorker(name: "lease-audit", for: .audit, path: file.path, wakeUp: wakeUp)
         self.file = file
     }
 

@@ -1,5 +1,6 @@
 internal import LeaseholdBase
 package import LeaseholdJournal
+internal import LeaseholdReplica
 package import LeaseholdSystem
 
 /// Blocking access to a data directory, for recovery. All names are relative to the directory.
@@ -22,11 +23,13 @@ package struct DataDirectory: Disk {
     private mutating func withDirectory<Value>(
         _ body: (Directory) throws(SystemError) -> Value
     ) throws(DiskError) -> Value {
-        do throws(SystemError) {
-            let open = if let directory { directory } else { try Directory(path) }
-            directory = open
-            return try body(open)
-        } catch { throw DiskError(error) }
+        let open = try watched { () throws(SystemError) in if let directory { directory } else { try Directory(path) } }
+        directory = open
+        return try watched { () throws(SystemError) in try body(open) }
+    }
+
+    private func watched<Value>(_ work: () throws(SystemError) -> Value) throws(DiskError) -> Value {
+        do throws(SystemError) { return try FileWatchdog.watch(.data, at: path, work) } catch { throw DiskError(error) }
     }
 
     private mutating func open(_ name: String) throws(DiskError) -> SharedFile {
@@ -48,9 +51,7 @@ package struct DataDirectory: Disk {
         _ file: String, at offset: Int, count: Int, into bytes: inout [UInt8]
     ) throws(DiskError) {
         let open = try withDirectory { (directory) throws(SystemError) in try SharedFile(file, in: directory, .read) }
-        do throws(SystemError) { try open.file.read(at: offset, count: count, appendingTo: &bytes) } catch {
-            throw DiskError(error)
-        }
+        try watched { () throws(SystemError) in _ = try open.file.read(at: offset, count: count, appendingTo: &bytes) }
     }
 
     package mutating func create(_ file: String) throws(DiskError) {
@@ -62,19 +63,19 @@ package struct DataDirectory: Disk {
 
     package mutating func write(_ file: String, at offset: Int, _ bytes: RawSpan) throws(DiskError) {
         let shared = try open(file)
-        do throws(SystemError) { try shared.file.write(bytes, at: offset) } catch { throw DiskError(error) }
+        try watched { () throws(SystemError) in try shared.file.write(bytes, at: offset) }
     }
 
     package mutating func sync(_ file: String) throws(DiskError) {
         let shared = try open(file)
-        do throws(SystemError) { try shared.file.synchronize() } catch { throw DiskError(error) }
+        try watched { () throws(SystemError) in try shared.file.synchronize() }
     }
 
     package mutating func rename(_ file: String, to name: String) throws(DiskError) {
         if let openFile, openFile.name == file {
             self.openFile = nil
             // Another process has replaced the file, so its contents are not those that were synced.
-            guard openFile.file.file.isAt("\(path)/\(file)") else { throw DiskError(.notFound) }
+            guard try watched({ openFile.file.file.isAt("\(path)/\(file)") }) else { throw DiskError(.notFound) }
         }
         try withDirectory { (directory) throws(SystemError) in try directory.rename(file, to: name) }
     }
@@ -116,7 +117,7 @@ package struct DataDirectory: Disk {
     mutating func segmentLockedElsewhere() throws(JournalError) -> String? {
         for name in try JournalDirectory.segmentNames(on: &self) {
             do throws(SystemError) {
-                try tryLock(name)
+                try FileWatchdog.watch(.data, at: path) { () throws(SystemError) in try tryLock(name) }
             } catch {
                 if error.call == .lock, error.code == .wouldBlock { return name }
             }

@@ -1,5 +1,6 @@
 internal import LeaseholdBase
 internal import LeaseholdJournal
+internal import LeaseholdReplica
 internal import LeaseholdSystem
 
 /// A disk effect on its way to a thread and back.
@@ -54,7 +55,9 @@ final class DiskThread {
     private static func run(_ state: Monitor<State>, _ files: JournalFiles, _ wakeUp: WakeUp) {
         while var job = nextJob(state) {
             let start = SystemClocks.monotonic
-            job.result = files.perform(job.effect.operation, bytes: &job.bytes)
+            job.result = FileWatchdog.watch(.data, at: files.directory.path) {
+                files.perform(job.effect.operation, bytes: &job.bytes)
+            }
             job.duration = SystemClocks.monotonic - start
             let isLast = state.withLock {
                 $0.finished.append(job)

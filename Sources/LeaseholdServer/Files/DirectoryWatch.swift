@@ -12,7 +12,16 @@ struct DirectoryWatch: Sendable {
     /// The free space of the volume. Nil if it is unknown.
     private(set) var freeBytes: Int?
 
-    init(_ path: String) { (self.path, freeBytes) = (path, try? FileSystem.freeBytes(at: path)) }
+    init(_ path: String) {
+        self.path = path
+        freeBytes = FileWatchdog.watch(.data, at: path) { try? FileSystem.freeBytes(at: path) }
+    }
+
+    /// Describes a volume without room for another segment. The journal notices that only when it needs one.
+    func shortage(for configuration: ReplicaConfiguration) -> String? {
+        guard let freeBytes, freeBytes < configuration.journalConfiguration.segmentBytes else { return nil }
+        return "the disk of \(path) has only \(freeBytes >> 10) KiB free"
+    }
 
     /// The hints in the file `addresses`, one `NAME ADDRESS` per line. It is a cache, so errors do not matter.
     static func readHints(in directory: String) -> [AddressHint] {

@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdReplica
 internal import LeaseholdSystem
 
 /// A thread for work on the files at one path, so that an event loop never waits for a file system.
@@ -19,11 +20,11 @@ final class FileWorker<Output: Sendable>: Sendable {
     private let state = Monitor(State())
 
     /// - Parameter wakeUp: Signalled after each job.
-    init(name: String, path: String, wakeUp: WakeUp?) throws(SystemError) {
+    init(name: String, for purpose: HangDetector.Purpose, path: String, wakeUp: WakeUp?) throws(SystemError) {
         self.path = path
         _ = try SystemThread(name: name) { [state] in
             while let job = state.wait(until: { $0.isStopping ? .some(nil) : $0.job.take().map(Job?.some) }) {
-                let output = job()
+                let output = FileWatchdog.watch(purpose, at: path, job)
                 state.withLockAndNotify { $0.output = output }
                 wakeUp?.signal()
             }

@@ -18,6 +18,9 @@ package struct NodeListWatch: Sendable {
 
     package init() {}
 
+    /// Why the file cannot be used now.
+    var rejection: String? { if case .invalid(let reason)? = reported { reason } else { nil } }
+
     /// Returns a reading once, when it has become stable.
     package mutating func record(_ reading: Reading) -> Reading? {
         defer { last = reading }

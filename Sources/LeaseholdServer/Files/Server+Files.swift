@@ -3,21 +3,28 @@ internal import LeaseholdJournal
 internal import LeaseholdReplica
 internal import LeaseholdSystem
 
-/// The files that a node looks at once a second: its data directory, and its list of nodes.
+/// The files that a node looks at regularly: its data directory, its configuration and its certificates.
 struct WatchedFiles {
     /// Signalled when a worker has finished.
     let wakeUp: WakeUp
     let directoryWorker: FileWorker<DirectoryWatch>
     let listReader: (worker: FileWorker<NodeListWatch.Reading>, read: @Sendable () -> NodeListWatch.Reading)?
+    let certificateWorker: FileWorker<(store: CertificateStore, lines: [LogLine])>?
+    /// Set by SIGHUP. A check that is in progress may have missed the change.
+    var needsCertificateCheck = false
     var directory: DirectoryWatch
     var list = NodeListWatch()
     var nextCheck = MonotonicTime.zero
 
     init(_ configuration: ServerConfiguration) throws(SystemError) {
         let wakeUp = try WakeUp()
-        directoryWorker = try FileWorker(name: "lease-directory", path: configuration.directory, wakeUp: wakeUp)
+        directoryWorker = try FileWorker(
+            name: "lease-directory", for: .data, path: configuration.directory, wakeUp: wakeUp)
         listReader = try configuration.nodeListFile.map { (file) throws(SystemError) in
-            (try FileWorker(name: "lease-config", path: file.path, wakeUp: wakeUp), file.read)
+            (try FileWorker(name: "lease-config", for: .configuration, path: file.path, wakeUp: wakeUp), file.read)
+        }
+        certificateWorker = try configuration.certificates.map { (store) throws(SystemError) in
+            try FileWorker(name: "lease-certs", for: .certificates, path: store.paths, wakeUp: wakeUp)
         }
         (self.wakeUp, directory) = (wakeUp, DirectoryWatch(configuration.directory))
     }
@@ -26,8 +33,10 @@ struct WatchedFiles {
 extension Server {
     /// Needs no deadline of its own: a node takes several turns a second.
     mutating func startFileChecks(_ now: TimeReading) {
+        if files.needsCertificateCheck || now.monotonic >= nextCertificateCheck { startCertificateCheck() }
         guard now.monotonic >= files.nextCheck else { return }
         files.nextCheck = now.monotonic + .seconds(1)
+        reportProblems(now)
         startDirectoryCheck()
         if let reader = files.listReader { reader.worker.startIfIdle(reader.read) }
     }
@@ -39,7 +48,15 @@ extension Server {
 
     mutating func handleFileResults(_ now: TimeReading) {
         files.wakeUp.clear()
-        if let directory = files.directoryWorker.takeOutput() { files.directory = directory }
+        if let directory = files.directoryWorker.takeOutput() {
+            let old = exchange(&files.directory, with: directory)
+            if let cause = directory.shortage(for: replica.configuration),
+                old.shortage(for: replica.configuration) == nil
+            {
+                log.write(LogLine(.warning, "disk_low", "\(cause); free some space"))
+            }
+        }
+        finishCertificateCheck(now)
         guard let reading = files.listReader?.worker.takeOutput() else { return }
         switch files.list.record(reading) {
         case .list(let list): replica.declare(list, now: now)
@@ -65,7 +82,7 @@ extension Server {
         _ = files.directoryWorker.takeOutput(timeout: .seconds(1))
     }
 
-    /// Blocks the loop, which serves no client yet.
+    /// Blocks the loop, which serves no client yet. ``FileWatchdog`` reports a hang.
     mutating func recordSeenCluster(_ cluster: ClusterID) {
         var disk = DataDirectory(files.directoryWorker.path)
         do throws(JournalError) { try SeenCluster.record(cluster, on: &disk) } catch {
@@ -77,7 +94,11 @@ extension Server {
     func startOver(with next: NextDirectory) throws(ServerError) {
         let path = files.directoryWorker.path
         let lock: File
-        do throws(SystemError) { lock = try DataDirectory.lockReplacement(in: path) } catch {
+        do throws(SystemError) {
+            lock = try FileWatchdog.watch(.data, at: path) { () throws(SystemError) in
+                try DataDirectory.lockReplacement(in: path)
+            }
+        } catch {
             throw .ioError("\(path) cannot be replaced, perhaps because a restore is running: \(error)")
         }
         var disk = DataDirectory(path)
@@ -101,6 +122,7 @@ extension Server {
     /// Runs the program again in this process. That ends all threads and releases all locks and ports. Signals stay
     /// blocked, so none is lost.
     private func restart() throws(ServerError) {
+        EventLogWriter.flush()
         throw .ioError("the program cannot be restarted: \(CurrentProcess.restart()); start it again")
     }
 }

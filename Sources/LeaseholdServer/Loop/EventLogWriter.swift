@@ -4,11 +4,56 @@ internal import LeaseholdSystem
 
 /// Writes log lines to standard error. A node logs nothing in steady state.
 package struct EventLogWriter: Sendable {
+    /// The lines that wait for the thread. The first is being written.
+    private struct Backlog {
+        var lines: [String] = []
+        var droppedCount = 0
+        var hasThread = false
+    }
+
+    private static let backlog = Monitor(Backlog())
+    private static let maxLines = 1_024
+    /// Finding this out takes a system call on the file, which may hang.
+    private static let isJournal = !StandardStream.error.journalPrefix(.info).isEmpty
+
     package init() {}
 
     /// Writes a line such as `2026-11-21T06:50:00.123Z info leader leading term 4`. If the reader of standard error
     /// does not keep up, the line is dropped, because a terminal must not block a node.
+    ///
+    /// A write to a file always blocks, so servers leave it to a thread. The caller waits briefly unless that is behind:
+    /// the last lines before a crash matter most.
     package func write(_ line: LogLine) {
+        let text = Self.text(of: line)
+        guard Self.backlog.withLock({ $0.hasThread }) else { return StandardStream.error.writeNonblocking(text) }
+        let isFirst = Self.backlog.withLockAndNotify {
+            if $0.lines.count < Self.maxLines { $0.lines.append(text) } else { $0.droppedCount += 1 }
+            return $0.lines.count == 1
+        }
+        if isFirst { Self.backlog.wait(atMost: .milliseconds(20)) { $0.lines.isEmpty } }
+    }
+
+    /// Waits until all lines are written, for at most a second.
+    package static func flush() { backlog.wait(atMost: .seconds(1)) { $0.lines.isEmpty } }
+
+    static func startThread() throws(SystemError) {
+        _ = isJournal
+        _ = try SystemThread(name: "lease-log") {
+            while true {
+                let next = backlog.wait { $0.lines.first }
+                FileWatchdog.watch(.log, at: nil) { StandardStream.error.writeNonblocking(next) }
+                backlog.withLockAndNotify {
+                    $0.lines.removeFirst()
+                    guard $0.droppedCount > 0 else { return }
+                    let message = "\(exchange(&$0.droppedCount, with: 0)) lines were lost while standard error hung"
+                    $0.lines.append(text(of: LogLine(.warning, "log_dropped", message)))
+                }
+            }
+        }
+        backlog.withLock { $0.hasThread = true }
+    }
+
+    private static func text(of line: LogLine) -> String {
         let time = Self.timestamp(SystemClocks.wall.rawValue)
         let priority: StandardStream.Priority =
             switch line.level {
@@ -16,9 +61,8 @@ package struct EventLogWriter: Sendable {
             case .warning: .warning
             case .error: .error
             }
-        let prefix = StandardStream.error.journalPrefix(priority)
-        StandardStream.error.writeNonblocking(
-            "\(prefix)\(time) \(line.level.rawValue) \(line.event) \(printable(line.message))\n")
+        let prefix = isJournal ? "<\(priority.rawValue)>" : ""
+        return "\(prefix)\(time) \(line.level.rawValue) \(line.event) \(printable(line.message))\n"
     }
 
     /// Formats a wall-clock time in nanoseconds as RFC 3339, in UTC with milliseconds.

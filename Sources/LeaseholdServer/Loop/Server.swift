@@ -2,6 +2,7 @@ internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdReplica
 internal import LeaseholdSystem
+internal import LeaseholdWire
 
 /// Runs a node: the sockets, files and clocks around a ``Replica``.
 ///
@@ -21,11 +22,13 @@ package struct Server: ~Copyable {
     var certificates: CertificateStore?
     let publishHTTPCredentials: (@Sendable (HTTPCredentials) -> Void)?
     let acceptsPlaintext: Bool
+    /// Never while a check is in progress.
     var nextCertificateCheck = MonotonicTime.zero
     /// Bearer tokens of new clients, which are hashed after all effects were performed.
     var bearerTokens: [(connection: ConnectionID, secret: [UInt8])] = []
     var refusalLog = RefusalLog()
     let takeRefusedCallers: (@Sendable () -> RefusedCallers)?
+    let backupProblem: (@Sendable () -> Problem?)?
     var audit: AuditWriter?
     private let readinessReceiver: (@Sendable (MonotonicTime) -> Void)?
     /// The time that was last passed to ``readinessReceiver``.
@@ -57,6 +60,7 @@ package struct Server: ~Copyable {
     /// Runs a node. Returns after it was asked to stop.
     package static func run(_ configuration: ServerConfiguration) throws(ServerError) {
         var server = try open(configuration)
+        EventLogWriter.flush()
         ServiceNotification.ready.send()
         try server.runLoop()
     }
@@ -77,13 +81,16 @@ package struct Server: ~Copyable {
         readinessReceiver = configuration.publishReadiness
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
+        backupProblem = configuration.backupProblem
         self.files = files
         signalPolicy = SignalPolicy(hasTerminal: SignalPolicy.dependsOnTerminal)
     }
 
     private static func open(_ configuration: ServerConfiguration) throws(ServerError) -> Server {
         let certificates = configuration.certificates
-        let lock = try lock(configuration.directory)
+        let lock = try FileWatchdog.watch(.data, at: configuration.directory) { () throws(ServerError) in
+            try Self.lock(configuration.directory)
+        }
         // Open the ports before reading the journal, so that a conflict is reported at once.
         let clientListener = try listener(at: configuration.clientEndpoint)
         let peerListener = try listener(at: configuration.peerEndpoint)
@@ -101,7 +108,9 @@ package struct Server: ~Copyable {
         let maxAccepted = maxClients + ReplicaLimits.refusedConnections
         var configuration = configuration
         configuration.replica.maxClientConnections = maxClients
-        let audit = try auditFile(configuration.auditFile)
+        let audit = try FileWatchdog.watch(.audit, at: configuration.auditFile) { () throws(ServerError) in
+            try auditFile(configuration.auditFile)
+        }
         let replica = try recover(configuration, lock.directory, audit?.position)
         let hasID = replica.isInitialized || replica.configuration.declaration == nil
         let id = hasID ? "\(replica.configuration.id)" : "without an ID yet,"
@@ -153,9 +162,11 @@ package struct Server: ~Copyable {
         var directory = DataDirectory(locked)
         var replica = configuration.replica
         replica.auditPosition = auditPosition
-        replica.declaration?.hints = DirectoryWatch.readHints(in: locked.path)
-        // Use the size of the volume, not its free space: a disk that is full now may have space again in a minute.
-        if let bytes = try? FileSystem.size(ofVolumeAt: locked.path) { replica.fitDisk(bytes: bytes) }
+        FileWatchdog.watch(.data, at: locked.path) {
+            replica.declaration?.hints = DirectoryWatch.readHints(in: locked.path)
+            // Use the size of the volume, not its free space: a disk that is full now may have space again in a minute.
+            if let bytes = try? FileSystem.size(ofVolumeAt: locked.path) { replica.fitDisk(bytes: bytes) }
+        }
         let inUse: String
         do throws(JournalError) {
             guard let segment = try directory.segmentLockedElsewhere() else {
@@ -221,7 +232,6 @@ package struct Server: ~Copyable {
             // Read the clock after receiving the data, so that no timestamp is older than its event.
             let now = SystemClocks.now
             for event in events { handleLoopEvent(event, now) }
-            if now.monotonic >= nextCertificateCheck { checkCertificates(now) }
             deliverDiskCompletions(now)
             if now.monotonic >= nextMetrics { reportRefusedCallers(now) }
             if let notice = loop.takeHeldBackNotice(now: now.monotonic) { log.write(.connectionsHeldBack(notice)) }
@@ -255,7 +265,7 @@ package struct Server: ~Copyable {
         nextMetrics = metricsReceiver == nil ? .never : now.monotonic + .seconds(1)
         guard let metricsReceiver else { return }
         var page = MetricsPage()
-        replica.writeMetrics(to: &page, now: now.wall)
+        replica.writeMetrics(to: &page, now: now)
         disk.writeMetrics(to: &page)
         if let bytes = files.directory.freeBytes {
             page.addGauge("leasehold_disk_free_bytes", "Free space on the volume of the data directory.", bytes)

@@ -68,7 +68,7 @@ package struct CertificateStore: Sendable {
 
     /// Reads the folders, loads changed files, and warns before certificates expire. Returns the lines for the log.
     ///
-    /// Loading takes some ten milliseconds.
+    /// Blocks, so an event loop must not call it.
     package mutating func check(_ now: TimeReading) -> [LogLine] {
         var watch = own
         let found = Result { () throws(TLSError) in try CertificateFolder(configuration.folder) }
@@ -140,6 +140,9 @@ package struct CertificateStore: Sendable {
     private var watches: [(flag: String, watch: CertificateWatch<CertificateFolder>)] {
         [("tls", own)] + (separate.map { [("http-tls", $0)] } ?? [])
     }
+
+    /// The folders, for messages.
+    package var paths: String { watches.map(\.watch.files.path).joined(separator: " or ") }
 
     /// When the next check is due. Files that could not be used are checked again soon, and only then reported.
     var checkInterval: Nanoseconds { watches.contains(where: \.watch.needsSecondCheck) ? .seconds(1) : .seconds(10) }

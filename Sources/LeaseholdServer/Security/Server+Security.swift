@@ -119,10 +119,11 @@ extension Server {
                 return dialing.append((again, dial.node, dial.address))
             }
             // A member closes its connections when it starts over. Lasting faults also fail the dials by name.
-            if case .member = dial.node { return replica.dialFailed(dial.node, now: now) }
-            logRefusal("no connection to \(dial.node) at \(dial.address): \(reason)", now)
+            if case .declared = dial.node {
+                logRefusal("no connection to \(dial.node) at \(dial.address): \(reason)", now)
+            }
         }
-        replica.dialFailed(dial.node, now: now)
+        replica.dialFailed(dial.node, at: dial.address, with: LinkError(failure), now: now)
     }
 
     // MARK: Certificates
@@ -140,9 +141,23 @@ extension Server {
         replica.protection = (status, certificates?.validUntil)
     }
 
-    /// Loads changed certificates, and warns before they expire.
-    mutating func checkCertificates(_ now: TimeReading) {
-        for line in certificates?.check(now) ?? [] { log.write(line) }
+    /// Lets a thread load changed certificates, unless it is still doing that.
+    mutating func startCertificateCheck() {
+        guard exchange(&nextCertificateCheck, with: .never) != .never, let certificates else { return }
+        files.needsCertificateCheck = false
+        files.certificateWorker?.startIfIdle {
+            var store = certificates
+            let lines = store.check(SystemClocks.now)
+            return (store, lines)
+        }
+    }
+
+    /// Uses the certificates that the thread has loaded.
+    mutating func finishCertificateCheck(_ now: TimeReading) {
+        guard let checked = files.certificateWorker?.takeOutput() else { return }
+        certificates = checked.store
+        for line in checked.lines { log.write(line) }
+        reportProblems(now)
         guard let certificates, let contexts = certificates.node else { return nextCertificateCheck = .never }
         nextCertificateCheck = now.monotonic + certificates.checkInterval
         loop.replaceContext(contexts.clients, ofListener: Tag.clients)

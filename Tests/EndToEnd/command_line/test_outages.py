@@ -77,7 +77,7 @@ def test_outage_and_recovery_show_in_the_log_and_in_status_check(cluster, line):
     survivor = kill_followers(cluster)
     for event in ("peer_unreachable", "quorum_lost", "leader_lost"):
         wait_for(lambda: event in survivor.said(), 30, f"{event} in the log of the remaining node")
-    line.failure(69, "no_quorum", "status", "--check")
+    line.failure(69, "no_quorum", "status", "--check", keys=["problems"])
     for node in cluster.nodes.values():
         if node is not survivor:
             node.start()
@@ -93,7 +93,7 @@ def test_probes_report_a_stopped_node_within_a_second(cluster, line):
     leader = cluster.leader()
     node = next(node for node in cluster.running if node is not leader)
     node.process.send_signal(signal.SIGSTOP)
-    status = timed(1.0, "status with a stopped node", lambda: line.value(None, "status", "--check"))
+    status = timed(1.0, "status with a stopped node", lambda: line.value(None, "status"))
     roles = {entry["id"]: entry["role"] for entry in status["nodes"]}
     assert roles[node.id] == "unreachable", "role of a stopped node"
     status = timed(1.0, "the probe of a stopped node", lambda: line.run("health", node.client_address)[0])

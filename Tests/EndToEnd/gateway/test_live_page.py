@@ -255,6 +255,17 @@ def test_page_shows_a_lost_leader_a_lost_majority_and_their_return(cluster, node
     assert page.locator("#events li").count() <= 180, "events on the page"
 
 
+def test_page_lists_problems_until_they_end(node, page):
+    with open(node.config, "a", encoding="utf-8") as file:
+        file.write("<b>typo</b> = 1\n")
+    shows(page, "#problems", f"Node {node.id}: its configuration is rejected")
+    shows(page, "#problems", "<b>typo</b>")
+    shows(page, "#health", "1 problem")
+    node.declare(1, 2, 3)
+    shows(page, "#health", "Healthy")
+    assert page.locator("#problems").is_hidden()
+
+
 def test_page_links_to_other_nodes_while_its_own_is_down_and_then_continues(cluster, node, page):
     node.kill()
     shows(page, "#health", "Disconnected")

@@ -29,6 +29,7 @@ STATUS = [
     "level_available",
     "nodes",
     "quarantine_ms",
+    "problems",
 ]
 NODE = [
     "id",

@@ -9,6 +9,11 @@ from harness import processes
 from harness.paths import PROGRAMS
 
 
+def with_faketime(*variables):
+    """The command that runs a program with libfaketime, which can also set a clock back or change its rate."""
+    return ["env", "LD_PRELOAD=/usr/$LIB/faketime/libfaketimeMT.so.1", *variables]
+
+
 class ShiftedClocks:
     """`prefix` is the command that runs a program with these clocks. Its monotonic clock and its timers are unchanged."""
 

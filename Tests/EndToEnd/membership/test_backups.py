@@ -125,6 +125,7 @@ def test_quarantined_cluster_grants_no_lease(quarantined):
     refused = quarantined.failure(69, "quarantined", "acquire", "jobs/b", "--ttl", "5s", keys=["remaining_ms"])
     assert 100_000 < refused["remaining_ms"] <= 120_000, f"unexpected remaining quarantine: {refused}"
     assert 100_000 < quarantined.value(None, "status")["quarantine_ms"] <= 120_000, "status shows no quarantine"
+    wait_for(lambda: "(quarantine)" in quarantined.table("status"), 30, "the quarantine among the problems")
 
 
 def test_forced_end_of_the_quarantine_frees_only_leases_that_were_not_held(quarantined):

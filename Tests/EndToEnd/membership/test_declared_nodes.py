@@ -8,6 +8,7 @@ import pytest
 
 from harness import processes
 from harness.declared import DeclaredCluster
+from harness.problems import await_problem
 from harness.timing import boot_time, wait_for
 
 
@@ -153,8 +154,7 @@ def save_and_lose_two_disks(declared):
         node.start()
     declared.nodes[2].await_log("operate/backup-and-restore.md")
     declared.nodes[3].await_log(" automation_waiting ")
-    empty = f"{declared.nodes[2].client_address} is running with an empty data directory"
-    wait_for(lambda: empty in declared.line.table("status"), 30, "the empty node in the status")
+    await_problem(declared.nodes[2], "node_unreachable", "running with an empty data directory", line=declared.line)
     assert declared.line.run("acquire", "db/b", "--timeout", "2s")[0] == 69, "exit status without a majority"
     return backup, token, old
 
@@ -200,6 +200,7 @@ def test_restore_by_mistake_does_not_end_a_working_cluster(declared):
     restore(declared, node, backup, "--force")
     node.start()
     node.await_log(" restore_conflict ")
+    wait_for(lambda: "(restore_conflict)" in declared.line.table("status"), 30, "the conflict in the status")
     assert holder.poll() is None, "the lease was lost"
     # Not even a later outage makes a node follow that restore.
     declared.nodes[2].kill()

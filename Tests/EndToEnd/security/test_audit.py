@@ -12,6 +12,7 @@ import pytest
 from harness import processes
 from harness.access import WRONG, refusal, write_rules
 from harness.client import tls_context
+from harness.problems import await_problem
 from harness.secure_cluster import SecureCluster
 from harness.slow_disks import hanging_file
 from harness.timing import boot_time, wait_for
@@ -97,6 +98,7 @@ def test_node_grants_leases_and_keeps_their_lines_while_it_cannot_write_a_new_au
     report = wait_for(lambda: log_lines(node, "audit_failed"), 20, "the error in the log")[0]
     assert path in report, f"the error does not name the file: {report}"
     cluster.admin.value(None, "acquire", "jobs/unwritable", "--ttl", "1h")
+    await_problem(node, "audit_failed", path)
     os.rmdir(path)
     node.process.send_signal(signal.SIGHUP)
     wait_for(lambda: log_lines(node, "audit_resumed"), 20, "a new audit log after SIGHUP")

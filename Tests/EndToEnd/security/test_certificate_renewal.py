@@ -122,7 +122,7 @@ def test_nodes_warn_30_7_and_1_days_before_their_certificates_expire(stage):
     cluster.ready()
     days = [node["certificate_days"] for node in cluster.admin.value(None, "status")["nodes"]]
     assert days == [limit - 1 for limit in WARNING_DAYS], "full days that the certificates have left"
-    assert ", 29 days" in cluster.admin.table("status"), "the table of status does not show the days"
+    assert ", 29 days" in cluster.admin.table("status", "--wide"), "the table of status does not show the days"
     assert [len(log_lines(node, "certificate_expires")) for node in cluster.running] == [1, 2, 2], "number of warnings"
 
 

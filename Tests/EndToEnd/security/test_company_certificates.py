@@ -195,7 +195,7 @@ def test_renewal_that_others_would_refuse_is_rejected_until_a_good_one_follows(c
     rejection = line.value(None, "status")["nodes"][0]["certificate_rejected"]
     assert words in (rejection or ""), f"the status does not say {words!r}: {rejection}"
     wait_for(is_rejected_in_metrics, 20, "the metric", 0.1)
-    assert "new files rejected" in line.table("status"), "the table of status does not show the rejection"
+    assert "(certificate_invalid)" in line.table("status"), "the table of status does not show the rejection"
     assert shows(node.client_address, good) and shows(node.http_address, good), "a rejected certificate is in use"
     Caller(node.http_address, tls=admin).post("acquire", name=kind, ttl="1h")
     assert len(log_lines(node, "certificate_invalid")) == known + 1, "number of reports"

@@ -10,6 +10,7 @@ from harness import processes
 from harness.client import Refused
 from harness.cluster import Cluster
 from harness.command_line import parsed
+from harness.problems import await_problem
 from harness.timing import boot_time, milliseconds, say, wait_for
 
 #: The longest possible value, so that few leases fill a segment of the log.
@@ -88,10 +89,19 @@ def test_two_full_disks_stop_new_leases_but_not_renewals_until_there_is_space(cl
     refused = wait_for(lambda: refusal(client), 30, "the refusal of a lease")
     assert refused == "disk_low", "error code of the refusal"
     assert client.renew([(kept[0], "kept")])[0]["state"] == "holding", "renewal while disks are full"
+    assert await_problem(leader, "disk_low")["failures_tolerated"] == 0
     os.remove(path)
     began = boot_time()
     wait_for(lambda: not refusal(client), 30, "the grant of a lease")
     say(f"leases are granted {milliseconds(boot_time() - began)} after there is space again")
+
+
+def test_full_disk_is_reported_before_the_journal_needs_more_space(cluster):
+    node = cluster.nodes[1]
+    fill(node)
+    await_problem(node, "disk_low", "0 KiB free")
+    node.await_log(" disk_low ")
+    cluster.destroy()
 
 
 def test_log_that_does_not_fit_is_refused_with_a_size_that_fits(stage):

@@ -1,0 +1,151 @@
+internal import LeaseStateMachine
+internal import LeaseholdBase
+internal import LeaseholdJournal
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// Finds what a node reports about itself.
+enum SelfCheck {
+    /// The node's own condition, followed by those that other members have reported to it.
+    static func conditions(knownTo replica: Replica, now: TimeReading) -> [NodeCondition] {
+        var conditions = [condition(of: replica, now: now)]
+        for contact in replica.automation?.value.discovery.contacts ?? [] {
+            let (report, node) = (contact.report, contact.report.identity.node)
+            guard let condition = report.condition, condition.node == node, report.cluster == replica.cluster,
+                let member = replica.raft.membership.member(node), member.incarnation == report.identity.incarnation,
+                member.peerAddress == report.peerAddress
+            else { continue }
+            // The last report of a process outlives it.
+            let downSince = replica.health.outages.peer(node)?.outage.startedAt ?? .never
+            if replica.peers.connection(to: node) != nil || contact.receivedAt > downSince {
+                conditions.append(condition)
+            }
+        }
+        return conditions
+    }
+
+    static func condition(of replica: Replica, now: TimeReading) -> NodeCondition {
+        var condition = NodeCondition(node: replica.configuration.id, role: replica.role)
+        guard replica.isInitialized else { return condition }
+        condition.version = replica.configuration.version.number
+        condition.isUpToDate = replica.raft.leader != nil && replica.staleness(at: now) <= NodeStatus.maxStaleness
+        condition.isReady = now.monotonic < replica.readyUntil
+        condition.problems = problems(of: replica, now: now.monotonic)
+        // A joint membership needs two majorities, so a count of voters promises nothing.
+        let isJoint = replica.raft.membership.isJoint
+        condition.canStandIn = condition.isReady && !isJoint && !condition.problems.contains(where: \.code.impairsVoter)
+        for member in replica.raft.membership.members where member.id != condition.node {
+            var link = NodeCondition.Link(to: member.id)
+            if replica.peers.connection(to: member.id) == nil {
+                let peer = replica.health.outages.peer(member.id)
+                link.error =
+                    replica.automation?.value.otherDirectory(at: member, of: replica.cluster) ?? peer?.lastError
+                    ?? .noAnswer
+                link.isOutage = peer?.outage.isLasting(at: now.monotonic) ?? false
+            }
+            condition.links.append(link)
+        }
+        return condition
+    }
+
+    /// For another kind of problem, add a ``ProblemCode`` and a line here. Only the leader reports what all nodes share.
+    private static func problems(of replica: Replica, now: MonotonicTime) -> [Problem] {
+        var problems = replica.driverProblems
+        func has(_ code: ProblemCode) -> Bool { problems.contains { $0.code == code } }
+        func add(_ code: ProblemCode, _ cause: String, next: String) {
+            if !has(code) { problems.append(Problem(code, cause, next: next)) }
+        }
+        if replica.journal.isOutOfSpace {
+            add(.diskLow, "its disk is full", next: "free some space")
+        } else if replica.journal.isDiskLow {
+            add(
+                .diskLow, "its journal has almost reached its limit on disk",
+                next: "look for snapshot_failed in its log")
+        }
+        if now >= replica.diskKeepsUpUntil {
+            if !has(.diskHung) { add(.diskSlow, "its disk is far behind the others", next: SyncHistory.advice) }
+        } else if replica.health.outages.lag.isLasting(at: now) {
+            add(
+                .nodeBehind, "it does not keep up with the leader", next: "check its load, and apply_stalled in its log"
+            )
+        }
+        if replica.clockStatus.isOutlier {
+            add(.clockWrong, "its clock runs \(replica.clockStatus.name)", next: "repair its clock source")
+        }
+        if replica.isLeader, replica.machine.quarantineRemaining > .zero {
+            let remaining = formatRemaining(replica.machine.quarantineRemaining)
+            add(
+                .quarantine, "no leases are granted for another \(remaining): the cluster was restored from a backup",
+                next: "wait, or see leasehold quarantine end --help")
+        }
+        let leader = replica.raft.leader.flatMap(replica.raft.membership.member)
+        return problems + (replica.automation?.value.problems(in: replica.cluster, leader: leader) ?? [])
+    }
+}
+
+extension Replica {
+    var role: NodeRole {
+        switch raft.currentRole {
+        case .leader: .leader
+        case .candidate, .preCandidate: .candidate
+        case .follower, .stopped: raft.membership.learners.contains(configuration.id) ? .learner : .follower
+        }
+    }
+}
+
+extension Membership {
+    var memberStatuses: [MemberStatus] {
+        members.map {
+            MemberStatus(
+                node: $0.id, isVoter: isVoter($0.id), peerAddress: $0.peerAddress, clientAddress: $0.clientAddress)
+        }
+    }
+}
+
+extension Automation {
+    fileprivate func problems(in cluster: ClusterID, leader: Member?) -> [Problem] {
+        var problems: [Problem] = []
+        if stopWait != nil {
+            let cause = "it was asked to stop, and serves while the majority needs it"
+            problems.append(Problem(.stopWaiting, cause, next: "start the missing voters"))
+        }
+        guard let leader else { return problems }
+        guard leader.peerAddress == declaration.own.peerAddress else {
+            if let list = discovery.contact(named: leader.peerAddress)?.report.declared, list != declaration.list.names
+            {
+                problems.append(
+                    Problem(
+                        .listsDiffer, "it has another list of nodes than the leader", next: "give all nodes the same"))
+            }
+            return problems
+        }
+        if let other = discovery.contacts.first(where: { $0.report.cluster != cluster && $0.report.hasLeader })?.report
+        {
+            let cause = "\(other.peerAddress) belongs to cluster \(other.cluster), and both may grant leases"
+            problems.append(
+                Problem(.restoreConflict, cause, next: "stop one cluster (manual: operate/backup-and-restore.md)"))
+        }
+        if state == .waiting {
+            problems.append(
+                Problem(
+                    .automationWaiting, "the automation waits: \(message)",
+                    next: "see the manual: operate/declared-nodes.md"))
+        }
+        return problems
+    }
+
+    /// What answers at the name of a member, unless that is the member.
+    fileprivate func otherDirectory(at member: Member, of cluster: ClusterID) -> LinkError? {
+        guard let report = discovery.contact(named: member.peerAddress)?.report,
+            report.identity.incarnation != member.incarnation
+        else { return nil }
+        let directory =
+            switch report.cluster {
+            case .uninitialized: "an empty data directory"
+            case cluster: "the data directory of node \(report.identity.node)"
+            default: "a data directory of another cluster"
+            }
+        return LinkError(.otherDirectory, "it is running with \(directory)")
+    }
+}

@@ -1,0 +1,112 @@
+"""No file system stops a server without a trace. The server reports a hang while it lasts, and stays alive."""
+
+import contextlib
+import os
+import signal
+
+import pytest
+
+from harness import processes
+from harness.cluster import Cluster
+from harness.gateway import Caller, reachable, start_gateway
+from harness.network import configure
+from harness.problems import await_health, await_metric, await_problem
+from harness.secure_cluster import SecureCluster
+from harness.slow_disks import SlowDisks, hanging_file
+from harness.timing import wait_for
+
+
+def check_alive(node):
+    assert Caller(node.http_address, tls=node.cluster.identity).ask("GET", "/livez")[0] == 200
+
+
+def test_node_serves_and_reports_while_certificates_configuration_and_audit_log_hang(stage):
+    audit = f"{stage.directory}/audit"
+    cluster = SecureCluster(stage, nodes=1, http=True, audit=audit)
+    node = cluster.start()
+    os.rename(audit, f"{audit}.1")
+    with hanging_file(f"{cluster.certs}/node-{node.host}/tls.crt"), hanging_file(node.config), hanging_file(audit):
+        node.process.send_signal(signal.SIGHUP)
+        for purpose in ("the certificates", "the configuration", "the audit log"):
+            node.await_log(f" disk_hung the disk of {purpose}")
+            await_problem(node, "file_hung", purpose)
+        await_metric(node, "file_hung")
+        check_alive(node)
+        cluster.admin.value(None, "acquire", "meanwhile")
+    await_health(cluster)
+
+
+@pytest.mark.nightly
+def test_hung_data_disk_lowers_the_tolerance(stage, cluster, line):
+    node, disks = cluster.nodes[3], SlowDisks(stage.directory)
+    node.kill()
+    node.start(before=disks.prefix(3))
+    await_health(cluster)
+    with disks.delayed([3], 3600):
+        line.value(None, "acquire", "written")
+        assert await_problem(node, "disk_hung", node.data, alone=True)["failures_tolerated"] == 0
+        node.await_log(" disk_hung ")
+        await_metric(node, "disk_hung")
+        check_alive(node)
+        line.table("health", node.client_address)
+    node.await_log(" disk_resumed ")
+
+
+@pytest.mark.nightly
+def test_hang_at_the_start_is_reported(stage):
+    node, disks = Cluster(stage, "starting", nodes=1, http=True).nodes[1], SlowDisks(stage.directory)
+    before = disks.prefix(1)
+    with disks.delayed([1], 3600):
+        with hanging_file(node.config):
+            node.start(before=before)
+            node.await_log(" disk_hung the disk of the configuration")
+        node.await_log(" disk_hung the disk of the data directory")
+        await_metric(node, "disk_hung")
+        check_alive(node)
+    node.await_log(" serving ")
+
+
+@pytest.mark.nightly
+def test_hung_backup_process_is_reported(stage):
+    cluster = Cluster(stage, "saving", nodes=1, backup_dir=f"{stage.directory}/backups", backup_every="1s")
+    disks = SlowDisks(stage.directory)
+    node = cluster.start(before=disks.prefix(1))
+    cluster.client().acquire("saved", 600)
+    node.await_log(" backup_saved ")
+    with disks.delayed([1], 3600):
+        await_problem(node, "file_hung", "the backups")
+
+
+@pytest.mark.nightly
+def test_gateway_serves_while_its_certificates_hang(stage, capfd):
+    cluster = SecureCluster(stage, nodes=1)
+    cluster.start()
+    folder = f"{cluster.certs}/node-127.0.0.2"
+    address, _ = start_gateway(stage, cluster, "--tls", folder, tls=cluster.identity)
+    with hanging_file(f"{folder}/tls.crt"):
+        wait_for(lambda: " disk_hung " in capfd.readouterr().err, 30, "the line in the log", interval=0.5)
+        assert reachable(address, tls=cluster.identity)
+
+
+@pytest.mark.nightly
+def test_node_serves_and_keeps_its_lines_while_standard_error_hangs(stage):
+    image, volume = f"{stage.directory}/image", f"{stage.directory}/volume"
+    os.mkdir(volume)
+    configure("mkfs.ext4", "-q", image, "8m")
+    if processes.run(["mount", "-o", "loop", image, volume], 20)[0] != 0:
+        pytest.skip("needs the right to mount a loop device")
+    with contextlib.ExitStack() as cleanup:
+        cleanup.callback(configure, "umount", "--lazy", volume)
+        cluster = Cluster(stage, "logging", nodes=1)
+        cluster.nodes[1].log = f"{volume}/log"
+        node = cluster.start()
+        configure("fsfreeze", "--freeze", volume)
+        try:
+            node.process.send_signal(signal.SIGUSR1)
+            await_problem(node, "file_hung", "standard error")
+            cluster.client().acquire("meanwhile", 60)
+        finally:
+            configure("fsfreeze", "--unfreeze", volume)
+        node.await_log(" disk_resumed ")
+        assert node.said().index(" signal_ignored ") < node.said().index(" disk_hung ")
+        cluster.stop()

@@ -14,7 +14,7 @@ import time
 from typing import NamedTuple
 
 from manual_pages import manual_pages
-from release import FOLDER, MAINTAINER, REPOSITORY, SUMMARY, TOP, PackagingError, run
+from release import FOLDER, MAINTAINER, REPOSITORY, SUMMARY, TOP, PackagingError, git, run
 
 #: The user and group of the image.
 IMAGE_USER = 10001
@@ -68,6 +68,8 @@ def installed_files(release, zsh_folder):
         entries[f"share/man/man1/{name}.1.gz"] = Entry(compress(page.encode()))
     for name in ("alerts.yml", "dashboard.json"):
         entries[f"share/leasehold/{name}"] = copy_of(TOP / "Tools/packaging/monitoring" / name)
+    for name in git("-C", TOP / "Tools", "ls-files", "manual").splitlines():
+        entries[f"share/doc/leasehold/{name}"] = copy_of(TOP / "Tools" / name)
     return entries
 
 

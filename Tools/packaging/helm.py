@@ -22,9 +22,12 @@ def build_chart(release, output):
     return path
 
 
+def program():
+    return shutil.which("helm") or shutil.which("helm", path=TOP / ".build/kubernetes/bin") or "helm"
+
+
 def build_manifests(release, output):
-    helm = shutil.which("helm") or shutil.which("helm", path=TOP / ".build/kubernetes/bin") or "helm"
     chart = build_chart(release, release.scratch)
     path = output / f"leasehold-{release.version}-manifests.yaml"
-    path.write_text(run(helm, "template", "leasehold", chart, "--namespace", NAMESPACE, "--skip-tests"))
+    path.write_text(run(program(), "template", "leasehold", chart, "--namespace", NAMESPACE, "--skip-tests"))
     return path

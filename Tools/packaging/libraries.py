@@ -10,6 +10,7 @@ import zipfile
 from release import TOP, PackagingError, git, run
 
 CLIENTS = TOP / "Tools/clients"
+SEARCH_PATH = f"{TOP}/.build/languages/bin:{os.environ['PATH']}"
 
 
 def _tracked_files(language):
@@ -47,9 +48,14 @@ def build_go_module(checkout, output):
     return path
 
 
+def missing_for_npm_package():
+    has_types = (CLIENTS / "typescript/node_modules/@types/node").is_dir() or (TOP / ".build/node-types/node").is_dir()
+    return [name for name in ("npm", "tsc") if not shutil.which(name, path=SEARCH_PATH)] + ([] if has_types else ["@types/node"])
+
+
 def build_npm_package(checkout, output):
     _check_version(checkout, CLIENTS / "typescript/package.json")
-    environment = os.environ | {"PATH": f"{TOP}/.build/languages/bin:{os.environ['PATH']}"}
+    environment = os.environ | {"PATH": SEARCH_PATH}
     folder = checkout.scratch / "npm"
     run(CLIENTS / "typescript/build", folder, env=environment)
     packed = run("npm", "pack", "--ignore-scripts", "--offline", cwd=folder, env=environment).split()[-1]

@@ -228,6 +228,18 @@ def test_reload_loads_a_new_certificate_in_the_same_process(machines, operator):
     wait_for(machine.path("/var/log/leasehold/audit.jsonl").exists, 60, "a new audit log")
 
 
+def test_mistake_in_the_file_fails_reload_and_upgrade_and_the_node_keeps_running(machines, deb):
+    machine, pid = machines[0], machines[0].service("MainPID")
+    machine.shell(f"echo 'backupdir = x' >>{CONFIGURATION}")
+    for command in ("systemctl reload leasehold", f"dpkg --install {deb.name}"):
+        assert machine.run(command)[0] != 0
+        assert (machine.service("MainPID"), machine.service("ActiveState")) == (pid, "active")
+    wait_for(lambda: "backupdir" in machine.shell(f"leasehold status --config {CONFIGURATION}"), 30, "the problem", 0.5)
+    machine.shell(f"sed -i /backupdir/d {CONFIGURATION}; dpkg --configure leasehold")
+    assert machine.service("MainPID") not in ("0", pid)
+    assert machine.path("/usr/share/doc/leasehold/manual/operate/backup-and-restore.md").exists()
+
+
 def test_journal_has_the_levels_as_priorities(machines):
     for machine in machines[1:]:
         machine.shell("systemctl stop leasehold")

@@ -3,6 +3,16 @@ rule_files: [alerts.yml]
 tests:
   - interval: 1m
     input_series:
+      - {series: 'leasehold_problems{job="leasehold", instance="1", code="clock_wrong"}', values: 0x19 1x20}
+      - {series: 'leasehold_problems{job="leasehold", instance="2", code="clock_wrong"}', values: 0x19 1x20}
+      - {series: 'leasehold_problems{job="leasehold", instance="1", code="no_quorum"}', values: 1x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdProblem, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count by (code) (ALERTS{alertname="LeaseholdProblem", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: '{code="clock_wrong"}', value: 1}]
+  - interval: 1m
+    input_series:
       - {series: 'up{job="leasehold"}', values: 1x40}
       - {series: 'leasehold_raft_is_leader{job="leasehold"}', values: 1x19 0x20}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdNoLeader, exp_alerts: []}]

@@ -16,6 +16,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is down or stuck."
           description: "Read its log and start it. The next failure can stop the cluster."
+      # The other codes have alerts of their own.
+      - alert: LeaseholdProblem
+        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|backup_failed"}) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster has the problem {{ $labels.code }}."
+          description: "leasehold status names the node, the cause and the next step."
       # The next three use the view of the leader. Without one, LeaseholdNoLeader fires.
       - alert: LeaseholdLowFailureTolerance
         expr: >-
@@ -32,7 +40,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The members have differed from the declared nodes for 15 minutes."
-          description: "The line automation of leasehold status says what the leader waits for."
+          description: "leasehold status says what the leader waits for."
       - alert: LeaseholdAutomationPaused
         expr: max by (job) (leasehold_automation_paused and leasehold_raft_is_leader == 1) == 1
         for: 1h

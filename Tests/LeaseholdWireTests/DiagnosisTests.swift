@@ -54,6 +54,13 @@ struct DiagnosisTests {
         #expect(scene.found == ["all no_quorum", "0 node_unreachable", "1 node_unreachable"])
     }
 
+    @Test func nodeThatHasLeftConsensusIsNoNetworkProblem() {
+        var scene = Scene()
+        scene.cut(0, 2)
+        (scene.conditions[2].links, scene.conditions[2].problems) = ([], [Problem(.other, "left", next: "wait")])
+        #expect(scene.found == ["2 other"])
+    }
+
     @Test func reconnectLowersTheToleranceButIsNoProblem() {
         var scene = Scene()
         scene.cut(1, 2, isOutage: false)

@@ -35,6 +35,7 @@ enum SelfCheck {
         // A joint membership needs two majorities, so a count of voters promises nothing.
         let isJoint = replica.raft.membership.isJoint
         condition.canStandIn = condition.isReady && !isJoint && !condition.problems.contains(where: \.code.impairsVoter)
+        guard !replica.peers.isWithdrawn else { return condition }
         for member in replica.raft.membership.members where member.id != condition.node {
             var link = NodeCondition.Link(to: member.id)
             if replica.peers.connection(to: member.id) == nil {
@@ -124,7 +125,7 @@ extension Automation {
         {
             let cause = "\(other.peerAddress) belongs to cluster \(other.cluster), and both may grant leases"
             problems.append(
-                Problem(.restoreConflict, cause, next: "stop one cluster (manual: operate/backup-and-restore.md)"))
+                Problem(.restoreConflict, cause, next: "see the manual: operate/backup-and-restore.md"))
         }
         if state == .waiting {
             problems.append(

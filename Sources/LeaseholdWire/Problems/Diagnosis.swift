@@ -74,6 +74,8 @@ package struct Diagnosis: Sendable {
 
     private func connectionProblem(of member: MemberStatus, _ observers: [NodeCondition]) -> Problem? {
         let own = condition(of: member.node)
+        // A node that has left consensus keeps no links, and reports why.
+        if let own, own.links.isEmpty, !own.problems.isEmpty { return nil }
         if let own, isCutOff(own) {
             let error = Self.mostSpecific(own.links.compactMap(\.error))
             return Problem(

@@ -24,6 +24,8 @@ struct Discovery: Sendable {
         var isAtName = false
         /// The request without a response.
         var request: (sequence: UInt64, sentAt: MonotonicTime)?
+        /// The last response. A duplicate does not prove that its process is still alive.
+        var response: (process: Incarnation, sequence: UInt64) = (.unknown, 0)
         /// When the last dial or request began.
         var attemptedAt: MonotonicTime?
         var dialsInProgress = 0
@@ -148,9 +150,12 @@ struct Discovery: Sendable {
     /// - Returns: False if there was no request, or another node answers than was dialed.
     mutating func recordResponse(_ report: NodeReport, on connection: ConnectionID, now: MonotonicTime) -> Bool {
         guard let index = links.firstIndex(where: { $0.connection == connection }),
-            links[index].name == report.peerAddress, let request = links[index].request.take()
+            links[index].name == report.peerAddress,
+            links[index].response.process != report.process || links[index].response.sequence < report.sequence,
+            let request = links[index].request.take()
         else { return false }
         links[index].refusal = nil
+        links[index].response = (report.process, report.sequence)
         if let position = record(report, now: now) { contacts[position].answered = request }
         return true
     }

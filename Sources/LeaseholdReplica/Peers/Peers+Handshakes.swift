@@ -60,6 +60,8 @@ extension Peers {
         _ hello: PeerHello, on connection: ConnectionID, of index: Int, _ context: PeerContext,
         _ sessions: inout SessionTable, _ random: inout RandomSource, now: MonotonicTime, _ output: inout TurnOutput
     ) throws(StopReason) {
+        // A duplicate would look like a rollback beside the handshake of a replacement.
+        guard self[index].openConnection != connection else { return }
         let wrongNode: HandshakeRefusal = (.wrongNode, "another node answers at this address than was meant")
         let refusal = hello.sender.node == self[index].id ? refusal(of: hello, context) : wrongNode
         if refusal == nil || refusal?.code == .levelUnsupported { try recordLevels(from: hello, context, &output) }

@@ -25,6 +25,8 @@ package struct ServerConfiguration: Sendable {
     package var reservedDescriptors = 0
     /// Called with the time until which the node is ready, whenever that changes. It must not block.
     package var publishReadiness: (@Sendable (MonotonicTime) -> Void)?
+    /// Receives the weight of the state with its history, in bytes, whenever the readiness is published.
+    package var publishStateBytes: (@Sendable (Int) -> Void)?
     /// Called once a second with the node's metrics, on the node's thread. It must not block.
     package var publishMetrics: (@Sendable (MetricsPage) -> Void)?
     /// Called with the credentials for the HTTP port after each check of the certificates. It must not block.

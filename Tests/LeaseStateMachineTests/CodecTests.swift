@@ -103,8 +103,7 @@ struct MutatedBytesTests {
         var settings = Settings.initial
         settings.expirationsPerEntry = 3
         settings.endedClaims = 50
-        settings.instances = 200
-        settings.claims = 100
+        settings.stateBytes = 100_000
         settings.requestsPerInstance = 20
         var first = StateMachine(settings: settings, hashSeed: 1)
         var second = StateMachine(settings: settings, hashSeed: 2)

@@ -116,25 +116,6 @@ struct HistoryAndQuotaTests {
         #expect(log.violations == [])
     }
 
-    @Test func trap51_claimsOfAPrincipalAreLimited() {
-        var settings = Settings.initial
-        settings.claimsPerPrincipal = 2
-        var log = TestLog(settings: settings)
-        func acquire(_ name: String, _ client: UInt64, as principal: String) -> Outcome? {
-            var header = log.header(client)
-            header.principal = "client/\(principal)"
-            return log.apply(
-                Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), wait: .forever))))
-        }
-        #expect(acquire("a", 1, as: "p") == granted(1))
-        #expect(acquire("a", 2, as: "p") == queued(2, at: 1), "waiting claims count")
-        #expect(acquire("b", 1, as: "p") == .refused(.quotaExceeded(prefix: "", limit: 2)))
-        #expect(acquire("b", 3, as: "q") == granted(4))
-        log.pulse(after: .seconds(10))
-        #expect(acquire("b", 1, as: "p") == granted(6))
-        #expect(log.violations == [])
-    }
-
     @Test func numberOfQuotasIsLimited() {
         var log = TestLog()
         for number in 1...64 {

@@ -11,32 +11,6 @@ struct HostileClientTests {
         return TestLog(settings: settings)
     }
 
-    @Test func claimsInTheirLockDelayCountTowardTheShare() throws {
-        var log = log { $0.claims = 8 }
-        for name in ["a", "b"] {
-            log.acquire(Acquire(name: name, holder: "h", ttl: .seconds(1), lockDelay: .seconds(60)), as: "client/a")
-        }
-        log.pulse(after: .seconds(2))
-        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
-        #expect(log.acquire(.named("c"), as: "client/a") == .refused(.overloaded))
-        #expect(log.acquire(.named("c"), as: "client/b") == granted(5))
-        log.pulse(after: .seconds(60))
-        #expect(log.acquire(.named("d"), as: "client/a") == granted(7))
-        #expect(log.violations == [])
-    }
-
-    @Test func valuesOfOnePrincipalUseAQuarterAtMost() {
-        var log = log { $0.valueBytes = 16 }
-        #expect(log.acquire(.named("a", value: [1, 2, 3]), as: "client/a") == granted(1))
-        #expect(log.acquire(.named("b", value: [1, 2]), as: "client/a") == .refused(.overloaded))
-        #expect(log.acquire(.named("b", value: [1, 2]), as: "client/b") == granted(3))
-        for (size, outcome) in [(5, .refused(.overloaded)), (1, .updated(claim: ClaimID(1)))] as [(Int, Outcome)] {
-            let update = Update(claim: ClaimReference(id: ClaimID(1)), value: Array(repeating: 0, count: size))
-            #expect(log.apply(Command(log.header(of: "client/a"), .update(update))) == outcome)
-        }
-        #expect(log.acquire(.named("c", value: [1, 2, 3]), as: "client/a") == granted(6))
-    }
-
     @Test func renewalRecordsALimitedNumberOfExpirations() {
         var log = log { $0.expirationsPerEntry = 4 }
         for index in 0..<30 {

@@ -46,7 +46,11 @@ struct MeasurementTests {
     }
 
     struct Run {
-        var machine = StateMachine(hashSeed: 42)
+        var machine = {
+            var settings = Settings.initial
+            settings.stateBytes = SettingKey.stateBytes.range.upperBound
+            return StateMachine(settings: settings, hashSeed: 42)
+        }()
         var output = ApplyOutput()
         var index: UInt64 = 0
         var logTime: UInt64 = 0

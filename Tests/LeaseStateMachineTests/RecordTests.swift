@@ -137,21 +137,19 @@ struct RecordTests {
         #expect(log.machine.nextDue == .zero + .seconds(5))
     }
 
-    @Test mutating func requestsWithAKeyDoNotUseUpTheInstances() {
+    @Test mutating func requestsWithAKeyHaveALimitOfTheirOwn() {
         var settings = Settings.initial
-        settings.instances = 1
+        settings.keyedRequests = 1
         log = TestLog(settings: settings)
         for instance in UInt64(10)...11 {
             let request = RequestID(instance: ClientInstance(instance), sequence: .keyed)
             let header = RequestHeader(request: request, lowestUnanswered: .keyed, newestSeen: .zero)
             let command = Command(header, .acquire(Acquire(name: "\(instance)", holder: "h", ttl: .seconds(10))))
-            // The setting limits the keys too, but they are counted separately.
             let expected = instance == 10 ? granted(1) : .refused(.overloaded)
             #expect(log.apply(command) == expected)
             #expect(log.apply(command) == expected)
         }
         #expect(log.machine.keyedRequestCount == 1)
         #expect(log.acquire("native") == granted(5))
-        #expect(log.acquire("other", 2) == .refused(.overloaded))
     }
 }

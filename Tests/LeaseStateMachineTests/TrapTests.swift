@@ -147,12 +147,11 @@ struct MachineTrapTests {
 
     @Test func trap51_totalNumberOfClaimsIsLimited() {
         var settings = Settings.initial
-        settings.claims = 3
+        settings.stateBytes = 1_500
         var log = TestLog(settings: settings)
         for number in 0..<3 { log.acquire("n\(number)") }
         let fourth = Command(log.header(), .acquire(Acquire(name: "n3", holder: "h", ttl: .seconds(10))))
-        #expect(log.apply(fourth) == .refused(.overloaded))
-        #expect(LeaseError.overloaded.code == "overloaded")
+        #expect(log.apply(fourth) == .refused(.stateFull))
         // Commands that free room or need none are not refused. Afterwards the same request is granted.
         #expect(log.renew(1) == [.holding(token: FencingToken(1), validFor: .seconds(10))])
         #expect(log.release(1, 2) == .released(claim: ClaimID(1), .released))
@@ -163,7 +162,6 @@ struct MachineTrapTests {
     @Test func trap51_storedRequestsAreLimited() {
         var settings = Settings.initial
         settings.requestsPerInstance = 4
-        settings.instances = 2
         var log = TestLog(settings: settings)
         func command(_ client: UInt64, _ sequence: UInt64) -> Command {
             Command(
@@ -174,27 +172,16 @@ struct MachineTrapTests {
         for sequence in 1...4 { #expect(log.apply(command(1, UInt64(sequence))) == granted(UInt64(sequence))) }
         #expect(log.apply(command(1, 5)) == .refused(.overloaded))
         #expect(log.apply(command(2, 1)) == granted(6))
-        #expect(log.apply(command(3, 1)) == .refused(.overloaded), "a third client")
-        #expect(log.machine.requestCount == 5 && log.machine.instanceCount == 2)
-        #expect(log.violations == [])
-
-        settings.requests = 3
-        settings.instances = 10
-        log = TestLog(settings: settings)
-        for client in 1...3 { #expect(log.apply(command(UInt64(client), 1)) == granted(UInt64(client))) }
-        #expect(log.apply(command(3, 2)) == .refused(.overloaded), "of all clients together")
-        #expect(log.apply(command(4, 1)) == .refused(.overloaded))
         // A client makes room by reporting the answers that it has received.
-        let seen = RequestHeader(request: .of(1, 2), lowestUnanswered: RequestSequence(2), newestSeen: .zero)
-        #expect(log.apply(Command(seen, .acquire(Acquire(name: "b", holder: "h", ttl: .seconds(10))))) == granted(6))
+        let seen = RequestHeader(request: .of(1, 5), lowestUnanswered: RequestSequence(2), newestSeen: .zero)
+        #expect(log.apply(Command(seen, .acquire(Acquire(name: "b", holder: "h", ttl: .seconds(10))))) == granted(7))
         #expect(log.violations == [])
     }
 
     /// Later requests are removed only after the lowest one is answered, so it would wait for them in vain.
-    @Test(arguments: [SettingKey.requestsPerInstance, .requests])
-    func trap51_laterRequestsDoNotKeepOutTheLowestUnanswered(limit: SettingKey) {
+    @Test func trap51_laterRequestsDoNotKeepOutTheLowestUnanswered() {
         var settings = Settings.initial
-        if limit == .requests { settings.requests = 2 } else { settings.requestsPerInstance = 2 }
+        settings.requestsPerInstance = 2
         var log = TestLog(settings: settings)
         func command(_ sequence: UInt64, lowest: UInt64) -> Command {
             Command(

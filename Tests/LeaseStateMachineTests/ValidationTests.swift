@@ -213,20 +213,13 @@ struct ValidationTests {
         func header(_ instance: UInt64, _ sequence: UInt64) -> RequestHeader {
             RequestHeader(request: .of(instance, sequence), lowestUnanswered: RequestSequence(1), newestSeen: .zero)
         }
-        let tight = [SettingChange(.instances, 1), SettingChange(.requestsPerInstance, 1)]
+        let tight = [SettingChange(.requestsPerInstance, 1)]
         #expect(log.apply(Command(header(1, 1), .settings(tight))) == .settingsChanged)
         let acquire = Acquire(name: "a", holder: "h", ttl: .seconds(10))
         #expect(log.apply(Command(header(1, 2), .acquire(acquire))) == .refused(.overloaded))
-        #expect(log.apply(Command(header(2, 1), .acquire(acquire))) == .refused(.overloaded))
-        // Whether the client has reached its own limit or is new.
-        for instance in 1...2 as ClosedRange<UInt64> {
-            let same = [SettingChange(.instances, 1)]
-            #expect(log.apply(Command(header(instance, 3), .settings(same))) == .settingsChanged)
-        }
-        #expect(log.apply(Command(header(2, 4), .acquire(acquire))) == .refused(.overloaded))
-        let wide = [SettingChange(.instances, 10), SettingChange(.requestsPerInstance, 10)]
-        #expect(log.apply(Command(header(3, 1), .settings(wide))) == .settingsChanged)
-        #expect(log.apply(Command(header(2, 5), .acquire(acquire))) != .refused(.overloaded))
+        let wide = [SettingChange(.requestsPerInstance, 10)]
+        #expect(log.apply(Command(header(1, 3), .settings(wide))) == .settingsChanged)
+        #expect(log.apply(Command(header(1, 2), .acquire(acquire))) == granted(4))
         // The reserve is limited as well.
         #expect(log.apply(Command(header(1, 4), .settings(tight))) == .settingsChanged)
         let many = (5...40 as ClosedRange<UInt64>).map { log.apply(Command(header(1, $0), .settings(tight))) }
@@ -241,7 +234,7 @@ struct ValidationTests {
                 "not_supported", "held", "claim_unknown", "ended", "request_expired", "request_reused", "overloaded",
                 "quarantined", "usage", "usage", "budget_exceeded", "budget_invalid", "record_too_long",
                 "version_mismatch", "version_required", "quota_exceeded", "name_reserved", "transfer_blocked",
-                "already_done",
+                "state_full", "already_done",
                 "denied", "denied",
             ])
     }

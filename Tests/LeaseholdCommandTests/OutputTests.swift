@@ -49,7 +49,8 @@ struct OutputTests {
                 """
                 unreachable no_quorum unhealthy not_ready overloaded disk_low loses_quorum loses_holders not_caught_up \
                 change_in_progress \
-                snapshot_gone snapshot_in_progress quota_exceeded quarantined cluster_rolled_back tls_unavailable
+                snapshot_gone snapshot_in_progress state_full \
+                quota_exceeded quarantined cluster_rolled_back tls_unavailable
                 """
             ),
             (70, "internal"),

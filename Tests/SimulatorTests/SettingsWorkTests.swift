@@ -47,15 +47,15 @@ struct SettingsWorkTests {
         }
     }
 
-    @Test func claimLimitIsReachedAndRestored() {
+    @Test func stateLimitIsReachedAndRestored() {
         var plan = Plan(seed: 4)
         plan.faultDuration = 6_000
         plan.changes = [
-            SettingsChange(at: 500, client: 1, settings: [.init(key: SettingKey.claims.rawValue, value: 1)])
+            SettingsChange(at: 500, client: 1, settings: [.init(key: SettingKey.stateBytes.rawValue, value: 1_024)])
         ]
         let report = Run(plan).run()
         #expect(report.violations == [] && report.livenessFailures == [])
-        #expect(report.coverage.markNames.contains("machine.overloaded"))
+        #expect(report.coverage.markNames.contains("machine.stateFull"))
     }
 
     /// Regression: all requests of ten seconds had forbidden TTLs, and the simulator reported a stalled cluster.
@@ -91,11 +91,11 @@ struct SettingsWorkTests {
             return [output.outcome, model.apply(entry, bytes).outcome]
         }
         let invalid: [Outcome?] = [.refused(.settingInvalid), .refused(.settingInvalid)]
-        #expect(try apply([SettingChange(.claims, 0)]) == invalid)
+        #expect(try apply([SettingChange(.claimsPerLease, 0)]) == invalid)
         #expect(
             try apply([SettingChange(.ttlMinimum, 2_000_000_000), SettingChange(.ttlMaximum, 1_000_000_000)]) == invalid
         )
-        #expect(try apply([SettingChange(.claims, 1)]) == [.settingsChanged, .settingsChanged])
+        #expect(try apply([SettingChange(.claimsPerLease, 1)]) == [.settingsChanged, .settingsChanged])
         #expect(machine.settings == model.settings)
     }
 }

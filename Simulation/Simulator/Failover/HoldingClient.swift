@@ -8,12 +8,15 @@ import LeaseholdClientCore
 final class HoldingClient: CoreProcess {
     private unowned let scene: FailoverScene
     private var needsLease = true
+    /// The first client of a large fleet makes room for the others.
+    private var raisesStateLimit: Bool
     private var heldUntil = MonotonicTime.zero
     /// Dials since the scene has last reset this.
     var dialCount = 0
 
     init(in scene: FailoverScene, _ world: World) {
         self.scene = scene
+        raisesStateLimit = scene.clients.isEmpty && scene.plan.clients > 50_000
         super.init(label: "client \(scene.clients.count + 1)", world)
     }
 
@@ -24,6 +27,10 @@ final class HoldingClient: CoreProcess {
 
     override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
         guard exchange(&needsLease, with: false) else { return }
+        if exchange(&raisesStateLimit, with: false) {
+            _ = try core.submit(.settings([SettingChange(.stateBytes, 1 << 30)]), now: now)
+            return
+        }
         let acquire = Acquire(name: "holders/\(processIndex)", holder: label, ttl: .milliseconds(Int64(scene.plan.ttl)))
         _ = try core.acquire(acquire, isManaged: true, now: now)
     }

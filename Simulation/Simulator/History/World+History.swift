@@ -23,7 +23,8 @@ extension World {
             return
         }
         let page = replica.machine.list(prefix: "", limit: Limits.leasesPerPage)
-        nodeLeases.append(LogReplayChecker.NodeLeases(label: node.label, page: page))
+        let weight = replica.machine.stateBytes + replica.machine.historyBytes
+        nodeLeases.append(LogReplayChecker.NodeLeases(label: node.label, page: page, weight: weight))
     }
 
     /// Checks what clients observed, with and without the log.

@@ -70,7 +70,6 @@ extension Plan {
         drawn.hasProxies = random.chance(1, in: 2)
         drawn.electors = random.chance(1, in: 2) ? .clientGo : random.chance(1, in: 2) ? .deleting : .patching
         drawn.triesUnsafeRequests = random.chance(1, in: 2)
-        // The same setting limits client instances, and the restarts of a swarm would use them up.
         drawn.usesManyKeys = random.chance(1, in: 3) && drawn.checksProgress
         if random.chance(1, in: 4) { drawn.watches = random.integer(in: 0...3) }
         if random.chance(1, in: 6) { drawn.forwardedRequests = random.integer(in: 0...2) }
@@ -86,7 +85,7 @@ extension Plan {
         (watches.watches, watches.eventBytes) = (1, random.chance(1, in: 2) ? 12 << 10 : 256 << 10)
         watching = watches
         if drawn.usesManyKeys {
-            let limit = SettingsChange.Setting(key: SettingKey.instances.rawValue, value: 60)
+            let limit = SettingsChange.Setting(key: SettingKey.keyedRequests.rawValue, value: 60)
             changes = [SettingsChange(at: 1_000, client: 0, settings: [limit])]
         }
         guard drawn.checksProgress else { return }

@@ -65,23 +65,18 @@ extension Plan {
             case .ttlMaximum: value = milliseconds(1_000...12_000)
             case .retention: value = milliseconds(1_000...(isOn ? 15_000 : 4_000))
             case .pulse: value = milliseconds(50...500)
-            case .claims: value = number(1...work.names)
-            case .instances: value = number(clients...2 * clients)
+            case .stateBytes: value = number(1_024...2_048 + 512 * (clients + work.names))
             case .requestsPerInstance: value = number(2...8)
-            case .requests: value = number(4 * clients...16 * clients)
             case .endedClaims: value = number(1...12)
             case .claimsPerLease: value = number(1...work.names)
-            // The clients' values have four bytes, and half of their claims have none.
-            case .valueBytes: value = number(1...40)
-            case .claimsPerPrincipal, .tenuresPerLease, .tenures, .automation, .jobs: continue
+            case .keyedRequests, .tenuresPerLease, .tenures, .automation, .jobs: continue
             }
             if isOn { settings.append(.init(key: key.rawValue, value: value)) }
         }
-        // With a low limit for clients or requests, old ones must be forgotten quickly.
-        let scarce: [SettingKey] = [.instances, .requests]
-        let limitsInstances = settings.contains { setting in scarce.contains { $0.rawValue == setting.key } }
+        // With a low limit for the state, old clients must be forgotten quickly.
+        let limitsState = settings.contains { $0.key == SettingKey.stateBytes.rawValue }
         let retention = milliseconds(1_000...4_000)
-        if limitsInstances {
+        if limitsState {
             settings.removeAll { $0.key == SettingKey.retention.rawValue }
             settings.append(.init(key: SettingKey.retention.rawValue, value: retention))
         }

@@ -6,7 +6,7 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
     case read = 1
     /// Acquiring leases, and everything about one's own claims.
     case hold = 2
-    /// Ending the claims of others, and setting quotas.
+    /// Ending the claims of others, and forgetting scheduled jobs.
     case manage = 3
     /// Changing settings, members and rights. No rule grants it: only administrators have it.
     case administer = 4

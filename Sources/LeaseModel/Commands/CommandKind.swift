@@ -79,9 +79,9 @@ package struct CommandTraits: Sendable {
         case .transfer: self.init(.urgent, .toClaim(.hold), .always)
         case .writeRecord: self.init(action.renewsOrReleases ? .urgent : .normal, .toName(.hold), .always)
         case .forceEnd: self.init(.normal, .toClaim(.manage), .ifRoom)
-        case .quota, .forgetJob: self.init(.normal, .toName(.manage), .always)
+        case .forgetJob: self.init(.normal, .toName(.manage), .always)
         case .settings: self.init(.normal, .administer, .withReserve)
-        case .endQuarantine: self.init(.normal, .administer, .always)
+        case .quota, .endQuarantine: self.init(.normal, .administer, .always)
         case .changeRights: self.init(.urgent, .administratorCertificate, .withReserve)
         case .changeBearerTokens: self.init(.urgent, .administer, .withReserve)
         }

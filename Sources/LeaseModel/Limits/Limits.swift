@@ -15,18 +15,19 @@ package enum Limits {
     package static let valueBytes = 4096
     /// The content of a record has up to 16 KiB, otherwise ``LeaseError/recordTooLong``.
     package static let recordBytes = 16 << 10
-    /// There are up to 100,000 records, otherwise ``LeaseError/recordQuotaExceeded(prefix:)``. ``Settings/valueBytes``
-    /// limits their total size.
+    /// There are up to 100,000 records, otherwise ``LeaseError/recordQuotaExceeded(prefix:)``. This bounds
+    /// the work of one entry.
     package static let records = 100_000
     /// The range of the TTL of a record that has one, otherwise ``LeaseError/malformed``.
     package static let recordTTL: ClosedRange<Nanoseconds> = .seconds(1)...(.seconds(366 * 86_400))
     /// A session locks up to 1,000 keys, because one entry ends them all. Otherwise
     /// ``LeaseError/quotaExceeded(prefix:limit:)``.
     package static let keysPerSession = 1_000
-    /// Up to 100,000 requests with a key of their own are stored (`RequestSequence.keyed`), otherwise
-    /// ``LeaseError/overloaded``. They do not count against ``Settings/instances``, but a lower value of that
-    /// setting limits them too.
-    package static let keyedRequests: UInt64 = 100_000
+    /// A command may use a reserve of the state only if it adds up to 1 KiB to a value or record, otherwise
+    /// ``LeaseError/stateFull``.
+    package static let growthInReserve = 1 << 10
+    /// A new past tenure or ended claim evicts up to 32 old ones by weight. The heaviest outweighs 20 others.
+    package static let evictionsByWeight = 32
     /// A client's renewal names up to 1,000 claims, otherwise ``LeaseError/malformed``.
     package static let claimsPerRenewal = 1_000
     /// An entry that combines the renewals of several clients names up to 16,000 claims, otherwise
@@ -37,12 +38,11 @@ package enum Limits {
     package static let extensionBytes = 16
     /// One command changes up to 64 settings, otherwise ``LeaseError/malformed``.
     package static let settingsPerCommand = 64
-    /// How many client instances and requests are stored beyond their limits for changes of settings. Without this
-    /// reserve, an operator could not raise a limit once it is reached.
+    /// How many requests of one client instance are stored beyond their limit for changes of settings. Without this
+    /// reserve, an operator could not raise the limit once it is reached.
     package static let operatorReserve: UInt64 = 16
-    /// One principal uses up to a quarter of the claims, of the records, of the bytes for values, and of the stored
-    /// client instances, requests and jobs. So no client can take them from all others. Anonymous clients count as
-    /// many, and have no such limit.
+    /// One principal uses up to a quarter of the number of records, jobs and requests with a key. So no client can take
+    /// them from all others. Anonymous clients count as many, and have no such limit.
     package static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
     /// A request's sequence number is less than 1,048,576 above its client's lowest unanswered one, otherwise
     /// ``LeaseError/malformed``. This bounds how many stored requests a single client can hold back.

@@ -18,26 +18,24 @@ package struct Settings: Hashable, Sendable {
     /// The maximum log time between two entries while any deadline is pending. The leader appends an empty entry when
     /// it has passed.
     package var pulse: Nanoseconds
-    /// The maximum number of claims (trap 51).
-    package var claims: UInt64
-    /// The maximum number of stored client instances.
-    package var instances: UInt64
+    /// The total ``StateWeight`` at which new state is refused (trap 51). Reserves and history add three eighths.
+    ///
+    /// A node with 1 GiB has room for its connections and for three copies of the default: its own, a snapshot that it
+    /// receives, and that of a scheduled backup.
+    package var stateBytes: UInt64
+    /// The maximum number of stored requests with a key of their own (`RequestSequence.keyed`). No client acknowledges
+    /// them, so a script that polls would otherwise fill the state.
+    package var keyedRequests: UInt64
     /// The maximum number of stored requests of one client instance.
     package var requestsPerInstance: UInt64
-    /// The maximum number of stored requests of all client instances (trap 51).
-    package var requests: UInt64
     /// The maximum number of stored ended claims. The oldest is removed first.
     package var endedClaims: UInt64
     /// The maximum number of claims of one lease, waiting and holding. A lease is scanned and saved as a unit.
     package var claimsPerLease: UInt64
-    /// The maximum number of claims of one principal (trap 51).
-    package var claimsPerPrincipal: UInt64
     /// The maximum number of past tenures kept for one lease. The oldest is removed first.
     package var tenuresPerLease: UInt64
     /// The maximum number of past tenures kept for all leases. The oldest is removed first.
     package var tenures: UInt64
-    /// The maximum total size of all claims' values in bytes, and separately of all records (trap 51).
-    package var valueBytes: UInt64
     /// 1 if the leader changes the membership to match the declared nodes, 0 if that is paused.
     package var automation: UInt64
     /// The maximum number of remembered scheduled jobs. A new job takes the place of one whose last success no longer
@@ -47,10 +45,9 @@ package struct Settings: Hashable, Sendable {
 
     package static let initial = Settings(
         level: 1, expirationsPerEntry: 500, ttlMinimum: .milliseconds(500), ttlMaximum: .seconds(86_400),
-        retention: .seconds(600), pulse: .milliseconds(500), claims: 16_000_000, instances: 1_000_000,
-        requestsPerInstance: 16_384, requests: 8_000_000, endedClaims: 262_144, claimsPerLease: 20_000,
-        claimsPerPrincipal: 16_000_000, tenuresPerLease: 16, tenures: 100_000, valueBytes: 1 << 30, automation: 1,
-        jobs: 100_000)
+        retention: .seconds(600), pulse: .milliseconds(500), stateBytes: 96 << 20, keyedRequests: 100_000,
+        requestsPerInstance: 16_384, endedClaims: 262_144, claimsPerLease: 20_000,
+        tenuresPerLease: 16, tenures: 100_000, automation: 1, jobs: 100_000)
 }
 
 /// The number of a setting in encoded commands and snapshots. Numbers are never reused.
@@ -61,18 +58,15 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
     case ttlMaximum = 4
     case retention = 5
     case pulse = 6
-    case claims = 7
-    case instances = 8
     case requestsPerInstance = 9
     case endedClaims = 10
     case claimsPerLease = 11
-    case claimsPerPrincipal = 12
     case tenuresPerLease = 13
     case tenures = 14
-    case requests = 15
-    case valueBytes = 16
     case automation = 17
     case jobs = 18
+    case stateBytes = 19
+    case keyedRequests = 20
 
     /// The name on the command line and in the audit log.
     package var name: String {
@@ -83,16 +77,13 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
         case .ttlMaximum: "ttl-maximum"
         case .retention: "retention"
         case .pulse: "pulse"
-        case .claims: "claims"
-        case .instances: "clients"
+        case .stateBytes: "state-bytes"
+        case .keyedRequests: "idempotency-keys"
         case .requestsPerInstance: "requests-per-client"
-        case .requests: "requests"
         case .endedClaims: "ended-claims"
         case .claimsPerLease: "claims-per-lease"
-        case .claimsPerPrincipal: "claims-per-principal"
         case .tenuresPerLease: "tenures-per-lease"
         case .tenures: "tenures"
-        case .valueBytes: "value-bytes"
         case .automation: "automation"
         case .jobs: "jobs"
         }
@@ -115,16 +106,13 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
             Limits.ttl.lowerBound.rawValue.magnitude...Limits.ttl.upperBound.rawValue.magnitude
         case .retention: 1_000_000_000...604_800_000_000_000
         case .pulse: 10_000_000...60_000_000_000
-        case .claims: 1...1_000_000_000
-        case .instances: 1...100_000_000
+        case .stateBytes: 1 << 10...1 << 38
+        case .keyedRequests: 1...100_000_000
         case .requestsPerInstance: 1...1_000_000
-        case .requests: 1...1_000_000_000
         case .endedClaims: 1...100_000_000
         case .claimsPerLease: 1...1_000_000
-        case .claimsPerPrincipal: 1...1_000_000_000
         case .tenuresPerLease: 0...1_000
         case .tenures: 0...10_000_000
-        case .valueBytes: 1...1 << 40
         case .automation: 0...1
         case .jobs: 1...100_000
         }
@@ -142,16 +130,13 @@ extension Settings {
             case .ttlMaximum: UInt64(max(0, ttlMaximum.rawValue))
             case .retention: UInt64(max(0, retention.rawValue))
             case .pulse: UInt64(max(0, pulse.rawValue))
-            case .claims: claims
-            case .instances: instances
+            case .stateBytes: stateBytes
+            case .keyedRequests: keyedRequests
             case .requestsPerInstance: requestsPerInstance
-            case .requests: requests
             case .endedClaims: endedClaims
             case .claimsPerLease: claimsPerLease
-            case .claimsPerPrincipal: claimsPerPrincipal
             case .tenuresPerLease: tenuresPerLease
             case .tenures: tenures
-            case .valueBytes: valueBytes
             case .automation: automation
             case .jobs: jobs
             }
@@ -165,16 +150,13 @@ extension Settings {
             case .ttlMaximum: ttlMaximum = time
             case .retention: retention = time
             case .pulse: pulse = time
-            case .claims: claims = newValue
-            case .instances: instances = newValue
+            case .stateBytes: stateBytes = newValue
+            case .keyedRequests: keyedRequests = newValue
             case .requestsPerInstance: requestsPerInstance = newValue
-            case .requests: requests = newValue
             case .endedClaims: endedClaims = newValue
             case .claimsPerLease: claimsPerLease = newValue
-            case .claimsPerPrincipal: claimsPerPrincipal = newValue
             case .tenuresPerLease: tenuresPerLease = newValue
             case .tenures: tenures = newValue
-            case .valueBytes: valueBytes = newValue
             case .automation: automation = newValue
             case .jobs: jobs = newValue
             }

@@ -24,9 +24,10 @@ package enum LeaseError: Error, Hashable, Sendable {
     case requestExpired
     /// The request ID was used before for a different command.
     case requestReused
-    /// A limit on claims, values, client instances or stored requests is reached, for the cluster or for one principal.
-    /// Nothing was changed or stored.
+    /// A limit on a number is reached, such as the claims of one lease. Nothing was changed or stored.
     case overloaded
+    /// The state has reached ``Settings/stateBytes``, or a principal its half of that.
+    case stateFull
     /// The cluster was restored from a backup. It grants nothing until every claim that the old cluster may have
     /// granted has expired.
     case quarantined(remaining: Nanoseconds)
@@ -39,7 +40,7 @@ package enum LeaseError: Error, Hashable, Sendable {
     /// The recipient of a transfer does not allow the other holders, or would overtake a waiter with a smaller
     /// capacity. The holder keeps the lease.
     case transferBlocked
-    /// The quota for this name prefix is reached; or, with an empty prefix, the quota for this principal.
+    /// The quota for this name prefix is reached.
     case quotaExceeded(prefix: String, limit: UInt64)
     /// The disruption budget permits no further unavailable member of the service.
     case budgetExceeded(service: String, available: UInt32, expected: UInt32)
@@ -103,6 +104,7 @@ package enum LeaseError: Error, Hashable, Sendable {
         case .requestExpired: "request_expired"
         case .requestReused: "request_reused"
         case .overloaded: "overloaded"
+        case .stateFull: "state_full"
         case .quarantined: "quarantined"
         case .malformed, .settingInvalid: "usage"
         case .notWaiting: "not_waiting"
@@ -125,7 +127,7 @@ package enum LeaseError: Error, Hashable, Sendable {
     package var isAttemptSpecific: Bool {
         switch self {
         case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded,
-            .recordQuotaExceeded, .denied:
+            .recordQuotaExceeded, .denied, .stateFull:
             true
         default: false
         }
@@ -233,6 +235,7 @@ extension LeaseError {
         case 26: self = .nameReserved
         case 27: self = .partitionCountMismatch(current: Int(try reader.uint16()))
         case 28: self = .transferBlocked
+        case 29: self = .stateFull
         default: throw .unsupported
         }
     }
@@ -267,6 +270,7 @@ extension LeaseError {
         case .nameReserved: 26
         case .partitionCountMismatch: 27
         case .transferBlocked: 28
+        case .stateFull: 29
         }
     }
 }

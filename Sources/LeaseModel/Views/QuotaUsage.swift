@@ -3,7 +3,7 @@ package import LeaseholdBase
 package struct QuotaUsage: Hashable, Sendable {
     /// The quota. Its limit is never nil here.
     package var quota: Quota
-    /// The number of waiting and holding claims under the prefix. Nil while the claims that existed before the quota
+    /// The number of claims and lock-delays under the prefix. Nil while the claims that existed before the quota
     /// are being counted; until then, the quota refuses nothing.
     package var claimCount: UInt64?
 

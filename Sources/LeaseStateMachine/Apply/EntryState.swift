@@ -22,6 +22,8 @@ struct EntryState: Sendable {
     var claimsOfRenewedLeases: UInt64 = 0
     /// How many waiters this entry has ended because they have lost their right.
     var waitersRevoked: UInt64 = 0
+    /// How far the command may fill the state. Set before each command that can add any.
+    var allowance = StateAllowance.ordinary
 
     /// Begins an entry. The previous one has emptied both lists, which keep their memory.
     mutating func reset(isAnythingDue: Bool) {

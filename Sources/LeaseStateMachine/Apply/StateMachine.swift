@@ -54,7 +54,10 @@ package struct StateMachine: Sendable {
     var requestStore: RequestStore
     var endedClaimStore: EndedClaimStore
     var historyStore: HistoryStore
-    var quotaStore: QuotaStore
+    var quotaStore: QuotaStore {
+        get { claimStore.quotaStore }
+        _modify { yield &claimStore.quotaStore }
+    }
     var jobStore: JobStore
     var recordStore: RecordStore
     /// Who may do what.
@@ -86,7 +89,6 @@ package struct StateMachine: Sendable {
         requestStore = RequestStore(hash: SeededHash(seed: hashSeed ^ 1))
         endedClaimStore = EndedClaimStore(hash: SeededHash(seed: hashSeed ^ 2))
         historyStore = HistoryStore(hash: SeededHash(seed: hashSeed ^ 3))
-        quotaStore = QuotaStore(hash: SeededHash(seed: hashSeed ^ 4))
         jobStore = JobStore(hash: SeededHash(seed: hashSeed ^ 5))
         recordStore = RecordStore(hash: SeededHash(seed: hashSeed ^ 6))
     }

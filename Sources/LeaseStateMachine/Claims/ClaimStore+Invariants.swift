@@ -40,16 +40,16 @@ extension ClaimStore {
             + groupViolations()
     }
 
-    /// Recounts the waiters and the size of all values.
+    /// Recounts the waiters and the weight of all claims.
     private func countViolations() -> [String] {
-        var sum: UInt64 = 0
+        var sum = 0
         var waiters = 0
         for slot in claims.allSlots where claims[slot].id.rawValue > 0 {
-            sum += UInt64(claims[slot].valueLength)
+            sum += weight(of: claims[slot])
             if claims[slot].phase == .waiting { waiters += 1 }
         }
         if waiters != waiterCount { return ["\(waiters) claims wait instead of \(waiterCount)"] }
-        return sum == valueBytes ? [] : ["the values have \(sum) bytes instead of \(valueBytes)"]
+        return sum == principalUsage.totalBytes ? [] : ["the weight of the claims is wrong"]
     }
 
     private func visit(_ phase: ClaimPhase, ofLease slot: LeaseSlot, _ violations: inout [String]) -> UInt128 {

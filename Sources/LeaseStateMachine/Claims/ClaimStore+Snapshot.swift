@@ -316,7 +316,6 @@ extension SnapshotLoader {
         let slot = machine.claimStore.add(
             claim, to: lease, holder: holder, principal: principal, value: value, details: details)
         if let budget { machine.claimStore.setBudget(of: slot, budget, service: service) }
-        if claim.phase != .lockDelayed { machine.quotaStore.add(slot, of: machine.claimStore) }
     }
 
     private mutating func readDetails(_ body: inout ByteReader) throws -> ClaimDetails {

@@ -31,10 +31,8 @@ struct ClaimStore: Sendable {
     var replacementOrder: [LeaseSlot: [UnreplacedMember]] = [:]
     /// The capacities of the claims that take slots; see ``hasFreeSlot(_:forCapacity:)``.
     var capacityCounts: CapacityCounts
-    /// The total size of all values.
-    private(set) var valueBytes: UInt64 = 0
     var waiterCount = 0
-    /// The claims of each principal, including those in their lock-delay, and the size of their values.
+    /// The claims of each principal, including those in their lock-delay, and their weight.
     private(set) var principalUsage: PrincipalUsage
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
@@ -42,6 +40,7 @@ struct ClaimStore: Sendable {
     var capture = ClaimCapture()
     var budgetStore: BudgetStore
     var groupStore = GroupStore()
+    var quotaStore = QuotaStore()
     /// Claims up to this ID are from a cluster whose backup was restored.
     var restoredThrough = ClaimID(0)
     /// The ``Work`` of the current entry.
@@ -182,7 +181,7 @@ struct ClaimStore: Sendable {
             claimByRequest.insert(
                 slot, hash: hash(claim.request.instance.rawValue, claim.request.sequence.rawValue))
         }
-        recordUsage(of: claim, count: 1, bytes: Int(claim.valueLength))
+        recordUsage(of: claim, count: 1, bytes: weight(of: claim))
         let time = dueTime(of: slot)
         dueHeap.insert(slot, key: time.rawValue, tie: Self.tieBreaker(of: claim.id))
         recordDueTime(time, onLease: lease)
@@ -199,7 +198,7 @@ struct ClaimStore: Sendable {
         digest &-= Self.hash(of: claim.id, deadline: claim.deadline)
         dueHeap.remove(slot)
         if claim.phase == .lockDelayed { work += Work.claimChange } else { removeFromIndexes(slot) }
-        recordUsage(of: claim, count: -1, bytes: -Int(claim.valueLength))
+        recordUsage(of: claim, count: -1, bytes: -weight(of: claim))
         if claim.details != .none { recordInGroup(.removed(isHolder: claim.phase == .holding), ofClaim: slot) }
         unlink(slot)
         texts.remove(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength))
@@ -231,10 +230,15 @@ struct ClaimStore: Sendable {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfValue(slot)
         removeValue(of: claims[slot])
-        recordUsage(of: claims[slot], count: 0, bytes: value.byteCount - Int(claims[slot].valueLength))
+        recordUsage(of: claims[slot], count: 0, bytes: weightChange(of: slot, withValue: value))
         claims[slot].valueSlot = values.insert(value, owner: slot.rawValue)
         claims[slot].valueLength = UInt16(truncatingIfNeeded: value.byteCount)
         digest &+= hashOfValue(slot)
+    }
+
+    /// How much more a claim weighs with another value.
+    func weightChange(of slot: ClaimSlot, withValue value: RawSpan) -> Int {
+        weight(of: claims[slot], valueBytes: value.byteCount) - weight(of: claims[slot])
     }
 
     private mutating func removeValue(of claim: ClaimRow) {
@@ -244,9 +248,11 @@ struct ClaimStore: Sendable {
         claims[ClaimSlot(moved)].valueSlot = claim.valueSlot
     }
 
-    /// Counts claims and the bytes of their values, in total and for the principal of a claim.
-    private mutating func recordUsage(of claim: ClaimRow, count: Int, bytes: Int) {
-        valueBytes = UInt64(Int(valueBytes) + bytes)
+    /// Counts claims and their weight, for the quotas and the principal of a claim.
+    mutating func recordUsage(of claim: ClaimRow, count: Int, bytes: Int) {
+        if count != 0, !quotaStore.quotas.isEmpty {
+            quotaStore.countClaim(onLease: leases[claim.lease], in: texts, by: count)
+        }
         let principal = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.principalLength)
         principalUsage.add(count: count, bytes: bytes, for: principal, ofText: claim.textSlot, in: texts)
     }

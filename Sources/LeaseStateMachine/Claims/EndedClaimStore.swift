@@ -22,6 +22,8 @@ struct EndedClaimStore: Sendable {
     var endedClaimByID = HashIndex<EndedClaimRow>(segmentBits: 10)
     var first = EndedClaimSlot.none
     var last = EndedClaimSlot.none
+    /// The ``StateWeight`` of the contents.
+    private(set) var weight = 0
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     /// The state of the snapshot in progress.
@@ -105,6 +107,7 @@ struct EndedClaimStore: Sendable {
         if last == .none { first = slot } else { endedClaims[last].next = slot }
         last = slot
         endedClaimByID.insert(slot, hash: hash(id.rawValue))
+        weight += StateWeight.endedClaim(noteBytes: noteBytes.count)
         digest &+= hashOfEndedClaim(slot)
     }
 
@@ -117,6 +120,14 @@ struct EndedClaimStore: Sendable {
         return count > 0
     }
 
+    /// Removes some of the oldest claims while all weigh more than a limit. The newest one stays.
+    mutating func evict(toWeight limit: Int) {
+        for _ in 0..<Limits.evictionsByWeight {
+            guard weight > limit, first != last else { return }
+            removeFirst()
+        }
+    }
+
     private mutating func removeFirst() {
         guard first != .none else { return }
         let slot = first
@@ -124,6 +135,7 @@ struct EndedClaimStore: Sendable {
         if capture.cursor == slot { saveFirstForSnapshot(endedClaim) }
         first = endedClaim.next
         if first == .none { last = .none }
+        weight -= StateWeight.endedClaim(noteBytes: Int(endedClaim.noteLength))
         digest &-= hashOfEndedClaim(slot)
         notes.remove(endedClaim.noteSlot, length: Int(endedClaim.noteLength))
         endedClaimByID.remove(slot, hash: hash(endedClaim.id.rawValue))

@@ -43,6 +43,7 @@ extension StateMachine {
             {
                 error = .overloaded
             }
+            if error == .stateFull { return refuseStateFull() }
             marks.hit(error == .overloaded ? .overloaded : .quotaReached)
             return .refused(error)
         }
@@ -146,7 +147,6 @@ extension StateMachine {
         let slot = claimStore.add(
             claim, to: lease, holder: command.holder, principal: header.principal, value: command.value,
             details: details)
-        quotaStore.add(slot, of: claimStore)
         if let budget = command.budget { claimStore.setBudget(of: slot, budget, service: command.service) }
         if isGranted { claimStore.replaceMissingMember(with: slot) }
         return slot

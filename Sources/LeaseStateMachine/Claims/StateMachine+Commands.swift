@@ -137,9 +137,10 @@ extension StateMachine {
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
         let growth = command.value.byteCount - Int(claimStore.claims[slot].valueLength)
-        guard hasRoomForValue(growth, of: principal) else {
+        let weight = claimStore.weightChange(of: slot, withValue: command.value)
+        guard hasRoom(for: weight, of: principal, contentGrowth: growth) else {
             return recordExpirationsToMakeRoom(into: &output)
-                ? update(command, by: principal, into: &output) : refuseOverloaded()
+                ? update(command, by: principal, into: &output) : refuseStateFull()
         }
         claimStore.setValue(slot, to: command.value)
         if claimStore.claims[slot].phase == .holding { output.appendEvent(.updated, slot, of: claimStore) }
@@ -177,8 +178,10 @@ extension StateMachine {
         guard instance != nil || mayStoreRequests(of: principal) else {
             return .refused(.denied(principal: Text.string(principal), .hold, name: Text.string(command.name)))
         }
-        let hasRoom = instance.map { hasRoomForRequest(target.sequence, of: $0) }
-        guard hasRoom ?? hasRoomForInstanceWithRequest(of: principal) else { return refuseOverloaded() }
+        // Clients retry after `overloaded`, and a retry finds the claim if the acquire has arrived since.
+        guard instance.map({ hasRoomForRequest(target.sequence, of: $0) }) ?? true,
+            hasRoomToRemember(for: principal, isNewInstance: instance == nil, within: .reserve)
+        else { return refuseOverloaded() }
         #if PLANTED_BUGS
         if planted(.cancelForgotten) { return .cancelled(.remembered) }
         #endif

@@ -19,7 +19,6 @@ extension StateMachine {
         if claim.details != .none, claim.phase == .holding {
             recordRun(of: slot, reason, hasSucceeded: note == .succeeded)
         }
-        quotaStore.remove(slot, of: claimStore)
         if !recordStore.isEmpty, claim.phase == .holding {
             updateRecord(atEndOf: slot, reason, into: &output)
             endKeys(ofSession: claim.id, into: &output)
@@ -44,6 +43,7 @@ extension StateMachine {
             claim.id, reason, note: note, at: logTime,
             nameTag: EndedClaimStore.tag(claimStore.name(ofLease: claim.lease)),
             principalTag: EndedClaimStore.tag(claimStore.principal(ofClaim: slot)), atMost: settings.endedClaims)
+        endedClaimStore.evict(toWeight: stateLimit / 16)
     }
 
     /// Ends an expired claim, with the administrator's reason if there is one. A waiter that only reached the end of

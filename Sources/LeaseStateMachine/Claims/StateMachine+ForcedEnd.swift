@@ -32,7 +32,10 @@ extension StateMachine {
         // The first forced end decides when and why the claim ends. Later ones change nothing.
         if claimStore.forcedEndReason(ofClaim: slot) == nil {
             marks.hit(.forcedEndScheduled)
-            claimStore.setForcedEnd(of: slot, reason: reason, note: note)
+            // A full state does not prevent the end, but only the audit log gets the text of the note.
+            let keepsText = hasRoom(
+                for: note.note.utf8.count, of: claimStore.principal(ofClaim: slot), within: entryState.allowance)
+            claimStore.setForcedEnd(of: slot, reason: reason, note: keepsText ? note : EndNote(by: note.by, note: ""))
             output.recordScheduledEnd(reason, slot, of: claimStore, note: note)
             claimStore.extendDeadline(of: slot, to: logTime + grace)
             longestHold.record(grace + claimStore.details(ofClaim: slot).lockDelay, at: logTime)

@@ -40,6 +40,8 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case endedClaimForgotten
     /// A command was refused because a limit was reached.
     case overloaded
+    /// A command was refused because the state is full.
+    case stateFull
     /// A snapshot was started.
     case snapshotBegun
     /// A snapshot in progress was abandoned.

@@ -45,6 +45,8 @@ struct HistoryStore: Sendable {
     /// The first and last tenure in the order of recording, across all leases.
     var earliest = TenureSlot.none
     var latest = TenureSlot.none
+    /// The ``StateWeight`` of the contents.
+    private(set) var weight = 0
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     let hash: SeededHash
@@ -146,7 +148,22 @@ struct HistoryStore: Sendable {
         histories[history].count += 1
         if latest == .none { earliest = slot } else { tenures[latest].later = slot }
         latest = slot
+        weight += weightOfTenure(slot)
         digest &+= hashOfTenure(slot)
+    }
+
+    /// Removes some of the oldest tenures while all weigh more than a limit. The newest one stays.
+    mutating func evict(toWeight limit: Int) {
+        for _ in 0..<Limits.evictionsByWeight {
+            guard weight > limit, earliest != latest else { return }
+            remove(earliest)
+        }
+    }
+
+    private func weightOfTenure(_ slot: TenureSlot) -> Int {
+        let row = tenures[slot]
+        let names = Int(histories[row.history].nameLength) + Int(row.holderLength) + Int(row.principalLength)
+        return StateWeight.tenure(textBytes: names + Int(row.noteLength))
     }
 
     private mutating func addHistory(named name: RawSpan) -> HistorySlot {
@@ -158,6 +175,7 @@ struct HistoryStore: Sendable {
 
     private mutating func remove(_ slot: TenureSlot) {
         guard slot != .none else { return }
+        weight -= weightOfTenure(slot)
         digest &-= hashOfTenure(slot)
         let tenure = tenures[slot]
         let history = tenure.history

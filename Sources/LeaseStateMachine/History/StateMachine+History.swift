@@ -8,6 +8,7 @@ extension StateMachine {
         guard settings.tenuresPerLease > 0, settings.tenures > 0 else { return }
         let stamp = EntryStamp(index: appliedIndex, logTime: logTime, wallTime: wallTime)
         historyStore.add(slot, of: claimStore, endedAt: stamp, reason, note)
+        historyStore.evict(toWeight: stateLimit / 8)
     }
 
     /// The past tenures of a lease, most recent first.

@@ -40,6 +40,8 @@ struct Job: Sendable {
     /// clock is ahead.
     private static func coveredTime(ofPeriod period: Nanoseconds) -> Nanoseconds { period / 4 * 3 }
 
+    fileprivate var weight: Int { StateWeight.job(nameBytes: name.count, ownerBytes: owner.count) }
+
     fileprivate var digest: UInt128 {
         var hash = StateHash(.job)
         unsafe hash.add(name.span.bytes)
@@ -70,7 +72,7 @@ struct JobStore: Sendable {
     /// A principal has no control characters, so the zero ends it.
     private var byOwnerAndEviction = JobOrder { $0.owner + [0] + $0.evictionKey }
     private var byOverdueTime = TimeIndex<Job>()
-    /// The number of jobs of each principal.
+    /// The number and weight of the jobs of each principal.
     private(set) var principalUsage: PrincipalUsage
     /// The sum of the hashes of all jobs.
     private(set) var digest: UInt128 = 0
@@ -132,7 +134,7 @@ struct JobStore: Sendable {
         byOwnerAndEviction.insert(job, at: slot, in: jobs)
         // This index is only counted, so the order of equal times does not matter.
         byOverdueTime.insert(slot, key: job.overdueAt.rawValue, tie: 0)
-        unsafe principalUsage.add(count: 1, for: job.owner.span.bytes)
+        unsafe principalUsage.add(count: 1, bytes: job.weight, for: job.owner.span.bytes)
         digest &+= job.digest
     }
 
@@ -144,7 +146,7 @@ struct JobStore: Sendable {
         byEviction.remove(job, at: slot)
         byOwnerAndEviction.remove(job, at: slot)
         byOverdueTime.remove(slot)
-        unsafe principalUsage.add(count: -1, for: job.owner.span.bytes)
+        unsafe principalUsage.add(count: -1, bytes: -job.weight, for: job.owner.span.bytes)
         digest &-= job.digest
         return true
     }

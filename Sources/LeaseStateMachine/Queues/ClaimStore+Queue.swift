@@ -214,10 +214,12 @@ extension ClaimStore {
 
     mutating func updateDetails(of slot: ClaimSlot, _ body: (inout ClaimDetails) -> Void) {
         digest &-= hashOfDetails(slot)
+        let previousWeight = weight(of: claims[slot])
         var changed = details(ofClaim: slot)
         body(&changed)
         if claims[slot].details != .none { details.remove(claims[slot].details) }
         claims[slot].details = changed.isEmpty ? .none : details.insert(changed)
+        recordUsage(of: claims[slot], count: 0, bytes: weight(of: claims[slot]) - previousWeight)
         digest &+= hashOfDetails(slot)
     }
 

@@ -1,6 +1,7 @@
+internal import LeaseModel
 internal import LeaseholdBase
 
-/// How many rows of a store belong to each principal, and their size. Derived from the state, and not part of it.
+/// How many rows of a store belong to each principal, and their ``StateWeight``. Derived from the state.
 ///
 /// A principal is stored only while it has rows.
 struct PrincipalUsage: Sendable {
@@ -21,6 +22,8 @@ struct PrincipalUsage: Sendable {
     private var rowByName = HashIndex<Row>(segmentBits: 4)
     /// Needs no lookup, because without TLS all rows are anonymous.
     private var anonymous = Usage()
+    /// The weight of the rows of all principals.
+    private(set) var totalBytes = 0
     private let hash: SeededHash
 
     init(hash: SeededHash) { self.hash = hash }
@@ -30,8 +33,19 @@ struct PrincipalUsage: Sendable {
         principal.byteCount == 0 ? anonymous : slot(of: principal).map { rows[$0].usage } ?? Usage()
     }
 
+    /// The principals whose rows have at least this weight.
+    /// - Complexity: O(principals).
+    func principals(withAtLeast bytes: Int) -> [[UInt8]] {
+        var found: [[UInt8]] = []
+        for slot in rows.allSlots where rows[slot].usage.count > 0 && rows[slot].usage.bytes >= bytes {
+            found.append(names.bytes(rows[slot].nameSlot, length: Int(rows[slot].nameLength)).array)
+        }
+        return found
+    }
+
     /// Changes the usage of a principal. Negative numbers reduce it.
-    mutating func add(count: Int, bytes: Int = 0, for principal: RawSpan) {
+    mutating func add(count: Int, bytes: Int, for principal: RawSpan) {
+        totalBytes += bytes
         guard principal.byteCount > 0 else {
             anonymous.count += count
             anonymous.bytes += bytes
@@ -48,7 +62,7 @@ struct PrincipalUsage: Sendable {
 
     /// Changes the usage of a principal whose name is the end of a stored text.
     mutating func add(
-        count: Int, bytes: Int = 0, for name: Range<Int>, ofText slot: UInt32, in texts: borrowing ByteArena
+        count: Int, bytes: Int, for name: Range<Int>, ofText slot: UInt32, in texts: borrowing ByteArena
     ) {
         add(count: count, bytes: bytes, for: texts.bytes(slot, length: name.upperBound).extracting(name))
     }

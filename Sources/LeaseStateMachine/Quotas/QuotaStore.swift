@@ -1,7 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// The quotas of name prefixes, and the number of claims under each prefix and of each principal (trap 51).
+/// The quotas of name prefixes, and the number of claims under each prefix (trap 51).
 ///
 /// The limits are replicated, and the counts are derived from the claims. Quotas only restrict acquires and new
 /// records.
@@ -25,42 +25,15 @@ struct QuotaStore: Sendable {
 
     /// In the byte order of prefixes.
     var quotas: [PrefixQuota] = []
-    /// The waiting and holding claims.
-    private var activeClaims: PrincipalUsage
-
-    init(hash: SeededHash) { activeClaims = PrincipalUsage(hash: hash) }
 
     // MARK: Counting
 
-    private mutating func add(name: RawSpan, principal: RawSpan) {
-        if !quotas.isEmpty { updateCounts(forName: name) { $0 += 1 } }
-        activeClaims.add(count: 1, for: principal)
-    }
-
-    /// Counts a claim that was added to the store.
-    mutating func add(_ claim: ClaimSlot, of claimStore: borrowing ClaimStore) {
-        add(
-            name: claimStore.name(ofLease: claimStore.claims[claim].lease),
-            principal: claimStore.principal(ofClaim: claim))
-    }
-
-    /// Uncounts a claim that is about to be removed from the store.
-    mutating func remove(_ claim: ClaimSlot, of claimStore: borrowing ClaimStore) {
-        remove(
-            name: claimStore.name(ofLease: claimStore.claims[claim].lease),
-            principal: claimStore.principal(ofClaim: claim))
-    }
-
-    private mutating func remove(name: RawSpan, principal: RawSpan) {
-        if !quotas.isEmpty { updateCounts(forName: name) { $0 -= 1 } }
-        activeClaims.add(count: -1, for: principal)
-    }
-
-    /// The number of waiting and holding claims of a principal.
-    func count(of principal: RawSpan) -> UInt64 { UInt64(activeClaims.usage(of: principal).count) }
-
-    private mutating func updateCounts(forName name: RawSpan, _ update: (inout UInt64) -> Void) {
-        for index in quotas.indices where quotas[index].includesClaims(named: name) { update(&quotas[index].count) }
+    /// Counts a claim that was added to a lease or removed from it. A claim stays until its lock-delay has ended.
+    mutating func countClaim(onLease lease: LeaseRow, in texts: borrowing ByteArena, by change: Int) {
+        let name = texts.bytes(lease.nameSlot, length: Int(lease.nameLength))
+        for index in quotas.indices where quotas[index].includesClaims(named: name) {
+            quotas[index].count = UInt64(Int(quotas[index].count) + change)
+        }
     }
 
     /// Counts a record that was created or deleted.
@@ -147,10 +120,10 @@ extension SnapshotLoader {
         let isCounting = try body.byte()
         let previous = try body.slice(Int(try body.byte()))
         let prefix = try body.slice(Int(try body.byte()))
+        let noRecords = RecordStore(hash: machine.claimStore.hash)
         let before = machine.quotaStore.quotas.last?.bytes ?? []
         guard prefix.leaseNameError == nil, before.precedes(prefix),
-            machine.quotaStore.setQuota(
-                prefix: prefix, maxClaims: limit, records: RecordStore(hash: machine.claimStore.hash)),
+            machine.quotaStore.setQuota(prefix: prefix, maxClaims: limit, records: noRecords),
             isCounting <= 1,
             isCounting == 1 || previous.byteCount == 0
         else { throw SnapshotItemError("invalid quota") }

@@ -13,7 +13,8 @@ extension StateMachine {
     }
 
     mutating func setQuota(_ quota: borrowing QuotaView) -> Outcome {
-        let isSet = quotaStore.setQuota(prefix: quota.prefix, maxClaims: quota.maxClaims, records: recordStore)
+        let isSet = claimStore.quotaStore.setQuota(
+            prefix: quota.prefix, maxClaims: quota.maxClaims, records: recordStore)
         claimStore.work += recordStore.count * Work.reorder
         return isSet ? .quotaChanged : refuseOverloaded()
     }
@@ -36,14 +37,11 @@ extension StateMachine {
             return .overloaded
         }
         #endif
-        let ownClaims = claimStore.principalUsage.usage(of: principal).count
-        if UInt64(claimStore.claims.count) >= settings.claims
-            || exceedsShare(ownClaims + 1, of: settings.claims, for: principal)
-        {
-            guard isGranted, let lease, hasMemberToReplace(onLease: lease) else { return .overloaded }
-        }
-        guard hasRoomForValue(command.value.byteCount, of: principal) else { return .overloaded }
-        return quotaError(forName: command.name, by: principal)
+        let weight = command.weight(ownerBytes: principal.byteCount)
+        guard hasRoom(for: weight, of: principal, contentGrowth: command.value.byteCount) else { return .stateFull }
+        guard let quota = quotaStore.exceededQuota(forName: command.name) else { return nil }
+        if isGranted, let lease, hasMemberToReplace(onLease: lease) { return nil }
+        return unsafe .quotaExceeded(prefix: Text.string(quota.bytes.span.bytes), limit: quota.maxClaims)
     }
 
     /// Whether the next holder of the lease replaces a missing member.
@@ -51,26 +49,9 @@ extension StateMachine {
         claimStore.leases[lease].isService && claimStore.hasUnreplacedMembers(ofLease: lease)
     }
 
-    /// Whether a value may grow by this many bytes. Values that do not grow are always accepted.
-    func hasRoomForValue(_ growth: Int, of principal: RawSpan) -> Bool {
-        guard growth > 0 else { return true }
-        let ownBytes = claimStore.principalUsage.usage(of: principal).bytes
-        return claimStore.valueBytes + UInt64(growth) <= settings.valueBytes
-            && !exceedsShare(ownBytes + growth, of: settings.valueBytes, for: principal)
-    }
-
     /// Whether an amount is more than one principal may use of a limit that all clients share.
     func exceedsShare(_ amount: Int, of limit: UInt64, for principal: RawSpan) -> Bool {
         principal.byteCount > 0 && UInt64(amount) > Limits.principalShare(of: limit)
-    }
-
-    /// Returns the error if the quota of the principal or of a name prefix is reached, or nil.
-    private func quotaError(forName name: RawSpan, by principal: RawSpan) -> LeaseError? {
-        if quotaStore.count(of: principal) >= settings.claimsPerPrincipal {
-            return .quotaExceeded(prefix: "", limit: settings.claimsPerPrincipal)
-        }
-        guard let prefix = quotaStore.exceededQuota(forName: name) else { return nil }
-        return unsafe .quotaExceeded(prefix: Text.string(prefix.bytes.span.bytes), limit: prefix.maxClaims)
     }
 
     /// Continues to count the existing claims under new quotas, up to `limit` leases per entry, so that no quota delays
@@ -90,21 +71,13 @@ extension StateMachine {
     /// Recounts the claims under each quota.
     func quotaViolations() -> [String] {
         var counts = [UInt64](repeating: 0, count: quotaStore.quotas.count)
-        var anonymous: UInt64 = 0
-        for slot in claimStore.claims.allSlots
-        where claimStore.claims[slot].id.rawValue > 0 && claimStore.claims[slot].phase != .lockDelayed {
+        for slot in claimStore.claims.allSlots where claimStore.claims[slot].id.rawValue > 0 {
             let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
-            if claimStore.claims[slot].principalLength == 0 { anonymous += 1 }
             for (index, quota) in quotaStore.quotas.enumerated() where quota.includesClaims(named: name) {
                 counts[index] += 1
             }
         }
-        var violations: [String] = []
-        if counts != quotaStore.quotas.map(\.count) { violations.append("the number of claims under a quota is wrong") }
-        if anonymous != quotaStore.count(of: RawSpan()) {
-            violations.append("the number of claims without a principal is wrong")
-        }
-        return violations
+        return counts == quotaStore.quotas.map(\.count) ? [] : ["the number of claims under a quota is wrong"]
     }
 
     /// The number of quotas for name prefixes.
@@ -112,7 +85,7 @@ extension StateMachine {
 }
 
 extension ClaimStore {
-    /// Counts the active claims of up to `limit` leases whose names begin with `prefix` and come after `after`. Returns
+    /// Counts the claims of up to `limit` leases whose names begin with `prefix` and come after `after`. Returns
     /// the count, and the name of the last lease counted or nil if there are no more.
     func countClaims(prefix: RawSpan, after: RawSpan, atMost limit: Int) -> (UInt64, [UInt8]?) {
         guard var cursor = nameCursor(prefix: prefix, after: after) else { return (0, nil) }
@@ -121,7 +94,7 @@ extension ClaimStore {
             guard let lease = nameOrder.next(&cursor), name(ofLease: lease).hasPrefix(prefix) else {
                 return (count, nil)
             }
-            count += UInt64(self[.holding, lease].count + self[.waiting, lease].count)
+            count += UInt64(claimCount(ofLease: lease))
             if number == limit { return (count, name(ofLease: lease).array) }
         }
         return (count, nil)

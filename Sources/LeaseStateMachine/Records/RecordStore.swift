@@ -27,8 +27,6 @@ struct RecordStore: Sendable {
     private(set) var expirations = TimeIndex<Entry>()
     /// The claims of each session's keys, in ascending order. Never iterated.
     private var keysBySession: [ClaimID: [ClaimID]] = [:]
-    /// The total size of all contents.
-    private(set) var contentBytes = 0
     private(set) var principalUsage: PrincipalUsage
     /// The sum of the hashes of all entries.
     private(set) var digest: UInt128 = 0
@@ -119,8 +117,7 @@ struct RecordStore: Sendable {
     private mutating func index(_ slot: RecordSlot) {
         let entry = self[slot]
         digest &+= entry.digest
-        contentBytes += entry.record.byteCount
-        unsafe principalUsage.add(count: 1, bytes: entry.record.byteCount, for: entry.owner.span.bytes)
+        unsafe principalUsage.add(count: 1, bytes: entry.weight, for: entry.owner.span.bytes)
         // An entry creates at most one record, so the index orders records that expire together.
         if entry.record.ttl > .zero {
             expirations.insert(slot, key: entry.expiresAt.rawValue, tie: entry.record.createdIndex)
@@ -134,8 +131,7 @@ struct RecordStore: Sendable {
     private mutating func unindex(_ slot: RecordSlot) {
         let entry = self[slot]
         digest &-= entry.digest
-        contentBytes -= entry.record.byteCount
-        unsafe principalUsage.add(count: -1, bytes: -entry.record.byteCount, for: entry.owner.span.bytes)
+        unsafe principalUsage.add(count: -1, bytes: -entry.weight, for: entry.owner.span.bytes)
         expirations.remove(slot)
         guard entry.session.rawValue > 0 else { return }
         keysBySession[entry.session]?.removeAll { $0.rawValue == entry.record.token.rawValue }
@@ -147,12 +143,12 @@ struct RecordStore: Sendable {
         var violations = expirations.violations()
         var (sum, bytes, visited, expiring): (UInt128, Int, Int, Int) = (0, 0, 0, 0)
         visit(prefix: RawSpan()) { entry in
-            (sum, bytes, visited) = (sum &+ entry.digest, bytes + entry.record.content.count, visited + 1)
+            (sum, bytes, visited) = (sum &+ entry.digest, bytes + entry.weight, visited + 1)
             if entry.record.ttl > .zero { expiring += 1 }
             return true
         }
         if sum != digest { violations.append("the digest of the records is wrong") }
-        if bytes != contentBytes { violations.append("the size of the records is wrong") }
+        if bytes != principalUsage.totalBytes { violations.append("the weight of the records is wrong") }
         if visited + freeSlots.count != entries.count { violations.append("a record is not found by its name") }
         if expiring != expirations.count { violations.append("a record with a TTL does not expire") }
         return violations
@@ -160,6 +156,10 @@ struct RecordStore: Sendable {
 }
 
 extension RecordStore.Entry {
+    var weight: Int {
+        StateWeight.record(nameBytes: key.count, ownerBytes: owner.count, contentBytes: record.content.count)
+    }
+
     fileprivate var digest: UInt128 {
         var hash = StateHash(.record)
         hash.add(record.version)

@@ -120,20 +120,16 @@ extension StateMachine {
     ) -> LeaseError? {
         guard !write.deletes else { return nil }
         let owner = existing?.owner ?? principal.array
-        let usage = unsafe recordStore.principalUsage.usage(of: owner.span.bytes)
-        func exceeds(_ limit: UInt64, total: Int, own: Int) -> Bool {
-            unsafe UInt64(total) > limit || exceedsShare(own, of: limit, for: owner.span.bytes)
-        }
         let growth = write.content.byteCount - (existing?.record.byteCount ?? 0)
-        if growth > 0,
-            exceeds(settings.valueBytes, total: recordStore.contentBytes + growth, own: usage.bytes + growth)
-        {
-            return .recordQuotaExceeded(prefix: "")
+        let weight = StateWeight.record(
+            nameBytes: write.claim.name.byteCount, ownerBytes: owner.count, contentBytes: write.content.byteCount)
+        guard unsafe hasRoom(for: weight - (existing?.weight ?? 0), of: owner.span.bytes, contentGrowth: growth) else {
+            return .stateFull
         }
         guard existing == nil else { return nil }
-        if exceeds(UInt64(Limits.records), total: recordStore.count + 1, own: usage.count + 1) {
-            return .recordQuotaExceeded(prefix: "")
-        }
+        let isShareUsed = exceedsShare(
+            recordStore.principalUsage.usage(of: principal).count + 1, of: UInt64(Limits.records), for: principal)
+        if isShareUsed || recordStore.count >= Limits.records { return .recordQuotaExceeded(prefix: "") }
         return quotaStore.exceededRecordQuota(forName: write.claim.name).map { .recordQuotaExceeded(prefix: $0) }
     }
 

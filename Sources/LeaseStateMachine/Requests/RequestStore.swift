@@ -26,7 +26,6 @@ struct PrincipalRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
     var instanceCount: UInt64 = 0
-    var requestCount: UInt64 = 0
     /// How many of the instances are requests with a key.
     var keyedCount: UInt64 = 0
 }
@@ -63,12 +62,17 @@ struct RequestStore: Sendable {
     var instances = Table<InstanceRow>()
     var requests = Table<RequestRow>()
     var texts = ByteArena()
+    /// Outcomes with names or labels. Clients choose their sizes, and could fill each size class of ``texts`` in turn.
+    private var longAnswers = CompactArena()
+    private static var shortAnswerBytes: Int { 48 }
     /// The ``Work`` of removing requests in the current entry.
     var work = 0
     var instanceByNumber = HashIndex<InstanceRow>(segmentBits: 10)
     var requestByID = HashIndex<RequestRow>(segmentBits: 10)
     private var principals = Table<PrincipalRow>()
     private var principalByName = HashIndex<PrincipalRow>(segmentBits: 4)
+    /// The instances of each principal, and their weight with that of their requests.
+    private(set) var principalUsage: PrincipalUsage
     /// How many instances are requests with a key.
     private(set) var keyedCount: UInt64 = 0
     /// The instances with the least and most recent contact.
@@ -82,7 +86,10 @@ struct RequestStore: Sendable {
     var capture = RequestCapture()
     let hash: SeededHash
 
-    init(hash: SeededHash) { self.hash = hash }
+    init(hash: SeededHash) {
+        self.hash = hash
+        principalUsage = PrincipalUsage(hash: hash)
+    }
 
     // MARK: Lookups
 
@@ -103,25 +110,9 @@ struct RequestStore: Sendable {
         return texts.bytes(principals[owner].nameSlot, length: Int(principals[owner].nameLength))
     }
 
-    /// How many instances a principal has. Zero without an identity.
-    func instanceCount(of principal: RawSpan) -> UInt64 {
-        slot(ofPrincipal: principal).map { principals[$0].instanceCount } ?? 0
-    }
-
     /// How many of a principal's instances are requests with a key. Zero without an identity.
     func keyedCount(of principal: RawSpan) -> UInt64 {
         slot(ofPrincipal: principal).map { principals[$0].keyedCount } ?? 0
-    }
-
-    /// How many requests a principal has. Zero without an identity.
-    func requestCount(of principal: RawSpan) -> UInt64 {
-        slot(ofPrincipal: principal).map { principals[$0].requestCount } ?? 0
-    }
-
-    /// How many requests the principal of an instance has. Zero without an identity.
-    func requestCount(ofOwnerOf instance: InstanceSlot) -> UInt64 {
-        let owner = instances[instance].principal
-        return owner == .none ? 0 : principals[owner].requestCount
     }
 
     private func slot(ofPrincipal name: RawSpan) -> PrincipalSlot? {
@@ -145,7 +136,9 @@ struct RequestStore: Sendable {
     /// The encoded ``Outcome`` of a request.
     @_lifetime(borrow self)
     func answer(_ slot: RequestSlot) -> RawSpan {
-        texts.bytes(requests[slot].textSlot, length: Int(requests[slot].textLength))
+        let length = Int(requests[slot].textLength)
+        if length > Self.shortAnswerBytes { return longAnswers.bytes(requests[slot].textSlot, length: length) }
+        return texts.bytes(requests[slot].textSlot, length: length)
     }
 
     // MARK: Instances
@@ -163,9 +156,17 @@ struct RequestStore: Sendable {
                 later: .none, firstRequest: .none, requestCount: 0, captureNumber: capture.number,
                 principal: owner))
         linkAsMostRecent(slot)
+        recordUsage(of: slot, count: 1, bytes: StateWeight.instance)
         instanceByNumber.insert(slot, hash: hash(instance.rawValue))
         digest &+= hashOfInstance(slot)
         return slot
+    }
+
+    private mutating func recordUsage(of instance: InstanceSlot, count: Int, bytes: Int) {
+        let owner = instances[instance].principal
+        guard owner != .none else { return principalUsage.add(count: count, bytes: bytes, for: RawSpan()) }
+        let row = principals[owner]
+        principalUsage.add(count: count, bytes: bytes, for: 0..<Int(row.nameLength), ofText: row.nameSlot, in: texts)
     }
 
     private mutating func addPrincipal(_ name: RawSpan) -> PrincipalSlot {
@@ -258,6 +259,7 @@ struct RequestStore: Sendable {
                 keyedCount -= 1
                 if instances[slot].principal != .none { principals[instances[slot].principal].keyedCount -= 1 }
             }
+            recordUsage(of: slot, count: -1, bytes: -StateWeight.instance)
             removeInstance(fromPrincipal: instances[slot].principal)
             unlink(slot)
             instances.remove(slot)
@@ -289,16 +291,18 @@ struct RequestStore: Sendable {
     ) {
         if capture.isActive { saveInstanceForSnapshot(owner) }
         let first = instances[owner].firstRequest
-        let textSlot = texts.insert(answer)
+        let isLong = answer.byteCount > Self.shortAnswerBytes
+        let textSlot = isLong ? 0 : texts.insert(answer)
         let slot = requests.insert(
             RequestRow(
                 sequence: sequence, contentHash: contentHash, claimID: claimID, owner: owner, previous: .none,
                 next: first,
                 textSlot: textSlot, textLength: UInt16(truncatingIfNeeded: answer.byteCount), kind: kind))
+        if isLong { requests[slot].textSlot = longAnswers.insert(answer, owner: slot.rawValue) }
         if first != .none { requests[first].previous = slot }
         instances[owner].firstRequest = slot
         instances[owner].requestCount += 1
-        if instances[owner].principal != .none { principals[instances[owner].principal].requestCount += 1 }
+        recordUsage(of: owner, count: 0, bytes: StateWeight.request(answerBytes: answer.byteCount))
         requestByID.insert(slot, hash: hash(instances[owner].instance.rawValue, sequence.rawValue))
         digest &+= hashOfRequest(slot)
     }
@@ -312,12 +316,15 @@ struct RequestStore: Sendable {
             requests[request.previous].next = request.next
         }
         if request.next != .none { requests[request.next].previous = request.previous }
-        let principal = instances[request.owner].principal
         instances[request.owner].requestCount -= 1
-        if principal != .none { principals[principal].requestCount -= 1 }
+        recordUsage(of: request.owner, count: 0, bytes: -StateWeight.request(answerBytes: Int(request.textLength)))
         requestByID.remove(
             slot, hash: hash(instances[request.owner].instance.rawValue, request.sequence.rawValue))
-        texts.remove(request.textSlot, length: Int(request.textLength))
+        if Int(request.textLength) <= Self.shortAnswerBytes {
+            texts.remove(request.textSlot, length: Int(request.textLength))
+        } else if let moved = longAnswers.remove(request.textSlot, length: Int(request.textLength)) {
+            requests[RequestSlot(moved)].textSlot = request.textSlot
+        }
         requests.remove(slot)
     }
 
@@ -379,22 +386,23 @@ struct RequestStore: Sendable {
         return violations
     }
 
-    /// Recounts the instances and requests of each principal.
+    /// Recounts the instances of each principal, and their weight.
     private func ownerViolations() -> [String] {
-        var counts: [[UInt8]: (instances: UInt64, requests: UInt64)] = [:]
+        var usages: [[UInt8]: PrincipalUsage.Usage] = [:]
         var next = leastRecent
         for _ in 0..<instances.count where next != .none {
+            var (weight, request) = (StateWeight.instance, instances[next].firstRequest)
+            for _ in 0..<instances[next].requestCount where request != .none {
+                weight += StateWeight.request(answerBytes: Int(requests[request].textLength))
+                request = requests[request].next
+            }
             let name = principal(of: next).array
-            counts[name, default: (0, 0)].instances += 1
-            counts[name, default: (0, 0)].requests += UInt64(instances[next].requestCount)
+            usages[name, default: .init()].count += 1
+            usages[name, default: .init()].bytes += weight
             next = instances[next].later
         }
-        let isWrong = counts.contains { name, count in
-            guard !name.isEmpty else { return false }
-            return unsafe instanceCount(of: name.span.bytes) != count.instances
-                || requestCount(of: name.span.bytes) != count.requests
-        }
-        return isWrong ? ["the number of instances or requests of a principal is wrong"] : []
+        let isWrong = usages.contains { name, usage in unsafe principalUsage.usage(of: name.span.bytes) != usage }
+        return isWrong ? ["the number or weight of the instances of a principal is wrong"] : []
     }
 
     private func visitRequests(of owner: InstanceSlot, _ seen: inout Int, _ violations: inout [String]) -> UInt128 {

@@ -23,9 +23,7 @@ extension StateMachine {
 
     /// Looks up a command by its request ID (trap 24), and refuses malformed and outdated requests.
     ///
-    /// If the limit of stored requests or the share of the principal is reached, new commands are refused, with two
-    /// exceptions: changes of settings, rights and bearer tokens may use a reserve, and commands that end a claim need
-    /// no stored outcome.
+    /// Without room for its outcome, a new command is refused, unless it ends a claim.
     mutating func deduplicate(_ command: borrowing CommandView, into output: inout ApplyOutput) -> DeduplicationResult {
         guard command.header.isValid else { return .answered(.refused(.malformed)) }
         guard command.header.newestSeen >= retentionFloor else {
@@ -40,7 +38,7 @@ extension StateMachine {
             return .answered(.refused(.requestExpired))
         }
         let isKeyed = command.header.lowestUnanswered >= .keyed
-        // Otherwise instances could move from one limit to the other without end.
+        // Otherwise an instance could become a key beyond their limit.
         if isKeyed, let instance, requestStore.instances[instance].lowestUnanswered < .keyed {
             return .answered(.refused(.requestReused))
         }
@@ -49,22 +47,34 @@ extension StateMachine {
             requestStore.recordContact(with: instance, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
             return .answered(answer)
         }
-        if instance == nil, !mayStoreRequests(of: principal) { return .new(owner: nil) }
-        let reserve = command.traits.deduplication == .withReserve ? Limits.operatorReserve : 0
-        if instance == nil {
-            let hasRoom =
-                isKeyed ? hasRoomForKeyedRequest(of: principal) : hasRoomForInstance(of: principal, reserve: reserve)
-            guard hasRoom else { return acceptWithoutStoring(command) }
+        entryState.allowance = allowance(for: command)
+        if let instance {
+            // This comes first, because it removes the requests that the client acknowledges.
+            requestStore.recordContact(with: instance, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
+            let reserve = command.traits.deduplication == .withReserve ? Limits.operatorReserve : 0
+            guard hasRoomForRequest(id.sequence, of: instance, reserve: reserve) else {
+                return acceptWithoutStoring(command)
+            }
+        } else {
+            guard mayStoreRequests(of: principal) else { return .new(owner: nil) }
+            if isKeyed, !hasRoomForKeyedRequest(of: principal) { return acceptWithoutStoring(command) }
         }
-        let owner = instance ?? requestStore.addInstance(id.instance, of: principal, at: logTime)
+        guard hasRoomToRemember(for: principal, isNewInstance: instance == nil, within: entryState.allowance) else {
+            return acceptWithoutStoring(command, isStateFull: true)
+        }
+        if let instance { return .new(owner: instance) }
+        let owner = requestStore.addInstance(id.instance, of: principal, at: logTime)
         requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
-        guard hasRoomForRequest(id.sequence, of: owner, reserve: reserve) else { return acceptWithoutStoring(command) }
         return .new(owner: owner)
     }
 
     /// Decides about a new command whose outcome cannot be stored.
-    private mutating func acceptWithoutStoring(_ command: borrowing CommandView) -> DeduplicationResult {
-        guard command.traits.deduplication == .ifRoom else { return .answered(refuseOverloaded()) }
+    private mutating func acceptWithoutStoring(_ command: borrowing CommandView, isStateFull: Bool = false)
+        -> DeduplicationResult
+    {
+        guard command.traits.deduplication == .ifRoom else {
+            return .answered(isStateFull ? refuseStateFull() : refuseOverloaded())
+        }
         marks.hit(.doneWithoutRecord)
         return .new(owner: nil)
     }
@@ -78,33 +88,16 @@ extension StateMachine {
     /// Whether another request of a client instance can be stored.
     ///
     /// Stored requests are removed only when the client's lowest unanswered request has been answered. So that request
-    /// must not wait for the room of later ones, and may exceed the limits: by one for each instance that stores others.
+    /// must not wait for the room of later ones, and may exceed the limit by one.
     func hasRoomForRequest(_ sequence: RequestSequence, of owner: InstanceSlot, reserve: UInt64 = 0) -> Bool {
-        let count = UInt64(requestStore.instances[owner].requestCount)
-        let isWithinLimits =
-            count < settings.requestsPerInstance + reserve
-            && UInt64(requestStore.requests.count) < settings.requests + reserve
-            && requestStore.requestCount(ofOwnerOf: owner) < Limits.principalShare(of: settings.requests) + reserve
-        return isWithinLimits || count > 0 && sequence == requestStore.instances[owner].lowestUnanswered
-    }
-
-    /// Whether a new client instance of a principal can be stored.
-    func hasRoomForInstance(of principal: RawSpan, reserve: UInt64 = 0) -> Bool {
-        let total = UInt64(requestStore.instances.count) - requestStore.keyedCount
-        let own = requestStore.instanceCount(of: principal) - requestStore.keyedCount(of: principal)
-        return total < settings.instances + reserve && own < Limits.principalShare(of: settings.instances) + reserve
+        UInt64(requestStore.instances[owner].requestCount) < settings.requestsPerInstance + reserve
+            || sequence == requestStore.instances[owner].lowestUnanswered
     }
 
     private func hasRoomForKeyedRequest(of principal: RawSpan) -> Bool {
-        let limit = min(Limits.keyedRequests, settings.instances)
+        let limit = settings.keyedRequests
         return requestStore.keyedCount < limit
             && requestStore.keyedCount(of: principal) < Limits.principalShare(of: limit)
-    }
-
-    /// Whether a new client instance of a principal can be stored with a request.
-    func hasRoomForInstanceWithRequest(of principal: RawSpan) -> Bool {
-        hasRoomForInstance(of: principal) && UInt64(requestStore.requests.count) < settings.requests
-            && requestStore.requestCount(of: principal) < Limits.principalShare(of: settings.requests)
     }
 
     /// Refuses a command because a limit is reached.
@@ -158,7 +151,7 @@ extension StateMachine {
         return endedClaimStore.status(of: claim) ?? .unknown
     }
 
-    /// The number of stored requests with a key (``Limits/keyedRequests``).
+    /// The number of stored requests with a key (``Settings/keyedRequests``).
     package var keyedRequestCount: UInt64 { requestStore.keyedCount }
 }
 

@@ -56,7 +56,7 @@ internal import LeaseholdBase
 ///     end        total size of all payloads before this item 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
-    static let format: UInt8 = 5
+    static let format: UInt8 = 6
     static let chunkHeaderBytes = 20
     /// The size of an item's header.
     static let itemHeaderBytes = 3

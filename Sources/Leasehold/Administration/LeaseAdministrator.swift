@@ -121,8 +121,8 @@ public struct ClaimQuota: Hashable, Sendable {
     public let prefix: String
     /// How many claims may hold or wait.
     public let maxClaims: Int
-    /// How many claims hold or wait. Nil while the cluster counts the claims that are older than the quota. Until then,
-    /// the quota refuses nobody.
+    /// How many claims hold, wait or are in their lock-delay. Nil while the cluster counts the claims that are older
+    /// than the quota. Until then, the quota refuses nobody.
     public let claimCount: Int?
 
     /// Creates a quota, for comparisons in tests.

@@ -83,7 +83,6 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .notWaiting: "the target claim is not waiting for the lease"
         case .transferBlocked:
             "the capacity of the target claim does not allow the other holders, or an earlier waiter has a smaller one"
-        case .quotaExceeded("", let limit): "one principal can have at most \(limit) claims"
         case .quotaExceeded(let prefix, 0): "a quota allows no claims under \(prefix)"
         case .quotaExceeded(let prefix, let limit):
             "there are already \(limit) claims under \(prefix), as many as its quota allows"
@@ -121,6 +120,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .quarantined: "quarantined"
         case .clusterRolledBack: "cluster_rolled_back"
         case .diskLow: "disk_low"
+        case .stateFull: "state_full"
         case .denied: "denied"
         case .unauthenticated: "unauthenticated"
         case .tlsRequired: "tls_required"
@@ -147,6 +147,9 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .clusterRolledBack(let token, let earlier):
             Rollback(token: FencingToken(token.rawValue), earlierToken: FencingToken(earlier.rawValue)).description
         case .diskLow: "the disk space reserved for the journal is nearly used up"
+        case .stateFull:
+            "the cluster's state, or this identity's half of it, is full: release leases, delete records, or raise "
+                + "the limit with leasehold settings set state-bytes"
         case .denied(let reason): reason
         case .unauthenticated(let reason): "the nodes refuse this identity: \(reason)"
         case .tlsRequired(let reason): "the client needs a certificate folder in its setting tls (\(reason))"

@@ -57,8 +57,7 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         /// The capacity of the recipient of a transfer does not allow the other holders, or an earlier waiter has a
         /// smaller capacity.
         case transferBlocked
-        /// There are as many claims as an operator allows: under this prefix of names, or for one principal if it is
-        /// empty.
+        /// There are as many claims as an operator allows under this prefix of names. Running lock-delays count.
         case quotaExceeded(prefix: String, limit: UInt64)
         /// No further member of the service may become unavailable.
         case budgetExceeded(service: String, available: Int, expected: Int)
@@ -97,6 +96,8 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case clusterRolledBack(token: Lease.Token, earlierToken: Lease.Token)
         /// The disk space for the cluster's journal is almost used up. New leases are refused.
         case diskLow
+        /// The state of the cluster has reached the setting `state-bytes`, or this identity its half of that.
+        case stateFull
         /// The cluster does not allow this client to do it. Contains the missing right, and what the client may read.
         case denied(String)
         /// The nodes do not accept the identity of this client. Contains their reason.

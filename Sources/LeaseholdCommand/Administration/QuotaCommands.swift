@@ -10,8 +10,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Show the quotas of name prefixes, and their use.",
         details: """
-            A claim counts while it holds or waits. The settings claims-per-principal and claims limit the claims of one
-            client and of the whole cluster. Quotas for names that you may not read are left out.
+            A claim counts while it holds or waits, and during its lock-delay. The setting state-bytes limits the
+            whole cluster. Quotas for names that you may not read are left out.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold quota show"

@@ -23,7 +23,8 @@ extension Subcommand {
             acquire acquires leases with distinct names and keeps them. renew renews leases that were acquired before,
             and counts claims. cycle acquires and releases one lease per connection. read reads held leases. In the
             result, errors are operations that failed after all retries, unknown are those without an answer, and
-            gap_ms_max is the longest time without an acknowledgement.
+            gap_ms_max is the longest time without an acknowledgement. acquire can fill the state within seconds, so
+            use a test cluster, and raise its setting state-bytes.
 
             watch changes the values of leases that all connections watch. In the result, ops are delivered changes,
             errors are changes that a watcher missed or received twice, and unknown are watchers that had to

@@ -34,6 +34,7 @@ extension CommandErrorCode {
     package static let changeInProgress = Self("change_in_progress", exitStatus: 69)
     package static let snapshotGone = Self("snapshot_gone", exitStatus: 69)
     package static let snapshotInProgress = Self("snapshot_in_progress", exitStatus: 69)
+    package static let stateFull = Self("state_full", exitStatus: 69)
     package static let quotaExceeded = Self("quota_exceeded", exitStatus: 69)
     package static let quarantined = Self("quarantined", exitStatus: 69)
     package static let clusterRolledBack = Self("cluster_rolled_back", exitStatus: 69)
@@ -71,8 +72,8 @@ extension CommandErrorCode {
         .partitionCountMismatch, .recordTooLong, .versionRequired, .nameReserved, .deadlock,
         .notSupported, .memberUnknown, .memberRefused, .bearerTokenUnknown, .levelUnsupported, .journalCorrupt,
         .snapshotCorrupt, .unreachable, .noQuorum, .unhealthy, .notReady, .overloaded, .diskLow, .losesQuorum,
-        .losesHolders,
-        .notCaughtUp, .changeInProgress, .snapshotGone, .snapshotInProgress, .quotaExceeded, .quarantined,
+        .losesHolders, .notCaughtUp, .changeInProgress,
+        .snapshotGone, .snapshotInProgress, .stateFull, .quotaExceeded, .quarantined,
         .clusterRolledBack, .tlsUnavailable, .internal,
         .directoryReplaced, .addressInUse, .directoryLocked, .ioError, .held, .budgetExceeded, .versionMismatch,
         .outcomeUnknown, .transferFailed, .denied, .unauthenticated, .wrongIdentity, .certificateInvalid,

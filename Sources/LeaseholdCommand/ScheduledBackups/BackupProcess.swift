@@ -22,19 +22,21 @@ enum BackupProcess {
     /// The first argument, which is not a command for users.
     private static var subcommand: String { "scheduled-backup" }
     private static var timeout: Nanoseconds { .seconds(3_600) }
+    /// What the process needs beside the state: the program, and the recent part of the log.
+    private static var otherBytes: Int { 96 << 20 }
     private static var maxReads: Int { 5 }
     /// Small syncs with pauses leave the disk to the journal. The rate is that of a node's own snapshots.
     private static var bytesPerSync: Int { 1 << 20 }
     private static var pauseAfterSync: Nanoseconds { .milliseconds(60) }
 
     /// Starts the process and waits for it.
-    static func run(from data: String, to path: String) throws(CommandError) -> Result {
+    static func run(from data: String, to path: String, stateBytes: Int) throws(CommandError) -> Result {
         // At its limit, the kernel may kill all processes of a container.
-        if let limit = CurrentProcess.containerMemoryLimit, let used = CurrentProcess.residentBytes(), used > limit / 2
-        {
+        let limit = CurrentProcess.memoryQuota()
+        if let used = CurrentProcess.residentBytes(), used + min(used, stateBytes + otherBytes) > limit {
             throw CommandError(
                 .ioError,
-                "a backup needs a copy of the state, but the node uses \(used >> 20) of its container's "
+                "a backup needs a copy of the state, but the node uses \(used >> 20) of its "
                     + "\(limit >> 20) MiB; raise the memory limit")
         }
         var options = ChildProcess.Options(arguments: ["leasehold", subcommand, data, path])

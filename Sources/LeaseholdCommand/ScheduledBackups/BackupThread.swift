@@ -15,6 +15,7 @@ struct BackupThread: Sendable {
         var failureCount = 0
         /// Set from a failure until the next success.
         var problem: Problem?
+        var stateBytes = 0
     }
 
     private static var readinessTimeout: Nanoseconds { .seconds(60) }
@@ -51,6 +52,7 @@ struct BackupThread: Sendable {
             next?(until)
         }
         node.backupProblem = { [shared] in shared.withLock { $0.problem } }
+        node.publishStateBytes = { [shared] bytes in shared.withLock { $0.stateBytes = bytes } }
         if let next = node.publishMetrics { node.publishMetrics = { next(addingMetrics(to: $0)) } }
         do throws(SystemError) {
             _ = try SystemThread(name: "lease-backups") {
@@ -105,7 +107,7 @@ struct BackupThread: Sendable {
         guard schedule.isDue(at: now) else { return }
         remove(series.leftovers)
         let path = "\(directory)/\(series.nextName(at: now.wall))"
-        switch try BackupProcess.run(from: data, to: path) {
+        switch try BackupProcess.run(from: data, to: path, stateBytes: shared.withLock({ $0.stateBytes })) {
         case .saved:
             schedule.recordSuccess(begunAt: now)
             shared.withLock { ($0.lastSuccess, $0.problem) = (now.wall, nil) }

@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseStateMachine
 package import LeaseholdBase
 internal import LeaseholdJournal
@@ -16,6 +17,12 @@ extension Replica {
             machine.overdueJobCount)
         page.addGauge("leasehold_sessions", "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_idempotency_keys", "Stored requests with a key.", machine.keyedRequestCount)
+        page.addGauge("leasehold_state_bytes", "The state that counts against its limit.", machine.stateBytes)
+        page.addGauge("leasehold_state_limit_bytes", "The setting state-bytes.", machine.settings.stateBytes)
+        let largest = machine.largestPrincipal ?? (name: "", bytes: 0)
+        page.addGauges(
+            "leasehold_principal_state_bytes", "The state of the largest principal, from a quarter of the limit.",
+            by: "principal", [(largest.name, UInt64(largest.bytes))])
         output.metrics.value.write(to: &page)
         admission.heldBack.write(to: &page)
         page.addGauge("leasehold_raft_is_leader", "Whether this node is the leader.", raft.isLeader ? 1 : 0)

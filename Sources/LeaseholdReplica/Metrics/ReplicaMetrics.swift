@@ -15,7 +15,9 @@ struct ReplicaMetrics: Sendable {
     private var endedTenures = EndReason.allCases.map { (reason: $0, count: UInt64(0)) }
     /// At most one element for each error code. Codes with alerts start at zero, so that monitoring detects their first
     /// increase.
-    private var refusals: [(code: String, count: UInt64)] = [("overloaded", 0), ("disk_low", 0), ("quota_exceeded", 0)]
+    private var refusals: [(code: String, count: UInt64)] = [
+        ("overloaded", 0), ("disk_low", 0), ("quota_exceeded", 0), ("state_full", 0),
+    ]
     private var grantWait = DurationHistogram()
     private var renewalMargin = DurationHistogram()
     private var expiryLag = DurationHistogram()

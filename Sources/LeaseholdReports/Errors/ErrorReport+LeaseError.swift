@@ -48,7 +48,8 @@ extension ErrorReport {
             self.init(error.code, reason, details: [("partition_count", .number(current))])
         case .settingInvalid: self.init("usage", "the setting is out of range or conflicts with another one")
         case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .budgetInvalid,
-            .requestExpired, .malformed, .recordTooLong, .versionRequired, .recordQuotaExceeded, .nameReserved:
+            .requestExpired, .malformed, .recordTooLong, .versionRequired, .recordQuotaExceeded, .nameReserved,
+            .stateFull:
             self.init(error.code, reason)
         }
     }

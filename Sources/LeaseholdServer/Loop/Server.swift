@@ -1,3 +1,4 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdReplica
@@ -31,6 +32,7 @@ package struct Server: ~Copyable {
     let backupProblem: (@Sendable () -> Problem?)?
     var audit: AuditWriter?
     private let readinessReceiver: (@Sendable (MonotonicTime) -> Void)?
+    private let stateBytesReceiver: (@Sendable (Int) -> Void)?
     /// The time that was last passed to ``readinessReceiver``.
     private var readyUntil = MonotonicTime.zero
     private let metricsReceiver: (@Sendable (MetricsPage) -> Void)?
@@ -79,6 +81,7 @@ package struct Server: ~Copyable {
         self.audit = audit
         acceptsPlaintext = configuration.acceptsPlaintext
         readinessReceiver = configuration.publishReadiness
+        stateBytesReceiver = configuration.publishStateBytes
         metricsReceiver = configuration.publishMetrics
         takeRefusedCallers = configuration.takeRefusedCallers
         backupProblem = configuration.backupProblem
@@ -257,7 +260,9 @@ package struct Server: ~Copyable {
     private mutating func publishReadiness() {
         guard let readinessReceiver else { return }
         let until = replica.readyUntil
-        if exchange(&readyUntil, with: until) != until { readinessReceiver(until) }
+        guard exchange(&readyUntil, with: until) != until else { return }
+        stateBytesReceiver?(replica.machine.stateBytes + replica.machine.historyBytes)
+        readinessReceiver(until)
     }
 
     /// The node publishes its metrics at its own pace, so that requests for them cannot delay it.

@@ -1,6 +1,8 @@
 package import LeaseholdBase
 
 extension CurrentProcess {
+    private static let memoryLimit = memoryQuota()
+
     /// The unit of times in `/proc`, which Linux keeps the same for all kernels.
     private static var ticksPerSecond: Double { 100 }
 
@@ -22,6 +24,7 @@ extension CurrentProcess {
                 "process_start_time_seconds", "When the process started, in Unix time.",
                 Int(bootedAt + seconds(inField: 22)))
         }
+        page.addGauge("leasehold_memory_limit_bytes", "The memory of the container or machine.", memoryLimit)
         if let bytes = residentBytes() { page.addGauge("process_resident_memory_bytes", "Resident memory.", bytes) }
         if let files = try? FileSystem.list("/proc/self/fd") {
             page.addGauge("process_open_fds", "Open file descriptors.", files.count)

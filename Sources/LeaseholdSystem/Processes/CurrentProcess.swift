@@ -114,13 +114,6 @@ package enum CurrentProcess {
         try? File("/proc/self/oom_score_adj", .write).write(unsafe Array("1000".utf8).span.bytes, at: 0)
     }
 
-    /// The memory limit of the container of this process in bytes, if it has one (cgroup v2).
-    package static var containerMemoryLimit: Int? {
-        var text: [UInt8] = []
-        _ = try? File("/sys/fs/cgroup/memory.max", .read).read(at: 0, count: 32, appendingTo: &text)
-        return Int(String(decoding: text.dropLast(), as: UTF8.self))
-    }
-
     /// Sets the name of the process in system tools, up to 15 bytes.
     package static func setName(_ name: String) { unsafe leasehold_set_process_name(name) }
 

@@ -205,7 +205,6 @@ class Site:
         self.directory = stage.directory
         self.cluster.start()
         set_rules(stage, self.admin, RULES)
-        self.admin.table("settings", "set", "value-bytes", str(32 << 20))
         transfer, claims = prepare_tenant(self.cluster, certs) if has_tenant else ([], [])
         self.cluster.agree()
         leader = self.cluster.ready()

@@ -11,6 +11,7 @@ import threading
 import time
 
 from harness import processes
+from harness.timing import wait_for
 
 #: One process needs three file descriptors for each of its clients.
 CLIENTS_PER_PROCESS = 5_000
@@ -48,22 +49,30 @@ class Fleet:
 
 
 @contextlib.contextmanager
-def processor_limit(name, cores):
-    """A control group with a limit on processor time, as of a container. Yields the words that run a command in it.
+def control_group(name, controller, old_file, limit):
+    """A control group with a limit, as of a container. Yields its path, and the words that run a command in it.
 
-    It needs root. The processes in it must have ended before the end of the block.
+    `old_file` takes the limit in cgroup v1. It needs root. The processes in it must end with the block.
     """
     lines = [line.split(":", 2) for line in pathlib.Path("/proc/self/cgroup").read_text().splitlines()]
-    old = [path for _, controllers, path in lines if "cpu" in controllers.split(",")]
+    old = [path for _, controllers, path in lines if controller in controllers.split(",")]
     # With cgroup v2, only the root may have both processes and groups with limits.
-    group = pathlib.Path(f"/sys/fs/cgroup/cpu{old[0]}" if old else "/sys/fs/cgroup") / f"leasehold-{os.getpid()}-{name}"
+    group = pathlib.Path(f"/sys/fs/cgroup/{controller}{old[0]}" if old else "/sys/fs/cgroup") / f"leasehold-{os.getpid()}-{name}"
     group.mkdir()
     try:
-        # Microseconds in each period of 100 ms.
-        (group / ("cpu.cfs_quota_us" if old else "cpu.max")).write_text(str(round(cores * 100_000)))
-        yield ["sh", "-c", f'echo 0 >{group}/cgroup.procs && exec "$@"', "sh"]
+        (group / f"{controller}.{old_file if old else 'max'}").write_text(str(limit))
+        yield group, ["sh", "-c", f'echo 0 >{group}/cgroup.procs && exec "$@"', "sh"]
     finally:
+        wait_for(lambda: not (group / "cgroup.procs").read_text(), 60, "the end of the processes in a control group")
         group.rmdir()
+
+
+@contextlib.contextmanager
+def processor_limit(name, cores):
+    """A control group with a limit on processor time. Yields the words that run a command in it."""
+    # Microseconds in each period of 100 ms.
+    with control_group(name, "cpu", "cfs_quota_us", round(cores * 100_000)) as (_, enter):
+        yield enter
 
 
 @contextlib.contextmanager

@@ -76,6 +76,8 @@ ERRORS = {
     13: "malformed",
     14: "setting_invalid",
     21: "denied",
+    23: "version_mismatch",
+    29: "state_full",
 }
 ROLES = {1: "leader", 2: "follower", 3: "candidate", 4: "learner"}
 
@@ -217,16 +219,19 @@ def acquire(
     kind=1,
     principal=b"",
     budget=None,
+    once_per=0,
 ):
     """Encodes an acquire. A budget is its kind, its amount, the claim of a member or zero, and the name of the service."""
     budget_kind, amount, member, service = budget or (0, 0, 0, b"")
+    options = budget_kind | (0x80 if once_per else 0)
     return (
         _head(kind, instance, sequence, newest_seen, format_number, principal=principal)
-        + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, budget_kind, len(name), len(holder), len(value))
+        + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, options, len(name), len(holder), len(value))
         + name
         + holder
         + value
         + (struct.pack("<IQH", amount, member, len(service)) + service if budget else b"")
+        + (struct.pack("<Q", once_per) if once_per else b"")
     )
 
 
@@ -250,6 +255,12 @@ def update(instance, sequence, newest_seen, claim, name, value, principal=b""):
         + name
         + value
     )
+
+
+def write_record(instance, sequence, newest_seen, name, content, version, principal):
+    """Encodes a write without a claim, which replaces a version."""
+    texts = b"".join(struct.pack("<H", len(text)) + text for text in (name, b"", content))
+    return _head(15, instance, sequence, newest_seen, principal=principal) + struct.pack("<BBQ40x", 0, 2, version) + texts
 
 
 def cancel(instance, sequence, newest_seen, target, name, principal):

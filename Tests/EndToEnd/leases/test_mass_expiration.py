@@ -22,7 +22,9 @@ def test_node_answers_renewals_while_many_leases_expire(stage):
     client = cluster.client(timeout=10)
     claim = client.acquire("kept", 60)[0]
     words = f"bench --workload acquire --connections 16 --depth 256 --count {COUNT} --ttl {TTL}s --prefix mass/".split()
-    result = CommandLine(cluster.binary, cluster.endpoints).value(BENCH, *words)
+    line = CommandLine(cluster.binary, cluster.endpoints)
+    line.value(None, "settings", "set", "state-bytes", str(1 << 30))
+    result = line.value(BENCH, *words)
     assert result["ops"] >= COUNT, f"only {result['ops']} leases were acquired"
     end, slowest = boot_time() + TTL + 2, 0
     while boot_time() < end:

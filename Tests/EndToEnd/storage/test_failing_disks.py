@@ -60,6 +60,7 @@ def fill_disks(stage):
         for node in cluster.nodes.values():
             fill_up(f"{node.data}/filler")
         line = CommandLine(cluster.binary, cluster.endpoints)
+        line.value(None, "settings", "set", "state-bytes", str(1 << 30))
         began, granted, refused = boot_time(), 0, None
         while refused is None:
             assert boot_time() < began + 60, f"no acquire was refused on full disks, after {granted} grants"

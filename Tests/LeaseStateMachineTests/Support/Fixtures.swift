@@ -96,7 +96,7 @@ enum Fixtures {
         .quarantined(remaining: .seconds(7)), .malformed, .settingInvalid,
         .budgetExceeded(service: "é", available: 3, expected: 7), .budgetInvalid,
         .recordTooLong, .versionMismatch(current: 7), .versionRequired, .recordQuotaExceeded(prefix: "é"),
-        .nameReserved, .transferBlocked,
+        .nameReserved, .transferBlocked, .stateFull,
         .alreadyDone(completion), .denied(principal: "client/é", .manage, name: "n"),
         .denied(principal: "client/é", .read, name: "", readable: ["a/", "é"]),
     ]

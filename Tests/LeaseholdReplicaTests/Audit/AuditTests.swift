@@ -132,8 +132,7 @@ struct AuditTests {
         var node = try node()
         _ = takeLines(&node)
         for sequence in 1...5 as ClosedRange<UInt64> {
-            let quota = Quota(prefix: "a", maxClaims: 1)
-            let outcome = try send(&node, as: "client/worker", sequence) { Command($0, .quota(quota)) }
+            let outcome = try send(&node, as: "client/worker", sequence) { Command($0, .forgetJob(name: "a")) }
             #expect(outcome == nil)
         }
         node.replica.auditRefusedConnection(from: "10.0.0.9", reason: "unknown \u{1}")

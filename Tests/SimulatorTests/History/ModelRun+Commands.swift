@@ -233,12 +233,19 @@ extension ModelRun {
         switch random.below(6) {
         case 0: [SettingChange(.expirationsPerEntry, random.below(4))]
         case 1: [SettingChange(.retention, (1 + random.below(30)) * 1_000_000_000)]
-        case 2: [SettingChange(.endedClaims, 1 + random.below(6)), SettingChange(.claims, 2 + random.below(10))]
+        case 2:
+            [
+                SettingChange(.endedClaims, 1 + random.below(6)),
+                SettingChange(.stateBytes, 4_000 + random.below(40_000)),
+            ]
         case 3: [SettingChange(.ttlMinimum, 2_000_000_000), SettingChange(.ttlMaximum, 1_000_000_000)]
         case 4 where random.chance(1, in: 2):
             [SettingChange(.tenures, random.below(9)), SettingChange(.tenuresPerLease, random.below(4))]
         case 4:
-            [SettingChange(.requestsPerInstance, 2 + random.below(9)), SettingChange(.instances, 3 + random.below(6))]
+            [
+                SettingChange(.requestsPerInstance, 2 + random.below(9)),
+                SettingChange(.keyedRequests, 3 + random.below(6)),
+            ]
         default: [SettingChange(.ttlMinimum, 500_000_000), SettingChange(.ttlMaximum, 5_000_000_000)]
         }
     }

@@ -43,12 +43,9 @@ struct ModelRun {
         settings.retention = .seconds(Int64(2 + random.below(40)))
         settings.endedClaims = 1 + random.below(12)
         settings.requestsPerInstance = 3 + random.below(9)
-        settings.instances = 4 + random.below(6)
-        settings.requests = 10 + random.below(40)
-        settings.claims = 3 + random.below(20)
-        settings.valueBytes = random.chance(1, in: 3) ? 4 + random.below(20) : 10_000
+        settings.keyedRequests = 4 + random.below(6)
+        settings.stateBytes = random.chance(1, in: 3) ? 3_000 + random.below(8_000) : 100_000
         settings.claimsPerLease = 2 + random.below(8)
-        settings.claimsPerPrincipal = random.chance(1, in: 8) ? 1 + random.below(5) : 100
         settings.tenuresPerLease = random.below(5)
         settings.tenures = random.below(12)
         settings.jobs = [1, 2, 8, 100][Int(seed % 4)]
@@ -115,6 +112,9 @@ struct ModelRun {
             differ("the outcome depends on the hash seed")
         }
         if first.digest != second.digest { differ("the digests of equal logs differ") }
+        if (first.stateBytes, first.historyBytes) != (model.stateBytes(), model.historyBytes) {
+            differ("the state weighs \(first.stateBytes), and its history \(first.historyBytes)")
+        }
         if first.nextDue != model.nextDue { differ("due \(String(describing: first.nextDue))") }
         differences += first.violations().map { "entry \(index): \($0)" }
         compareReads(first, model)

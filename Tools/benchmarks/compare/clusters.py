@@ -10,6 +10,7 @@ import types
 
 import harness.cluster
 from harness import processes
+from harness.command_line import CommandLine
 from harness.paths import BUILD
 from harness.ports import free_base
 from harness.slow_disks import SlowDisks
@@ -96,6 +97,7 @@ class Leasehold(Cluster):
         self.nodes = cluster.nodes
         super().__init__(folder, cluster.base, has_slow_disks)
         cluster.init()
+        CommandLine(self.program, cluster.endpoints).value(None, "settings", "set", "state-bytes", str(8 << 30))
 
     def launch(self, node, prefix):
         self.nodes[node].start(before=prefix)

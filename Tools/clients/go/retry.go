@@ -96,7 +96,7 @@ func isSettingError(code Code) bool {
 // isOutage reports whether a request that has failed with all its retries can succeed later.
 func isOutage(code Code) bool {
 	switch code {
-	case ErrWrongCluster, ErrClusterRolledBack, "quarantined", "disk_low", "request_expired":
+	case ErrWrongCluster, ErrClusterRolledBack, "quarantined", "disk_low", "state_full", "request_expired":
 		return true
 	}
 	return isTransient(code)

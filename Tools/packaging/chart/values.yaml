@@ -37,7 +37,8 @@ backups:
   size: 4Gi
   className: ""
 
-# There is no CPU limit, because a throttled node delays heartbeats and renewals.
+# There is no CPU limit, because a throttled node delays heartbeats and renewals. The memory limit fits the default
+# of the setting state-bytes: raise it before that setting.
 resources:
   requests: {cpu: 250m, memory: 256Mi}
   limits: {memory: 1Gi}

@@ -84,6 +84,33 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'leasehold_state_bytes{job="leasehold"}', values: 79x19 81x20}
+      - {series: 'leasehold_state_limit_bytes{job="leasehold"}', values: 100x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdStateNearlyFull, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdStateNearlyFull", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'leasehold_principal_state_bytes{job="leasehold", principal="client/a"}', values: 39x19 41x20}
+      - {series: 'leasehold_state_limit_bytes{job="leasehold"}', values: 100x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdShareNearlyFull, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdShareNearlyFull", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
+      - {series: 'process_resident_memory_bytes{job="leasehold"}', values: 74x19 76x20}
+      - {series: 'leasehold_memory_limit_bytes{job="leasehold"}', values: 100x40}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdMemoryHigh, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdMemoryHigh", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       # Node 2 is cut off, and has missed the last success.
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x19 2x20}
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="2"}', values: 1x40}

@@ -84,12 +84,33 @@ groups:
           summary: "More than 1 % of the renewals arrive in the last 250 ms."
           description: "Leases are about to be lost. Raise their TTL, or find what delays clients or commits."
       - alert: LeaseholdLimitReached
-        expr: sum by (job, code) (rate(leasehold_refusals_total{code=~"overloaded|disk_low|quota_exceeded"}[2m])) > 0
+        expr: sum by (job, code) (rate(leasehold_refusals_total{code=~"overloaded|disk_low|quota_exceeded|state_full"}[2m])) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Requests are refused with {{ $labels.code }}."
           description: "See leasehold_held_back_total for the principal. Compare the load with leasehold settings and leasehold quota show."
+      - alert: LeaseholdStateNearlyFull
+        expr: max by (job) (leasehold_state_bytes / leasehold_state_limit_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The state has reached {{ $value | humanizePercentage }} of its limit."
+          description: "At 100 %, new leases are refused. Find the leak with leasehold list, or add memory and raise the setting state-bytes."
+      - alert: LeaseholdShareNearlyFull
+        expr: max by (job, principal) (2 * leasehold_principal_state_bytes / ignoring (principal) group_left leasehold_state_limit_bytes) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.principal }} uses {{ $value | humanizePercentage }} of its half of the state."
+          description: "At 100 %, its new leases are refused. Find the leak with leasehold list, or add memory and raise the setting state-bytes."
+      - alert: LeaseholdMemoryHigh
+        expr: process_resident_memory_bytes / leasehold_memory_limit_bytes > 0.75
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory."
+          description: "A snapshot or a backup may not fit. Raise the memory limit. If the state has shrunk, restart the node to free memory."
       - alert: LeaseholdJobsOverdue
         expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
         for: 5m

@@ -272,7 +272,7 @@ extension LeaseError {
         let plain: [LeaseError] = [
             .nameInvalid, .holderInvalid, .valueTooLong, .capacityMismatch, .notSupported, .claimUnknown,
             .requestExpired,
-            .requestReused, .overloaded, .malformed, .notWaiting, .transferBlocked, .budgetInvalid,
+            .requestReused, .overloaded, .malformed, .notWaiting, .transferBlocked, .budgetInvalid, .stateFull,
         ]
         let word = try fields.string("is")
         switch word {

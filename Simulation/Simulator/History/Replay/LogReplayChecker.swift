@@ -19,11 +19,14 @@ package struct LogReplayChecker {
         package var label: String
         /// The leases, and the log index of the state.
         package var page: LeaseViewPage
+        /// The weight of the state with its history, if it was sampled.
+        package var weight: Int?
 
         /// Creates a sample.
-        package init(label: String, page: LeaseViewPage) {
+        package init(label: String, page: LeaseViewPage, weight: Int? = nil) {
             self.label = label
             self.page = page
+            self.weight = weight
         }
     }
 
@@ -269,6 +272,14 @@ package struct LogReplayChecker {
         while let state = states.first, state.page.index <= model.index {
             states.removeFirst()
             result.comparedCount += 1
+            if let weight = state.weight, case let expected = model.stateBytes() + model.historyBytes,
+                weight != expected
+            {
+                result.violations.append(
+                    Violation(
+                        17, detectedAt: log.appliedAt(state.page.index) ?? 0, event: 0, by: state.label,
+                        fact: "counts \(weight) bytes of state", conflictingFact: "its items weigh \(expected)"))
+            }
             let page = model.page(prefix: "", after: "", limit: Limits.leasesPerPage)
             guard page != state.page else { continue }
             let metadata = ReadMetadata(index: state.page.index)

@@ -21,14 +21,6 @@ extension ReferenceModel {
         let waitReason = reasonToWait(for: acquire, header.principal)
         let holds = waitReason == nil
         if let waitReason, acquire.wait == .none { return .refused(waitReason) }
-        if let refusal = limitError(for: acquire, header.principal, holds: holds) {
-            if recordExpirationsForCapacity() { return self.acquire(acquire, header) }
-            // More claims may have expired without being recorded.
-            if case .quotaExceeded = refusal, recordedExpirations >= Int(clamping: settings.expirationsPerEntry) {
-                return .refused(.overloaded)
-            }
-            return .refused(refusal)
-        }
         let id = ClaimID(index.rawValue)
         var claim = Claim(
             id: id, name: acquire.name, holder: acquire.holder, ttl: acquire.ttl, deadline: logTime + acquire.ttl,
@@ -36,6 +28,14 @@ extension ReferenceModel {
             lockDelay: acquire.lockDelay, budget: acquire.budget, oncePer: schedule)
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
         claim.worker = acquire.worker
+        if let refusal = limitError(for: claim, holds: holds) {
+            if recordExpirationsForCapacity() { return self.acquire(acquire, header) }
+            // More claims may have expired without being recorded.
+            if case .quotaExceeded = refusal, recordedExpirations >= Int(clamping: settings.expirationsPerEntry) {
+                return .refused(.overloaded)
+            }
+            return .refused(refusal)
+        }
         claims.append(claim)
         if holds { grant(id) } else { recordEvent(.queued, claim) }
         return .acquired(claim: id, status(of: id))
@@ -93,42 +93,26 @@ extension ReferenceModel {
     }
 
     /// The limit that another claim would exceed.
-    private func limitError(for acquire: Acquire, _ principal: String, holds: Bool) -> LeaseError? {
+    private func limitError(for claim: Claim, holds: Bool) -> LeaseError? {
         // A client that replaces a missing member needs no new slot.
         let isReplacing =
-            holds && acquire.capacity == Limits.unlimited
-            && lockDelays.contains { $0.name == acquire.name && $0.budget == nil }
-        guard isReplacing || UInt64(claims.count + lockDelays.count) < settings.claims else { return .overloaded }
-        let own = claims.count { $0.principal == principal } + lockDelays.count { $0.principal == principal }
-        guard isReplacing || own < share(of: settings.claims, for: principal) else { return .overloaded }
-        guard isReplacing || UInt64(claimCount(of: acquire.name)) < settings.claimsPerLease,
-            hasValueCapacity(for: acquire.value, replacing: [], of: principal)
-        else {
-            return .overloaded
-        }
-        if let service = acquire.budget?.service {
+            holds && claim.capacity == Limits.unlimited
+            && lockDelays.contains { $0.name == claim.name && $0.budget == nil }
+        guard isReplacing || UInt64(claimCount(of: claim.name)) < settings.claimsPerLease else { return .overloaded }
+        if let service = claim.budget?.service {
             let ofService =
                 claims.count { $0.budget?.service == service } + lockDelays.count { $0.budget?.service == service }
             guard ofService < Limits.budgetsPerService else { return .overloaded }
         }
-        guard UInt64(claims.count { $0.principal == principal }) < settings.claimsPerPrincipal else {
-            return .quotaExceeded(prefix: "", limit: settings.claimsPerPrincipal)
-        }
-        for quota in quotas where quota.countedThrough == nil && acquire.name.hasUTF8Prefix(quota.prefix) {
-            guard claims.count(where: { $0.name.hasUTF8Prefix(quota.prefix) }) < Int(quota.limit) else {
+        guard fits(weight(of: claim), of: claim.principal, newContent: claim.value.count) else { return .stateFull }
+        for quota in quotas where !isReplacing && quota.countedThrough == nil && claim.name.hasUTF8Prefix(quota.prefix)
+        {
+            let names = claims.map(\.name) + lockDelays.map(\.name)
+            guard names.count(where: { $0.hasUTF8Prefix(quota.prefix) }) < Int(quota.limit) else {
                 return .quotaExceeded(prefix: quota.prefix, limit: UInt64(quota.limit))
             }
         }
         return nil
-    }
-
-    /// Whether the values of all claims fit the limit. A value that does not grow is always accepted.
-    private func hasValueCapacity(for value: [UInt8], replacing former: [UInt8], of principal: String) -> Bool {
-        let growth = value.count - former.count
-        guard growth > 0 else { return true }
-        let own = claims.reduce(growth) { $1.principal == principal ? $0 + $1.value.count : $0 }
-        return claims.reduce(growth) { $0 + $1.value.count } <= Int(settings.valueBytes)
-            && own <= share(of: settings.valueBytes, for: principal)
     }
 
     /// Extends an active claim by its TTL, unless an administrator has set its end. An expired claim stays expired.
@@ -202,8 +186,12 @@ extension ReferenceModel {
         expireAndGrant(leaseOf: update.claim.id)
         if let offset = activeClaimIndex(update.claim.id, update.claim.name, header.principal) {
             if update.claim.id <= restoredThrough { return .refused(.ended(.restored)) }
-            guard hasValueCapacity(for: update.value, replacing: claims[offset].value, of: header.principal) else {
-                return recordExpirationsForCapacity() ? self.update(update, header) : .refused(.overloaded)
+            var changed = claims[offset]
+            changed.value = update.value
+            let growth = update.value.count - claims[offset].value.count
+            guard fits(weight(of: changed) - weight(of: claims[offset]), of: header.principal, newContent: growth)
+            else {
+                return recordExpirationsForCapacity() ? self.update(update, header) : .refused(.stateFull)
             }
             claims[offset].value = update.value
             if claims[offset].grant != nil { recordEvent(.updated, claims[offset]) }
@@ -240,7 +228,7 @@ extension ReferenceModel {
         if known == nil, holdsNothing(principal) {
             return .refused(.denied(principal: principal, .hold, name: cancel.name))
         }
-        guard known != nil || hasInstanceCapacity(of: principal),
+        guard fitsRequest(cancel.target, of: principal, under: reserveLimit),
             hasRequestCapacity(for: cancel.target, principal)
         else { return .refused(.overloaded) }
         recordContact(of: cancel.target.instance, principal, lowestUnanswered: RequestSequence(0))

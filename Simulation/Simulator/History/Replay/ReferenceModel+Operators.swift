@@ -34,6 +34,7 @@ extension ReferenceModel {
             return .endForced(claim: id, .ended(reason, note: note))
         }
         if claim.scheduledEnd == nil {
+            if !fits(note.note.utf8.count, of: claim.principal, newContent: 0) { note = EndNote(by: note.by, note: "") }
             claims[position].scheduledEnd = ScheduledEnd(reason: reason, note: note)
             if case .broken(let grace) = forcedEnd.mode {
                 claims[position].deadline = max(claim.deadline, logTime + grace)

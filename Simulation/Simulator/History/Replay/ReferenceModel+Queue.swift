@@ -101,6 +101,7 @@ extension ReferenceModel {
         endedClaims.append(
             EndedClaim(
                 id: claim.id, reason: reason, note: note, at: logTime, name: claim.name, principal: claim.principal))
+        endedClaims.removeFirst(evictionCount(endedClaims, part: 16) { weight(of: $0) })
         guard let grant = claim.grant else { return }
         recordPastTenure(
             TenureView(
@@ -132,7 +133,9 @@ extension ReferenceModel {
             }
             if pastTenures.count >= max(1, Int(settings.tenures)) { pastTenures.removeFirst() }
         }
-        if settings.tenuresPerLease > 0, settings.tenures > 0 { pastTenures.append((name, tenure)) }
+        guard settings.tenuresPerLease > 0, settings.tenures > 0 else { return }
+        pastTenures.append((name, tenure))
+        pastTenures.removeFirst(evictionCount(pastTenures, part: 8) { weight(of: $0) })
     }
 
     mutating func recordEvent(_ kind: EventKind, _ claim: Claim, _ note: EndNote? = nil) {

@@ -104,11 +104,8 @@ extension ReferenceModel {
         let former = records[write.name]
         let owner = former?.owner ?? principal
         let growth = content.count - (former?.shown.content.count ?? 0)
-        let total = records.values.reduce(growth) { $0 + $1.shown.content.count }
-        let own = records.values.reduce(growth) { $1.owner == owner ? $0 + $1.shown.content.count : $0 }
-        if growth > 0, total > Int(settings.valueBytes) || own > share(of: settings.valueBytes, for: owner) {
-            return .recordQuotaExceeded(prefix: "")
-        }
+        let added = former == nil ? weight(of: updatedRecord(for: write, principal)) : growth
+        guard fits(added, of: owner, newContent: growth) else { return .stateFull }
         guard former == nil else { return nil }
         return quotas.first { quota in
             write.name.hasUTF8Prefix(quota.prefix)

@@ -40,9 +40,8 @@ extension ReferenceModel {
             let isUnknown = end.claim.name.isEmpty && !claims.contains { $0.id == end.claim.id }
             return isUnknown ? need(.manage, "") : need(.manage, end.claim)
         case .writeRecord(let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
-        case .quota(let quota): return need(.manage, quota.prefix)
         case .forgetJob(let name): return need(.manage, name)
-        case .settings, .endQuarantine, .changeBearerTokens: return need(.administer, "")
+        case .settings, .quota, .endQuarantine, .changeBearerTokens: return need(.administer, "")
         case .changeRights:
             let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)
             return isAdministrator ? nil : .denied(principal: who, .administer, name: "")

@@ -152,6 +152,8 @@ struct ReferenceModel {
     var claimsOfRenewedLeases = 0
     /// Number of waiters that this entry has ended because they have lost their right.
     var revokedWaiters = 0
+    /// The size up to which the command of this entry may fill the state.
+    var limitOfCommand = 0
     /// Requests that were executed without space to remember them. If repeated, they are not a first execution.
     private var executedWithoutRecord: Set<OwnedRequest> = []
     /// Older records may be removed.
@@ -251,14 +253,17 @@ struct ReferenceModel {
         default: break
         }
         let isWithoutRights = known == nil && holdsNothing(principal)
-        let isContactRecorded =
-            !isWithoutRights && (known != nil || hasInstanceCapacity(of: principal, isKeyed: isKeyed, reserve: reserve))
-        if isContactRecorded {
-            recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
-        }
-        let isRemembered = isContactRecorded && hasRequestCapacity(for: request, principal, reserve: reserve)
+        limitOfCommand = stateLimit(for: command)
+        if known != nil { recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered) }
+        let hasCapacity =
+            hasRequestCapacity(for: request, principal, reserve: reserve)
+            && (known != nil || !isKeyed || hasKeyCapacity(of: principal))
+        let isRemembered = !isWithoutRights && hasCapacity && fitsRequest(request, of: principal, under: limitOfCommand)
         guard isRemembered || isWithoutRights || command.endsClaim else {
-            return Result(outcome: .refused(.overloaded))
+            return Result(outcome: .refused(hasCapacity ? .stateFull : .overloaded))
+        }
+        if isRemembered, known == nil {
+            recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
         }
         let outcome = executeIfAllowed(command)
         if case .refused(let error) = outcome, error.isAttemptSpecific { return Result(outcome: outcome) }
@@ -321,16 +326,11 @@ struct ReferenceModel {
         instance(request.instance, principal)?.requests[request.sequence]
     }
 
-    /// Whether another instance can be remembered. Commands that change limits may use a reserve. A principal may use a
-    /// quarter of the space.
-    func hasInstanceCapacity(of principal: String, isKeyed: Bool = false, reserve: UInt64 = 0) -> Bool {
-        // Requests with a key are counted separately, and have no reserve.
-        let instances = instances.filter { ($0.lowestUnanswered >= .keyed) == isKeyed }
-        let limit = isKeyed ? min(settings.instances, Limits.keyedRequests) : settings.instances
-        let reserve = isKeyed ? 0 : reserve
-        return UInt64(instances.count) < limit + reserve
-            && (principal.isEmpty
-                || UInt64(instances.count { $0.principal == principal }) < max(1, limit / 4) + reserve)
+    /// Whether another request with a key can be remembered. A principal may use a quarter of them.
+    private func hasKeyCapacity(of principal: String) -> Bool {
+        let keys = instances.filter { $0.lowestUnanswered >= .keyed }
+        return UInt64(keys.count) < settings.keyedRequests
+            && keys.count { $0.principal == principal } < share(of: settings.keyedRequests, for: principal)
     }
 
     /// Whether another request of the instance can be remembered. Later requests never keep out the lowest unanswered
@@ -339,12 +339,6 @@ struct ReferenceModel {
         let known = instance(request.instance, principal)
         if let known, !known.requests.isEmpty, request.sequence == known.lowestUnanswered { return true }
         return UInt64(known?.requests.count ?? 0) < settings.requestsPerInstance + reserve
-            && UInt64(instances.reduce(0) { $0 + $1.requests.count }) < settings.requests + reserve
-            && (principal.isEmpty || requestCount(of: principal) < max(1, settings.requests / 4) + reserve)
-    }
-
-    private func requestCount(of principal: String) -> UInt64 {
-        UInt64(instances.reduce(0) { $1.principal == principal ? $0 + $1.requests.count : $0 })
     }
 
     /// Updates the last contact of an instance and removes requests that it has acknowledged.

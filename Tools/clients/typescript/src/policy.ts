@@ -41,7 +41,7 @@ const SETTINGS = new Set([
 /** How far the time for an attempt grows while all nodes are silent. */
 const MAX_SILENCE_BACKOFF_MS = 4000;
 /** Every node reports these, although their status is 503. */
-const CLUSTER_STATES = new Set(["disk_low", "quarantined"]);
+const CLUSTER_STATES = new Set(["disk_low", "state_full", "quarantined"]);
 
 /**
  * What follows from the error of one attempt:

@@ -23,7 +23,7 @@ _MAX_PAUSE = 2.0
 #: How often a waiter tries again when its credentials stop working.
 _CREDENTIAL_RETRIES = 5
 #: Errors that do not end the wait of a standby, or of a caller that has been in the queue.
-_PASSING_CODES = TRANSIENT_CODES | {"wrong_cluster", "quarantined", "disk_low", "request_expired"}
+_PASSING_CODES = TRANSIENT_CODES | {"wrong_cluster", "quarantined", "disk_low", "state_full", "request_expired"}
 
 #: The claims of all clients of a process, by owner and lease name, oldest first.
 ClaimsByOwner = dict[tuple[Any, str], dict[Claim, None]]

@@ -1,0 +1,147 @@
+internal import LeaseModel
+internal import LeaseholdBase
+
+/// How far a command may fill the state.
+enum StateAllowance {
+    /// Up to ``Settings/stateBytes``.
+    case ordinary
+    /// An eighth more, for work that already exists: takeovers, transfers and checkpoints.
+    case reserve
+    /// A further sixteenth, for writes of records that renew, release or delete. Takeovers cannot use it up.
+    case renewalReserve
+    /// For administration. An administrator could raise the limit anyway, and must always be able to.
+    case unlimited
+
+    func bytes(under limit: Int) -> Int {
+        switch self {
+        case .ordinary: limit
+        case .reserve: limit + limit / 8
+        case .renewalReserve: limit + limit / 8 + limit / 16
+        case .unlimited: .max
+        }
+    }
+}
+
+/// The limit on the size of the state (trap 51). A principal may use half of each allowance. Anonymous clients count as
+/// many, and may use all of it.
+extension StateMachine {
+    /// The ``StateWeight`` of claims, lock-delays, remembered requests, records, jobs and bearer tokens.
+    /// - Complexity: O(1).
+    package var stateBytes: Int {
+        claimStore.principalUsage.totalBytes + requestStore.principalUsage.totalBytes
+            + recordStore.principalUsage.totalBytes + jobStore.principalUsage.totalBytes
+            + bearerTokens.count * StateWeight.bearerToken
+    }
+
+    /// The ``StateWeight`` of past tenures and ended claims. They refuse nothing, because the oldest make room.
+    package var historyBytes: Int { historyStore.weight + endedClaimStore.weight }
+
+    /// The part of ``stateBytes`` that belongs to a principal.
+    package func stateBytes(of principal: RawSpan) -> Int {
+        claimStore.principalUsage.usage(of: principal).bytes + requestStore.principalUsage.usage(of: principal).bytes
+            + recordStore.principalUsage.usage(of: principal).bytes + jobStore.principalUsage.usage(of: principal).bytes
+    }
+
+    /// The principal with the most state, if it has at least a quarter of the limit.
+    /// - Complexity: O(principals).
+    package var largestPrincipal: (name: String, bytes: Int)? {
+        guard stateBytes >= stateLimit / 4 else { return nil }
+        let stores = [
+            claimStore.principalUsage, requestStore.principalUsage, recordStore.principalUsage, jobStore.principalUsage,
+        ]
+        var largest: (name: String, bytes: Int)?
+        for name in stores.flatMap({ $0.principals(withAtLeast: stateLimit / 4 / stores.count) }) {
+            let bytes = unsafe stateBytes(of: name.span.bytes)
+            if bytes >= largest?.bytes ?? stateLimit / 4 { largest = (String(decoding: name, as: UTF8.self), bytes) }
+        }
+        return largest
+    }
+
+    var stateLimit: Int { Int(clamping: settings.stateBytes) }
+
+    /// Whether the state of a principal may grow by a weight. What does not grow is always accepted.
+    func hasRoom(for weight: Int, of principal: RawSpan, within allowance: StateAllowance) -> Bool {
+        let (limit, total) = (allowance.bytes(under: stateLimit), stateBytes + weight)
+        if weight <= 0 || total <= limit / 2 { return true }
+        return total <= limit && (principal.byteCount == 0 || stateBytes(of: principal) + weight <= limit / 2)
+    }
+
+    /// Whether the current command may add a weight.
+    /// - Parameter contentGrowth: How many bytes it adds to a value or record. Only small ones may use a reserve.
+    func hasRoom(for weight: Int, of principal: RawSpan, contentGrowth: Int) -> Bool {
+        hasRoom(
+            for: weight, of: principal,
+            within: contentGrowth <= Limits.growthInReserve ? entryState.allowance : .ordinary)
+    }
+
+    /// Whether another request of a principal can be remembered. Its outcome may exceed the allowance.
+    func hasRoomToRemember(for principal: RawSpan, isNewInstance: Bool, within allowance: StateAllowance) -> Bool {
+        let weight = StateWeight.request(answerBytes: 0) + (isNewInstance ? StateWeight.instance : 0)
+        if hasRoom(for: weight, of: principal, within: allowance) { return true }
+        // An operator may have lowered the limit below the size of the state.
+        return allowance == .renewalReserve && requestStore.principalUsage.totalBytes + weight <= stateLimit / 16
+    }
+
+    mutating func refuseStateFull() -> Outcome {
+        marks.hit(.stateFull)
+        return .refused(.stateFull)
+    }
+
+    /// The allowance of a new command, by the state before its entry.
+    func allowance(for command: borrowing CommandView) -> StateAllowance {
+        // No command adds this much, so a state that is far from full needs no lookups.
+        if stateBytes + 2 * Limits.recordBytes <= stateLimit / 2 { return .ordinary }
+        if command.traits.isAdministrative {
+            let principal = command.header.principal
+            let isOfCluster = principal.byteCount == 0 && command.header.request.instance.isReserved
+            if isOfCluster || rights.allows(principal, .administer, RawSpan()) { return .unlimited }
+        }
+        switch command.operation {
+        case .acquire(let acquire): return isTakeover(ofLeaseNamed: acquire.name) ? .reserve : .ordinary
+        case .update, .transfer, .forgetJob: return .reserve
+        case .writeRecord(let write):
+            if write.deletes { return .renewalReserve }
+            switch write.action {
+            case .renew, .release, .complete: return .renewalReserve
+            case .keep: return .reserve
+            case .none, .vacate, .acquire, .lock:
+                return isTakeover(ofLeaseNamed: write.claim.name) ? .reserve : .ordinary
+            }
+        // Commands that end a claim need no room.
+        default: return .ordinary
+        }
+    }
+
+    /// Whether the cluster knows a lease, and no claim waits for it yet. A program that leaks leases uses new names.
+    private func isTakeover(ofLeaseNamed name: RawSpan) -> Bool {
+        if let lease = claimStore.lease(named: name) { return claimStore[.waiting, lease].count == 0 }
+        return historyStore.history(named: name) != nil || recordStore.slot(named: name) != nil
+            || jobStore.job(named: name) != nil
+    }
+}
+
+extension ClaimStore {
+    /// The ``StateWeight`` of a claim, optionally with a value of another length.
+    func weight(of claim: ClaimRow, valueBytes: Int? = nil) -> Int {
+        let (name, owner) = (Int(leases[claim.lease].nameLength), Int(claim.principalLength))
+        let text = name + owner + Int(claim.holderLength) + (valueBytes ?? Int(claim.valueLength))
+        guard claim.details != .none else { return StateWeight.claim(textBytes: text) }
+        let details = details[claim.details]
+        var weight = StateWeight.claim(textBytes: text + Int(details.noteLength))
+        if details.budget != .none { weight += StateWeight.claimOption }
+        if details.worker.id != .none { weight += StateWeight.claimOption }
+        if details.oncePer > .zero { weight += StateWeight.job(nameBytes: name, ownerBytes: owner) }
+        return weight
+    }
+}
+
+extension AcquireView {
+    /// The ``StateWeight`` of the claim that this acquire would create.
+    func weight(ownerBytes: Int) -> Int {
+        var weight = StateWeight.claim(textBytes: name.byteCount + ownerBytes + holder.byteCount + value.byteCount)
+        if budget != nil { weight += StateWeight.claimOption }
+        if worker != nil { weight += StateWeight.claimOption }
+        if oncePer > .zero { weight += StateWeight.job(nameBytes: name.byteCount, ownerBytes: ownerBytes) }
+        return weight
+    }
+}

@@ -1,0 +1,142 @@
+import LeaseModel
+import LeaseStateMachine
+import LeaseholdBase
+import Testing
+
+/// What a full state refuses, and what goes on.
+struct StateLimitTests {
+    private static let limit = 32 << 10
+    private let full = Outcome.refused(.stateFull)
+    private var log: TestLog
+
+    init() {
+        var settings = Settings.initial
+        settings.stateBytes = UInt64(Self.limit)
+        log = TestLog(settings: settings)
+        log.checksInvariants = false
+    }
+
+    /// Applies a command of a new client instance.
+    @discardableResult private mutating func send(_ operation: Command.Operation, as principal: String = "") -> Outcome?
+    {
+        var header = log.header(1_000 + log.index)
+        header.principal = principal
+        return log.apply(Command(header, operation))
+    }
+
+    private static func acquire(_ name: String, valueBytes: Int = 0) -> Command.Operation {
+        .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), value: Array(repeating: 1, count: valueBytes)))
+    }
+
+    private static func write(_ name: String, _ count: Int, _ claim: RecordWrite.ClaimAction) -> Command.Operation {
+        .writeRecord(
+            RecordWrite(
+                name: name, content: Array(repeating: 1, count: count), version: claim == .none ? 0 : nil, claim: claim)
+        )
+    }
+
+    /// Sends commands until not even a client instance has room.
+    private mutating func fill(as principal: String = "", _ make: (String) -> Command.Operation = { acquire($0) }) {
+        for _ in 0..<200 { send(make("n\(log.index)"), as: principal) }
+        #expect(log.output.outcome == full && log.machine.violations() == [])
+    }
+
+    private mutating func succeeds(_ operation: Command.Operation, as principal: String = "") -> Bool {
+        if case .refused = send(operation, as: principal) { false } else { true }
+    }
+
+    @Test(arguments: ["claims", "values", "records", "requests", "jobs"])
+    mutating func trap51_everyKindOfStateIsLimited(kind: String) throws {
+        fill { name in
+            switch kind {
+            case "claims": Self.acquire(name)
+            case "values": Self.acquire(name, valueBytes: 4_096)
+            case "records": Self.write(name, 2_000, .none)
+            case "requests": .writeRecord(RecordWrite(name: name, content: [], version: 7, claim: .none))
+            default: .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), oncePer: .seconds(60)))
+            }
+        }
+        #expect(abs(log.machine.stateBytes - Self.limit) < 256)
+        #expect(try StateMachine(snapshot: log.machine.snapshotBytes()).stateBytes == log.machine.stateBytes)
+    }
+
+    @Test mutating func trap51_principalGetsHalfIncludingItsLockDelays() throws {
+        fill(as: "admin/a") { .acquire(Acquire(name: $0, holder: "h", ttl: .seconds(1), lockDelay: .seconds(60))) }
+        log.pulse(after: .seconds(2))
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        let largest = try #require(log.machine.largestPrincipal)
+        #expect(largest.name == "admin/a" && abs(largest.bytes - Self.limit / 2) < 256)
+        #expect(send(Self.acquire("a"), as: "admin/a") == full)
+        #expect(send(Self.acquire("b"), as: "admin/b") == granted(log.index))
+        log.pulse(after: .seconds(60))
+        #expect(send(Self.acquire("a"), as: "admin/a") == granted(log.index))
+    }
+
+    @Test mutating func reserveCoversTakeoversAndSmallCheckpoints() {
+        log.acquire("kept")
+        log.acquire("lost", ttl: .seconds(1))
+        log.pulse(after: .seconds(1))
+        fill()
+        let standby = Command.Operation.acquire(Acquire(name: "kept", holder: "h", ttl: .seconds(10), wait: .forever))
+        #expect(send(Self.acquire("lost", valueBytes: 1_025)) == full)
+        #expect(send(Self.acquire("lost")) == granted(log.index))
+        #expect(send(standby) == queued(log.index, at: 1))
+        #expect(send(standby) == full, "one standby is enough for a takeover")
+        #expect(send(Self.write("kept", 1_025, .keep(ClaimID(1)))) == full)
+        #expect(succeeds(Self.write("kept", 1_024, .keep(ClaimID(1)))) == true)
+    }
+
+    @Test mutating func existingWorkGoesOnWhenTheReserveIsUsedUp() {
+        send(Self.write("kept", 10, .acquire(holder: "h", ttl: .seconds(10))))
+        log.acquireWithOptions("job", 1, oncePer: .seconds(60))
+        log.acquire("revoked")
+        fill { _ in .acquire(Acquire(name: "service", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)) }
+        #expect(abs(log.machine.stateBytes - Self.limit * 9 / 8) < 256)
+        #expect(log.renew(1) == [holding(1)])
+        #expect(succeeds(Self.write("kept", 11, .renew(ClaimID(1), ttl: .seconds(10)))) == true)
+        #expect(succeeds(.complete(ClaimReference(id: ClaimID(2)))) == true && log.machine.hasJobs)
+        #expect(send(.quota(Quota(prefix: "service", maxClaims: 0))) == .quotaChanged)
+        let note = EndNote(by: "ops", note: "why")
+        let ending = ClaimStatus.ending(.revoked, validFor: .seconds(10), note: note)
+        #expect(log.forceEnd(3, .revoked) == .endForced(claim: ClaimID(3), ending))
+        let release = Command(log.header(7), .release(ClaimReference(id: ClaimID(1))))
+        for events in [["released kept 1"], []] {
+            #expect(log.apply(release) == .released(claim: ClaimID(1), .released))
+            #expect(log.events == events, "the second attempt has no effect")
+        }
+        #expect(send(.settings([SettingChange(.stateBytes, 1 << 20)])) == .settingsChanged)
+        #expect(send(Self.acquire("new")) == granted(log.index) && log.machine.violations() == [])
+    }
+
+    @Test mutating func recordsAreRenewedUnderALoweredLimit() {
+        for name in ["a", "b"] { send(Self.write(name, 14_000, .acquire(holder: "h", ttl: .seconds(10)))) }
+        send(.settings([SettingChange(.stateBytes, 20_000)]))
+        #expect(succeeds(Self.write("a", 14_000, .renew(ClaimID(1), ttl: .seconds(10)))) == true)
+        // A cancel that arrives before its acquire has no effect unless it is stored.
+        #expect(send(.cancel(Cancel(target: .of(2, 9), name: "c"))) == .refused(.overloaded))
+    }
+
+    @Test mutating func historyForgetsItsOldestItems() {
+        for number in 0..<100 {
+            log.acquire("n\(number)", holder: String(repeating: "h", count: 255))
+            log.release(log.index)
+        }
+        #expect((Self.limit / 8...Self.limit * 3 / 16).contains(log.machine.historyBytes))
+        #expect(log.renew(1, 199) == [.unknown, .ended(.released)] && log.machine.violations() == [])
+    }
+
+    @Test mutating func lockDelaysCountInQuotasButLetAMemberReturn() throws {
+        log.checksInvariants = true
+        log.acquireWithOptions("t/a", 1, ttl: .seconds(1), lockDelay: .seconds(60))
+        log.pulse(after: .seconds(1))
+        send(.quota(Quota(prefix: "t/", maxClaims: 2)))
+        log.acquireWithOptions("t/s", 1, capacity: Limits.unlimited, ttl: .seconds(1), lockDelay: .seconds(60))
+        log.pulse(after: .seconds(1))
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        #expect(log.acquire("t/b") == .refused(.quotaExceeded(prefix: "t/", limit: 2)))
+        #expect(log.acquireWithOptions("t/s", 1, capacity: Limits.unlimited) == granted(log.index))
+        #expect(log.machine.quotas.map(\.claimCount) == [2])
+        log.pulse(after: .seconds(60))
+        #expect(log.machine.quotas.map(\.claimCount) == [0] && log.violations == [])
+    }
+}

@@ -116,6 +116,26 @@ struct HistoryAndQuotaTests {
         #expect(log.violations == [])
     }
 
+    @Test func tenureHasItsLastRenewalAndTheTimeWithoutALeader() throws {
+        var log = TestLog()
+        log.wallOffset = .seconds(100)
+        log.acquire("a")
+        // One outage of 2 s comes before the renewal, and one of 20 s after it.
+        (log.now, log.wallOffset) = (.seconds(3), .seconds(102))
+        log.renew(1)
+        log.wallOffset = .seconds(122)
+        log.pulse()
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        log.pulse(after: .seconds(10))
+        log.acquire("a")
+        log.pulse(after: .seconds(10))
+        let name = Array("a".utf8)
+        let tenures = try StateMachine(snapshot: log.machine.snapshotBytes()).history(ofLeaseNamed: name.span.bytes)
+        #expect(tenures.map(\.renewedAt) == [WallTime(135_000_000_000), WallTime(105_000_000_000)])
+        #expect(tenures.map(\.timeWithoutLeader.milliseconds) == [0, 22_000])
+        #expect(tenures.map(\.duration.milliseconds) == [10_000, 35_000])
+    }
+
     @Test func numberOfQuotasIsLimited() {
         var log = TestLog()
         for number in 1...64 {

@@ -130,7 +130,7 @@ struct SnapshotTests {
         #expect(reason(7) { $0.overwrite(uint64: never, at: 3) } == "invalid claim ID of an ended claim")
         #expect(reason(9) { $0.overwrite(uint64: never, at: 3) } == "invalid claim or time of a tenure")
         #expect(reason(9) { $0.overwrite(uint64: never, at: 27) } == "invalid claim or time of a tenure")
-        #expect(reason(9) { $0[52] = 0 } != nil)
+        #expect(reason(9) { $0[68] = 0 } != nil)
         #expect(reason(10) { $0[11] = 7 } == "invalid quota")
         #expect(reason(10) { $0 += $0 } == "invalid quota")
         let lease = SnapshotBytes.record(3, [0, 1, 65])

@@ -19,11 +19,19 @@ package struct TenureView: Hashable, Sendable {
     package var note: EndNote?
     /// The verified identity of the holder. Empty without one.
     package var principal: String
+    /// When the claim was last renewed, or else created, in wall-clock time. Nil after a break or a restore.
+    package var renewedAt: WallTime?
+    /// For how long the cluster had no active leader during the tenure. ``logTimes`` does not include it.
+    package var timeWithoutLeader: Nanoseconds
+
+    /// How long the tenure lasted, including the time without a leader.
+    package var duration: Nanoseconds { timeWithoutLeader + (logTimes.upperBound - logTimes.lowerBound) }
 
     package init(
         claimID: ClaimID, token: FencingToken, holder: String, logTimes: Range<LogTime>, grantedAt: WallTime,
         endedAt: WallTime,
-        reason: EndReason, note: EndNote? = nil, principal: String = ""
+        reason: EndReason, note: EndNote? = nil, principal: String = "", renewedAt: WallTime? = nil,
+        timeWithoutLeader: Nanoseconds = .zero
     ) {
         self.claimID = claimID
         self.token = token
@@ -34,10 +42,13 @@ package struct TenureView: Hashable, Sendable {
         self.reason = reason
         self.note = note
         self.principal = principal
+        self.renewedAt = renewedAt
+        self.timeWithoutLeader = timeWithoutLeader
     }
 
     /// Appends the encoded tenure: claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in
-    /// wall-clock time, reason 1, note, label and principal with a two-byte length each.
+    /// wall-clock time, reason 1, note, label and principal with a two-byte length each, last renewal 8 (zero if
+    /// unknown), time without a leader 8.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)
         bytes.append(uint64: token.rawValue)
@@ -49,6 +60,8 @@ package struct TenureView: Hashable, Sendable {
         note.encode(into: &bytes)
         bytes.append(prefixedText: holder)
         bytes.append(prefixedText: principal)
+        bytes.append(uint64: renewedAt?.rawValue ?? 0)
+        bytes.append(duration: timeWithoutLeader)
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
@@ -63,5 +76,8 @@ package struct TenureView: Hashable, Sendable {
         note = try EndNote?(decoding: &reader)
         holder = try reader.prefixedText()
         principal = try reader.prefixedText()
+        let renewal = WallTime(try reader.uint64())
+        renewedAt = renewal == .zero ? nil : renewal
+        timeWithoutLeader = try reader.duration()
     }
 }

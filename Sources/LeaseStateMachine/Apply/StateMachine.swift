@@ -193,6 +193,7 @@ package struct StateMachine: Sendable {
         output.removeAll()
         if !claimStore.groupStore.changes.isEmpty { claimStore.groupStore.changes.removeAll() }
         (claimStore.work, requestStore.work) = (Work.entry, 0)
+        recordLeaderlessPeriod(before: stamp)
         appliedIndex = stamp.index
         logTime = max(logTime, stamp.logTime)
         wallTime = stamp.wallTime

@@ -30,7 +30,8 @@ struct HistoryCapture: Sendable {
         let start = SnapshotFormat.beginItem(.tenure, in: &bytes)
         for field in [
             tenure.claimID.rawValue, tenure.token.rawValue, tenure.grantedAt.rawValue, tenure.endedAt.rawValue,
-            tenure.grantedAtWallTime.rawValue, tenure.endedAtWallTime.rawValue,
+            tenure.grantedAtWallTime.rawValue, tenure.endedAtWallTime.rawValue, tenure.renewedAtWallTime.rawValue,
+            tenure.timeWithoutLeader.rawValue.magnitude,
         ] {
             bytes.append(uint64: field)
         }
@@ -52,6 +53,8 @@ extension SnapshotLoader {
         let (claimID, token) = (ClaimID(try body.uint64()), FencingToken(try body.uint64()))
         let (grantedAt, endedAt) = (LogTime(try body.uint64()), LogTime(try body.uint64()))
         let (grantedAtWallTime, endedAtWallTime) = (WallTime(try body.uint64()), WallTime(try body.uint64()))
+        let renewedAt = WallTime(try body.uint64())
+        let timeWithoutLeader = Nanoseconds(Int64(clamping: try body.uint64()))
         guard let reason = EndReason(rawValue: try body.byte()) else { throw ByteDecodingError.unsupported }
         let (nameBytes, holderBytes) = (Int(try body.byte()), Int(try body.byte()))
         let noteBytes = Int(try body.uint16())
@@ -68,7 +71,8 @@ extension SnapshotLoader {
         machine.historyStore.add(
             TenureRow(
                 claimID: claimID, token: token, grantedAt: grantedAt, endedAt: endedAt,
-                grantedAtWallTime: grantedAtWallTime, endedAtWallTime: endedAtWallTime, history: .none, reason: reason),
+                grantedAtWallTime: grantedAtWallTime, endedAtWallTime: endedAtWallTime, history: .none, reason: reason,
+                renewedAtWallTime: renewedAt, timeWithoutLeader: timeWithoutLeader),
             named: name, holder: holder, principal: principal, note: note)
     }
 

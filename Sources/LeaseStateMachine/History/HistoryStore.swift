@@ -24,6 +24,9 @@ struct TenureRow: BitwiseCopyable, Sendable {
     /// The principal follows the label in memory.
     var principalLength: UInt8 = 0
     var reason: EndReason
+    /// Zero if it is unknown.
+    var renewedAtWallTime = WallTime.zero
+    var timeWithoutLeader = Nanoseconds.zero
 }
 
 /// The past tenures of one lease. They outlive the lease.
@@ -45,6 +48,7 @@ struct HistoryStore: Sendable {
     /// The first and last tenure in the order of recording, across all leases.
     var earliest = TenureSlot.none
     var latest = TenureSlot.none
+    var leaderlessPeriods = LeaderlessPeriods()
     /// The ``StateWeight`` of the contents.
     private(set) var weight = 0
     /// The sum of the hashes of the contents.
@@ -113,10 +117,18 @@ struct HistoryStore: Sendable {
         let row = claimStore.claims[claim]
         var noteBytes: [UInt8] = []
         if note != nil { note.encode(into: &noteBytes) }
-        let tenure = TenureRow(
+        var tenure = TenureRow(
             claimID: row.id, token: row.token, grantedAt: row.grantedAt,
             endedAt: min(row.deadline, stamp.logTime), grantedAtWallTime: row.grantedAtWallTime,
             endedAtWallTime: stamp.wallTime, history: .none, reason: reason)
+        tenure.timeWithoutLeader = leaderlessPeriods.duration(after: LogIndex(row.token.rawValue), until: row.deadline)
+        // The deadline is a TTL after the last renewal, unless the grace of a break has moved it.
+        if claimStore.forcedEndReason(ofClaim: claim) != .broken, row.id > claimStore.restoredThrough {
+            let renewedAt: LogTime = row.deadline - row.ttl
+            let age: Nanoseconds = stamp.logTime - renewedAt
+            let uncounted = leaderlessPeriods.duration(after: LogIndex(row.id.rawValue), from: renewedAt)
+            tenure.renewedAtWallTime = stamp.wallTime - (age + uncounted)
+        }
         unsafe add(
             tenure, named: claimStore.name(ofLease: row.lease), holder: claimStore.holder(ofClaim: claim),
             principal: claimStore.principal(ofClaim: claim), note: noteBytes.span.bytes)

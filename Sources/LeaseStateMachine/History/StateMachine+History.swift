@@ -2,6 +2,17 @@ package import LeaseModel
 internal import LeaseholdBase
 
 extension StateMachine {
+    /// Records that more wall-clock time than log time has passed since the previous entry of this cluster.
+    mutating func recordLeaderlessPeriod(before stamp: EntryStamp) {
+        let wallStep: Nanoseconds = stamp.wallTime - wallTime
+        guard wallStep >= LeaderlessPeriods.minDuration, appliedIndex.rawValue > restoredThrough.rawValue else {
+            return
+        }
+        let logStep: Nanoseconds = max(logTime, stamp.logTime) - logTime
+        guard wallStep - logStep >= LeaderlessPeriods.minDuration, claimCount > 0 else { return }
+        historyStore.leaderlessPeriods.record(wallStep - logStep, after: appliedIndex, at: logTime)
+    }
+
     mutating func recordTenure(of slot: ClaimSlot, _ reason: EndReason, _ note: EndNote?) {
         historyStore.evictTenures(
             toAdd: slot, of: claimStore, perLease: settings.tenuresPerLease, total: settings.tenures)
@@ -23,7 +34,9 @@ extension StateMachine {
                     logTimes: row.grantedAt..<row.endedAt, grantedAt: row.grantedAtWallTime,
                     endedAt: row.endedAtWallTime,
                     reason: row.reason, note: EndNote.stored(historyStore.note(next)),
-                    principal: Text.string(historyStore.principal(next))))
+                    principal: Text.string(historyStore.principal(next)),
+                    renewedAt: row.renewedAtWallTime == .zero ? nil : row.renewedAtWallTime,
+                    timeWithoutLeader: row.timeWithoutLeader))
             next = row.older
         }
         return tenures
@@ -32,7 +45,7 @@ extension StateMachine {
     /// The maximum size of a lease's encoded past tenures.
     /// - Complexity: O(past tenures of the lease).
     package func historyByteCount(ofLeaseNamed name: RawSpan) -> Int {
-        history(ofLeaseNamed: name).count * (64 + Limits.holderBytes + Limits.principalBytes + Limits.storedNoteBytes)
+        history(ofLeaseNamed: name).count * (80 + Limits.holderBytes + Limits.principalBytes + Limits.storedNoteBytes)
     }
 
     /// Appends the past tenures of a lease: count 4, then each tenure, most recent first.

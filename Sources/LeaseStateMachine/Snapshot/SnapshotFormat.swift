@@ -24,7 +24,8 @@ internal import LeaseholdBase
 ///
 ///     position   index 8, log time 8, retention floor 8, wall-clock time 8, digest 16, restored through 8,
 ///                quarantine until 8, counts of leases 8, claims 8, instances 8, requests 8, ended claims 8, tenures 8,
-///                longest hold time 8, that of the previous window 8, start of the window 8
+///                longest hold time 8, that of the previous window 8, start of the window 8, number of periods without a
+///                leader 1, each with index 8, log time 8, duration 8
 ///     setting    key 2, value 8; all settings in the order of their keys
 ///     quota      limit 8, whether existing claims are still being counted 1, name length 1, last name counted,
 ///                prefix length 1, prefix; in the byte order of prefixes, after the settings
@@ -47,6 +48,7 @@ internal import LeaseholdBase
 ///     request    sequence 8, content hash 8, claim 8, kind 1, answer length 2, answer; in the order of sequences
 ///     ended      id 8, ended 8, name tag 4, principal tag 4, reason 1, note with its length; oldest first
 ///     tenure     claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in wall-clock time,
+///                last renewal 8 in wall-clock time (zero if unknown), time without a leader 8,
 ///                reason 1, name length 1, label length 1, note length 2, name, label, note,
 ///                principal length 1, principal; in the order of recording
 ///     job        period 8, start of the period 8 (all bits set for none), awaited since 8, name and owner with two-byte

@@ -52,6 +52,7 @@ extension SnapshotLoader {
         var counts: [Int] = []
         for _ in 0..<6 { counts.append(Int(clamping: try body.uint64())) }
         machine.longestHold = try readLongestHold(&body)
+        try machine.historyStore.leaderlessPeriods.load(&body)
         guard machine.retentionFloor <= machine.logTime else {
             throw SnapshotItemError("retention floor is in the future")
         }

@@ -104,6 +104,7 @@ extension StateMachine {
         bytes.append(uint64: UInt64(bitPattern: longestHold.current.rawValue))
         bytes.append(uint64: UInt64(bitPattern: longestHold.previous.rawValue))
         bytes.append(uint64: longestHold.since.rawValue)
+        historyStore.leaderlessPeriods.encode(into: &bytes)
         SnapshotFormat.endItem(start, in: &bytes)
         unsafe chunks.add(bytes.span.bytes, to: .position)
         bytes.removeAll(keepingCapacity: true)

@@ -13,12 +13,16 @@ public struct PastTenure: Hashable, Sendable {
     public let token: Lease.Token
     /// Identifies the claim.
     public let claimID: Lease.ClaimID
-    /// How long the lease was held, by the cluster's own clock.
+    /// How long the lease was held, including ``timeWithoutLeader``.
     public let duration: Duration
     /// When the lease was granted.
     public let grantedAt: WallClockTime
     /// When the tenure ended.
     public let endedAt: WallClockTime
+    /// When the cluster last renewed the claim, or else created it. Nil after a break or a restore.
+    public let renewedAt: WallClockTime?
+    /// For how long the cluster had no active leader during the tenure, by the wall clocks of its leaders.
+    public let timeWithoutLeader: Duration
     /// Why the tenure ended.
     public let reason: TenureEndReason
 
@@ -27,7 +31,9 @@ public struct PastTenure: Hashable, Sendable {
         principal = tenure.principal
         token = Lease.Token(tenure.token)
         claimID = Lease.ClaimID(tenure.claimID)
-        duration = Duration(tenure.logTimes.upperBound - tenure.logTimes.lowerBound)
+        duration = Duration(tenure.duration)
+        renewedAt = tenure.renewedAt.map { WallClockTime($0) }
+        timeWithoutLeader = Duration(tenure.timeWithoutLeader)
         grantedAt = WallClockTime(tenure.grantedAt)
         endedAt = WallClockTime(tenure.endedAt)
         reason = TenureEndReason(LossReason(tenure.reason, tenure.note))

@@ -45,12 +45,22 @@ extension HistoryReport {
         columns += [.number("token"), .text("ended")]
         var table = Table(columns)
         for tenure in tenures {
-            var cells = [calendarTime(tenure.grantedAt), formatRemaining(lasted(tenure)), tenure.holder]
+            var cells = [calendarTime(tenure.grantedAt), formatRemaining(tenure.duration), tenure.holder]
             if hasPrincipals { cells.append(tenure.principal) }
-            cells += ["\(tenure.token)", Self.describeEnd(tenure)]
+            cells += ["\(tenure.token)", Self.describeEnd(tenure) + Self.describeCircumstances(tenure)]
             table.append(cells)
         }
         return table.text
+    }
+
+    /// What tells a holder that has stopped renewing from an outage of the cluster.
+    private static func describeCircumstances(_ tenure: TenureView) -> String {
+        var text = ""
+        if tenure.reason == .expired, let renewedAt = tenure.renewedAt {
+            text += " \(formatRemaining(tenure.endedAt - renewedAt)) after its last renewal"
+        }
+        if tenure.timeWithoutLeader > .zero { text += "; no leader for \(formatRemaining(tenure.timeWithoutLeader))" }
+        return text
     }
 
     private static func describeEnd(_ tenure: TenureView) -> String {

@@ -19,7 +19,9 @@ package struct HistoryReport: Sendable {
                     ("principal", .nullable(tenure.principal.isEmpty ? nil : .string(tenure.principal))),
                     ("granted_at_ms", .number(tenure.grantedAt.rawValue / 1_000_000)),
                     ("ended_at_ms", .number(tenure.endedAt.rawValue / 1_000_000)),
-                    ("duration_ms", .number(lasted(tenure).milliseconds)),
+                    ("duration_ms", .number(tenure.duration.milliseconds)),
+                    ("renewed_at_ms", .nullable(tenure.renewedAt.map { .number($0.rawValue / 1_000_000) })),
+                    ("without_leader_ms", .number(tenure.timeWithoutLeader.milliseconds)),
                     ("reason", .string(tenure.reason.code)),
                     ("by", .nullable(tenure.note.flatMap { $0.by.isEmpty ? nil : .string($0.by) })),
                     ("note", .nullable(tenure.note.flatMap { $0.note.isEmpty ? nil : .string($0.note) })),
@@ -33,6 +35,4 @@ package struct HistoryReport: Sendable {
                 ])
             })
     }
-
-    package func lasted(_ tenure: TenureView) -> Nanoseconds { tenure.logTimes.upperBound - tenure.logTimes.lowerBound }
 }

@@ -8,6 +8,8 @@ struct TestLog {
     var output = ApplyOutput()
     var index: UInt64 = 0
     var now = Nanoseconds.zero
+    /// How far the wall clock is ahead of the log time. Nil if it stands at zero.
+    var wallOffset: Nanoseconds?
     /// Whether the invariants are checked after each entry, which takes long for a large state.
     var checksInvariants = true
     /// The next sequence number of each client.
@@ -20,7 +22,9 @@ struct TestLog {
     }
 
     var stamp: EntryStamp {
-        EntryStamp(index: LogIndex(index), logTime: .zero + now, wallTime: .zero)
+        EntryStamp(
+            index: LogIndex(index), logTime: .zero + now, wallTime: wallOffset.map { WallTime.zero + now + $0 } ?? .zero
+        )
     }
 
     /// A header with the client's next sequence number. All earlier requests are answered.

@@ -103,12 +103,14 @@ extension ReferenceModel {
                 id: claim.id, reason: reason, note: note, at: logTime, name: claim.name, principal: claim.principal))
         endedClaims.removeFirst(evictionCount(endedClaims, part: 16) { weight(of: $0) })
         guard let grant = claim.grant else { return }
+        let during = outages.filter { $0.index >= grant.token.rawValue && $0.at < claim.deadline }
         recordPastTenure(
             TenureView(
                 claimID: claim.id, token: grant.token, holder: claim.holder,
                 logTimes: grant.at..<min(claim.deadline, logTime),
                 grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
-                principal: claim.principal), of: claim.name)
+                principal: claim.principal, renewedAt: lastRenewal(of: claim),
+                timeWithoutLeader: during.reduce(Nanoseconds.zero) { $0 + $1.duration }), of: claim.name)
         recordRun(of: claim, reason, hasSucceeded: note == .succeeded)
         if !records.isEmpty { updateRecords(afterEndOf: claim, reason) }
         let isInvoluntary = [.expired, .revoked, .broken, .restored].contains(reason) && !freesSlot
@@ -120,6 +122,18 @@ extension ReferenceModel {
                 claim: claim.id, token: grant.token, name: claim.name, holder: claim.holder, principal: claim.principal,
                 capacity: claim.capacity,
                 budget: claim.budget, from: from, until: until))
+    }
+
+    /// The last renewal by the wall clock, counted back from now. A break and a restore hide it.
+    private func lastRenewal(of claim: Claim) -> WallTime? {
+        guard claim.scheduledEnd?.reason != .broken, claim.id > restoredThrough else { return nil }
+        let renewal: LogTime = claim.deadline - claim.ttl
+        var age: Nanoseconds = logTime - renewal
+        for outage in outages where outage.index >= claim.id.rawValue && outage.at >= renewal {
+            age = age + outage.duration
+        }
+        let time: WallTime = wallTime - age
+        return time == .zero ? nil : time
     }
 
     /// Keeps a past tenure and drops the oldest ones beyond the limits.

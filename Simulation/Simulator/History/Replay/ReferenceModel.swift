@@ -130,6 +130,8 @@ struct ReferenceModel {
     var jobs: [Job] = []
     /// Past tenures in the order in which they were recorded.
     var pastTenures: [(name: String, tenure: TenureView)] = []
+    /// The last periods in which only the wall clock has advanced, each with the entry before it.
+    private(set) var outages: [(index: UInt64, at: LogTime, duration: Nanoseconds)] = []
     /// Records by name. Their order never matters.
     var records: [String: Record] = [:]
     /// Who may do what.
@@ -167,6 +169,10 @@ struct ReferenceModel {
     mutating func apply(_ header: EntryHeader, _ payload: [UInt8]) -> Result {
         if index == .zero, let first = unsafe try? BootstrapEntry(payload: payload.span.bytes) {
             settings[.level] = first.applicationVersion
+        }
+        let gap: Nanoseconds = (header.wallTime - wallTime) - max(Nanoseconds.zero, header.logTime - logTime)
+        if gap >= .milliseconds(200), !claims.isEmpty, index.rawValue > restoredThrough.rawValue {
+            outages = Array(outages.suffix(63)) + [(index.rawValue, logTime, gap)]
         }
         index = header.index
         logTime = max(logTime, header.logTime)

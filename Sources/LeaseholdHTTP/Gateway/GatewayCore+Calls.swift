@@ -167,6 +167,7 @@ extension GatewayCore {
         output.removeAll(keepingCapacity: true)
         if !connections[id.slot].isCallStreaming {
             connections[id.slot].isCallStreaming = true
+            streamCount += 1
             encodeStreamHead(format, for: id)
         }
         format.encode(lines: lines, isLast: isLast, into: &output, isChunked: isChunked)

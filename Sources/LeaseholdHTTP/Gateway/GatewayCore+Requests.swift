@@ -43,6 +43,7 @@ extension GatewayCore {
         }
         endCall(of: id, now)
         let client = connections[id.slot].client
+        if connections[id.slot].isCallStreaming { streamCount -= 1 }
         if let stream = connections[id.slot].stream {
             streamCount -= 1
             clients[client].forget(stream.watch)

@@ -160,6 +160,12 @@ package struct GatewayCore {
 
     // MARK: Timeouts
 
+    /// Whether a stream that began at a time has been without a leader for too long.
+    private func isCutOff(since start: MonotonicTime, _ now: MonotonicTime) -> Bool {
+        guard let unansweredSince = probe.unansweredSince else { return false }
+        return now - max(unansweredSince, start) >= HTTPLimits.leaderlessWait
+    }
+
     /// Ends connections that have taken too long.
     /// - Complexity: O(connections)
     private mutating func check(_ now: MonotonicTime) {
@@ -177,10 +183,12 @@ package struct GatewayCore {
                 abort(id, now)
                 continue
             }
-            if let stream = connections[slot].stream, let since = probe.unansweredSince,
-                now - max(since, stream.beganAt) >= HTTPLimits.leaderlessWait
-            {
+            if let stream = connections[slot].stream, isCutOff(since: stream.beganAt, now) {
                 endStream(of: id, with: Self.streamIsCutOff, now)
+            } else if connections[slot].isCallStreaming, let start = connections[slot].call?.channel.context.receivedAt,
+                isCutOff(since: start, now)
+            {
+                failCall(of: id, HTTPError(Self.streamIsCutOff), now)
             } else if connections[slot].stream != nil || connections[slot].isCallStreaming {
                 if isHeartbeatDue { sendHeartbeat(to: id) }
             } else if !connections[slot].canBegin {

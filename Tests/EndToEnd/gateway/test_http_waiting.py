@@ -223,6 +223,17 @@ def test_node_and_gateway_without_a_leader_are_not_ready_and_end_blocking_acquir
     say(f"without a leader, /readyz failed within {unready:.1f} s, and blocking acquires within {ended:.1f} s")
 
 
+def test_kubernetes_watch_at_a_node_without_a_leader_ends(cluster):
+    node = cluster.leader()
+    watcher = Caller(node.http_address)
+    watcher.send("GET", "/apis/coordination.k8s.io/v1/leases?watch=true")
+    response = watcher.connection.getresponse()
+    with paused(*(other.process for other in cluster.running if other is not node)):
+        # Heartbeats would keep a single read going.
+        event = json.loads(wait_for(lambda: response.read1().strip(), 30, "the last event"))
+        assert (event["type"], event["object"]["code"], response.read()) == ("ERROR", 503, b"")
+
+
 @pytest.mark.parametrize("what", QUIET_STREAMS)
 def test_quiet_stream_gets_heartbeats(quiet_streams, what):
     response = quiet_streams[what]

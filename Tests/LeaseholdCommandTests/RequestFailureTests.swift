@@ -72,6 +72,15 @@ struct RequestFailureTests {
         #expect(failure(.abandoned).code == .unreachable)
     }
 
+    @Test func refusalsKeepTheirCauseAndDoNotBlameTheLeader() {
+        for code in RefusalCode.allCases {
+            let message = failure(.refused(Refusal(code, message: "the cause"))).message
+            #expect(message.contains("the cause") && !message.contains("no leader"), "\(code)")
+        }
+        #expect(!failure(.abandoned).message.contains("no leader"))
+        #expect(!failure(.refused(Refusal(.overloaded))).message.contains("is overloaded"))
+    }
+
     @Test func failedTransfersMayStillComplete() {
         let late = failure(.refused(Refusal(.transferFailed, message: "the other node has not taken over in time")))
         #expect(late.code.exitStatus == 76)
@@ -79,12 +88,12 @@ struct RequestFailureTests {
     }
 
     @Test func unknownOutcomesNameACommandToCheck() {
-        let failure = CommandError.unknownOutcome(within: .milliseconds(1_500))
+        let failure = CommandError.unknownOutcome()
         #expect(failure.code == .outcomeUnknown)
-        #expect(failure.message.contains("within 1500ms"))
+        #expect(!failure.message.contains("within"), "the timeout need not have passed")
         #expect(failure.code.exitStatus == 76)
         #expect(failure.message.hasSuffix("check with leasehold get"))
-        let ofMembers = CommandError.unknownOutcome(within: .seconds(1), shownBy: "leasehold member list")
+        let ofMembers = CommandError.unknownOutcome(shownBy: "leasehold member list")
         #expect(ofMembers.message.hasSuffix("check with leasehold member list"))
     }
 

@@ -139,7 +139,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
     /// A phrase for people.
     public var description: String {
         switch self {
-        case .unreachable(let error): error.map { "no node could be reached (\($0))" } ?? "no node could be reached"
+        case .unreachable(let error): error.map { "no node could be reached (\($0))" } ?? "no leader could be reached"
         case .unavailable(let reason, let delay): delay.map { "\(reason), retry after \($0)" } ?? reason
         case .quarantined(let remaining):
             "the cluster was restored from a backup and grants no leases for another "
@@ -171,7 +171,7 @@ extension LeaseholdError.OutcomeUnknownReason: CustomStringConvertible {
     /// A phrase for people.
     public var description: String {
         switch self {
-        case .timedOut: "no answer arrived in time"
+        case .timedOut: "an attempt got no answer"
         case .cancelled: "the task was cancelled"
         case .stopped: "the client was stopped"
         case .unexpectedAnswer: "the cluster sent an answer of the wrong type"

@@ -154,6 +154,8 @@ extension ClientCore {
     private mutating func handleRedirect(of index: Int, wasForwarded: Bool) {
         context.marks.hit(.redirected)
         requests[index].redirects += 1
+        // If no leader follows, an earlier refusal is not the reason for the failure.
+        requests[index].lastRefusal = nil
         // Only the leader can answer this request.
         requests[index].allowsStale = false
         if requests[index].kind == .keepAlive {

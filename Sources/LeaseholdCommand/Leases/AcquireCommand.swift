@@ -112,7 +112,7 @@ extension ClientSession {
                 + (request.map { "; once the cluster answers: leasehold cancel \(shellQuoted(name)) --request \($0)" }
                     ?? "")
         return CommandError(
-            .outcomeUnknown, "the acquire was not answered in time; \(advice)",
+            .outcomeUnknown, "an attempt of the acquire got no answer; \(advice)",
             details: [("name", .string(name)), ("request", .nullable(request.map(JSON.string)))])
     }
 

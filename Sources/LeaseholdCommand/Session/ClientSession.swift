@@ -70,7 +70,7 @@ package struct ClientSession: ~Copyable {
         switch try submitAndWait(submit) {
         case .done(let answer): return answer
         case .notDone(let reason): throw notDoneError(reason)
-        case .unknown: throw CommandError.unknownOutcome(within: timeout, shownBy: verificationCommand)
+        case .unknown: throw CommandError.unknownOutcome(shownBy: verificationCommand)
         }
     }
 
@@ -153,6 +153,12 @@ package struct ClientSession: ~Copyable {
         let error = CommandError(reason, endpoints: endpoints, timeout: timeout)
         guard case .unreachable = reason, let failure = loop.resolutionFailure else { return error }
         return CommandError(error.code, "\(error.message); \(failure)")
+    }
+
+    /// The error for a watch that has not begun. A watch needs no leader.
+    var unservedWatchError: CommandError {
+        let message = "no node has served the watch within \(formatDuration(timeout)); see leasehold status"
+        return identityError ?? limitError ?? CommandError(.unreachable, message)
     }
 
     /// Why no node accepts this identity, or why none is trusted. Nil if there is no such reason.

@@ -47,10 +47,8 @@ extension CommandError {
     }
 
     /// The outcome of the request is unknown. `command` shows its effect.
-    package static func unknownOutcome(
-        within timeout: Nanoseconds, shownBy command: String = "leasehold get"
-    ) -> CommandError {
-        CommandError(ErrorReport.unknownOutcome(within: timeout, shownBy: command))
+    package static func unknownOutcome(shownBy command: String = "leasehold get") -> CommandError {
+        CommandError(ErrorReport.unknownOutcome(shownBy: command))
     }
 
     /// The client rejected the request before sending it.

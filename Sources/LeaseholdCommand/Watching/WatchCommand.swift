@@ -87,7 +87,7 @@ extension ClientSession {
                 throw refusal
             }
             isServed = isServed || loop.cores[coreIndex].watchServer != nil
-            if !isServed, remaining == .zero { throw notDoneError(.unreachable(nil)) }
+            if !isServed, remaining == .zero { throw unservedWatchError }
         }
     }
 }

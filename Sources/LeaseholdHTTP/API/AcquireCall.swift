@@ -52,6 +52,7 @@ struct AcquireCall: HTTPCall {
             for request in channel.pending { core.abandon(request, now: now) }
         case (.result(let result), .acquiring):
             if hasLostLeader, case .unknown = result { throw unknownOutcome }
+            let result = hasLostLeader && result == .notDone(.abandoned) ? .notDone(.unreachable(nil)) : result
             guard case .acquired(let claim) = try channel.answer(result, advice: Self.advice) else {
                 throw .unexpectedAnswer
             }

@@ -28,7 +28,7 @@ extension CallChannel {
         default: break
         }
         guard case .unknown = result else { return try answer(result) }
-        throw unknownOutcome("the request was not answered in time", advice: advice())
+        throw unknownOutcome("an attempt of the request got no answer", advice: advice())
     }
 
     /// The error for a request that may have taken effect.

@@ -159,7 +159,7 @@ package struct CallChannel: Sendable {
         case .notDone(let reason):
             throw HTTPError(
                 ErrorReport(reason, asking: context.endpoints, within: context.timeout, describe: context.describe))
-        case .unknown: throw HTTPError(ErrorReport.unknownOutcome(within: context.timeout, shownBy: check))
+        case .unknown: throw HTTPError(ErrorReport.unknownOutcome(shownBy: check))
         }
     }
 

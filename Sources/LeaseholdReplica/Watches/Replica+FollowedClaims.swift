@@ -56,6 +56,9 @@ extension Replica {
         let isCurrent = staleness(at: now) <= ReplicaLimits.maxFollowerStaleness && stopState == .running
         if isCurrent, index <= appliedIndex { return nil }
         // A client can name any index, which must not make the node look unhealthy.
-        return Refusal(.notReady, scope: isCurrent ? .request : .node, retryAfter: .milliseconds(10))
+        let message =
+            isCurrent
+            ? "the log has not reached the index that the request names; use an index or claim ID of this cluster" : ""
+        return Refusal(.notReady, scope: isCurrent ? .request : .node, retryAfter: .milliseconds(10), message: message)
     }
 }

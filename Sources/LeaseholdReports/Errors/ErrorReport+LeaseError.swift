@@ -12,7 +12,7 @@ extension ErrorReport {
         switch error {
         case .held(let held): self.init(held)
         case .ended(let reason): self = .ended(reason, describe: describe)
-        case .overloaded: self = .overloaded
+        case .overloaded: self = .limitReached
         case .capacityMismatch: self.init("capacity_mismatch", "\(reason); use another name")
         case .claimUnknown: self.init("claim_unknown", "\(reason); leasehold get shows the current ones")
         case .notWaiting: self.init("not_waiting", "\(reason); leasehold get --details shows the queue")

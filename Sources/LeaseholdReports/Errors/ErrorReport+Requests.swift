@@ -10,8 +10,10 @@ extension ErrorReport {
         case .declined(let error): self.init(error, describe: describe)
         case .refused(let refusal): self.init(refusal, asking: list, within: timeout)
         case .unreachable(let code?): self.init(code, asking: list)
-        case .unreachable(nil), .abandoned: self = .noLeader(list, timeout)
         case .rolledBack(let rollback): self.init("cluster_rolled_back", "\(rollback)")
+        case .unreachable(nil): self = .noLeader(list, timeout)
+        case .abandoned:
+            self.init("unreachable", "nothing was done: the request was stopped before its answer; try again")
         case .shutDown: self.init("internal", "the client was shut down")
         }
     }
@@ -19,13 +21,21 @@ extension ErrorReport {
     private init(_ refusal: Refusal, asking list: String, within timeout: Nanoseconds) {
         let detail = refusal.message.isEmpty ? "" : ": \(refusal.message)"
         switch refusal.code {
-        case .overloaded: self = .overloaded
+        // Only a refusal by the state machine has no message.
+        case .overloaded where detail.isEmpty: self = .limitReached
+        case .overloaded: self.init("overloaded", "nothing was done: a node is overloaded\(detail); try again later")
         case .diskLow:
             self.init(
                 "disk_low",
                 "nothing was done: the disk space reserved for the journal is nearly used up\(detail); "
                     + "renewals and releases still work")
-        case .notReady, .shuttingDown, .deadlinePassed: self = .noLeader(list, timeout)
+        case .notReady where refusal.scope == .request && !detail.isEmpty:
+            self.init("not_ready", "nothing was done\(detail)")
+        case .notReady, .shuttingDown, .deadlinePassed:
+            self.init(
+                "unreachable",
+                "nothing was done: no node at \(list) served the request within \(formatDuration(timeout)); the last "
+                    + "refusal was \(refusal.code.name)\(detail); see leasehold status")
         case .memberUnknown:
             self.init("member_unknown", "nothing was done\(detail); leasehold member list shows the members")
         case .transferFailed:
@@ -104,18 +114,20 @@ extension ErrorReport {
                 + "shows which nodes answer")
     }
 
-    static var overloaded: ErrorReport {
-        ErrorReport("overloaded", "nothing was done: the cluster is overloaded; try again later")
+    static var limitReached: ErrorReport {
+        ErrorReport(
+            "overloaded",
+            "nothing was done: a limit of the cluster is reached, such as the claims of one lease or the number of "
+                + "quotas; see leasehold settings show, or try again later")
     }
 
     /// The outcome of the request is unknown. `command` shows its effect.
-    package static func unknownOutcome(
-        within timeout: Nanoseconds, shownBy command: String = "leasehold get"
-    ) -> ErrorReport {
+    ///
+    /// The timeout need not have passed: a refusal of a retry also ends a request whose earlier attempt got no answer.
+    package static func unknownOutcome(shownBy command: String) -> ErrorReport {
         ErrorReport(
             "outcome_unknown",
-            "no answer came within \(formatDuration(timeout)): the request may or may not take effect; check with "
-                + "\(command)")
+            "an attempt got no answer: the request may or may not take effect; check with \(command)")
     }
 
     /// The answer does not fit the request, so its outcome is unknown.

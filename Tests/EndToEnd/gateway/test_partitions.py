@@ -25,6 +25,12 @@ def own(caller, group, worker, number, count=4):
     return caller.post("acquire", name=f"{group}/{number}", **terms)
 
 
+@pytest.mark.nightly
+def test_index_from_the_future_is_named_as_the_cause(address):
+    error = Caller(address).get(f"{API}partitions/future?min_index={1 << 60}", 503)
+    assert error["error"] == "not_ready" and "has not reached the index" in error["message"]
+
+
 def test_example_of_the_manual(address):
     example = block("use/partitions.md", "assignments/orders").replace("127.0.0.1:7601", address)
     example = example.replace("curl ", "curl -sf ")

@@ -47,6 +47,7 @@ struct StateLimitTests {
 
     @Test(arguments: ["claims", "values", "records", "requests", "jobs"])
     mutating func trap51_everyKindOfStateIsLimited(kind: String) throws {
+        #expect(log.machine.fullnessWarning == nil)
         fill { name in
             switch kind {
             case "claims": Self.acquire(name)
@@ -57,6 +58,7 @@ struct StateLimitTests {
             }
         }
         #expect(abs(log.machine.stateBytes - Self.limit) < 256)
+        #expect(log.machine.fullnessWarning?.hasPrefix("the state is 10") == true)
         #expect(try StateMachine(snapshot: log.machine.snapshotBytes()).stateBytes == log.machine.stateBytes)
     }
 

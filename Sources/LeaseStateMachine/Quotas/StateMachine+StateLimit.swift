@@ -57,6 +57,18 @@ extension StateMachine {
         return largest
     }
 
+    /// Says how full the state, or the half of a principal, is. Nil up to 80 %.
+    /// - Complexity: O(principals) once the state has a quarter of its limit.
+    package var fullnessWarning: String? {
+        // Rounded up, because refusals begin a few bytes below a limit.
+        func percent(_ bytes: Int) -> Int { (100 * bytes + stateLimit - 1) / stateLimit }
+        let total = percent(stateBytes)
+        if let largest = largestPrincipal, case let own = percent(2 * largest.bytes), own > max(80, total) {
+            return "\(largest.name) uses \(own) % of its half of the state, and gets no new leases at 100 %"
+        }
+        return total > 80 ? "the state is \(total) % full, and new leases are refused at 100 %" : nil
+    }
+
     var stateLimit: Int { Int(clamping: settings.stateBytes) }
 
     /// Whether the state of a principal may grow by a weight. What does not grow is always accepted.

@@ -80,6 +80,9 @@ enum SelfCheck {
                 .quarantine, "no leases are granted for another \(remaining): the cluster was restored from a backup",
                 next: "wait, or see leasehold quarantine end --help")
         }
+        if replica.isLeader, let cause = replica.machine.fullnessWarning {
+            add(.stateFull, cause, next: "find the leak with leasehold list, or raise the setting state-bytes")
+        }
         let leader = replica.raft.leader.flatMap(replica.raft.membership.member)
         return problems + (replica.automation?.value.problems(in: replica.cluster, leader: leader) ?? [])
     }

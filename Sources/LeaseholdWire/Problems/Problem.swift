@@ -22,6 +22,7 @@ package enum ProblemCode: String, Sendable, CaseIterable {
     case backupFailed = "backup_failed"
     case restoreConflict = "restore_conflict"
     case quarantine
+    case stateFull = "state_full"
     /// A kind that only a later version knows.
     case other
 

@@ -89,6 +89,7 @@ def test_tenant_at_its_share_is_told_why_and_leaves_room_for_others(stage):
     series = 'leasehold_principal_state_bytes{principal="client/first"}'
     wait_for(lambda: 49_000 < metrics(node).get(series, 0) < 51_000, 20, "the share in the metrics", 0.2)
     assert metrics(node)['leasehold_refusals_total{code="state_full"}'] > 0
+    assert "client/first uses 10" in cluster.admin.table("status")
     # The right to manage a prefix does not include its quota.
     first.failure(77, "denied", "quota", "set", "first/", "unlimited")
     cluster.admin.value(None, "settings", "set", "state-bytes", "200000")

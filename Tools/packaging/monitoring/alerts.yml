@@ -18,7 +18,7 @@ groups:
           description: "Read its log and start it. The next failure can stop the cluster."
       # The other codes have alerts of their own.
       - alert: LeaseholdProblem
-        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|backup_failed"}) > 0
+        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|backup_failed|state_full"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:

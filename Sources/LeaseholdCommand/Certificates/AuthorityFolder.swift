@@ -105,6 +105,12 @@ package struct AuthorityFolder: Sendable {
             let all = try Certificate.parse(authorities, path: "\(path)/\(CertificateFolder.authoritiesName)")
             // No certificate outlives the CA. If the key does not belong to any, the next call reports that.
             let end = all[Certificate.index(ofKey: authority.key, in: authorities) ?? 0].validUntil
+            guard end - SystemClocks.wall >= .seconds(1) else {
+                throw .invalidFile(
+                    path: "\(path)/\(CertificateFolder.authoritiesName)",
+                    reason: "the CA has expired at \(calendarTime(end)) UTC; replace it with leasehold cert authority "
+                        + "--next, cert renew, and cert authority --drop-old")
+            }
             let issued = try identity.request(
                 lifetime: lifetime, authorityEnds: end - SystemClocks.wall, position: position(of: identity)
             ).issue(
@@ -249,7 +255,8 @@ package struct AuthorityFolder: Sendable {
     private func move(to final: String) throws(CommandError) {
         do throws(SystemError) {
             try FileSystem.synchronizeDirectory(path)
-            try FileSystem.renameWithoutReplacing(path, to: final)
+            // A directory replaces nothing but an empty directory. NFS has no other rename for directories.
+            try FileSystem.rename(path, to: final)
             try FileSystem.synchronizeDirectory(BackupFile.directory(of: final))
         } catch { throw CommandError(.ioError, "\(final): \(error)") }
     }

@@ -151,3 +151,11 @@ def test_list_accepts_new_certificates_with_a_short_lifetime(stage):
     certs, line = create(stage, "certs"), CommandLine(stage.binary, "")
     line.table("cert", "renew", certs, "--days", "1")
     assert line.run("cert", "list", certs)[0] == 0, "exit status of cert list for new certificates of one day"
+
+
+def test_certificates_are_created_on_a_file_system_like_nfs(stage):
+    """NFS refuses RENAME_NOREPLACE."""
+    strace = ["strace", "-f", "-o", "/dev/null", "-e", "trace=renameat2", "-e", "inject=renameat2:error=EINVAL"]
+    for words in (["create", "certs", "--nodes", "any"], ["client", "certs", "worker"], ["renew", "certs"]):
+        status, _, error = processes.run([*strace, stage.binary, "cert", *words], 30, cwd=stage.directory)
+        assert status == 0, f"exit status of cert {words[0]} ({error})"

@@ -65,6 +65,9 @@ extension SocketDriver {
             // A node refuses the certificate of a client only after the client has completed its handshake.
             if case .tls(let failure) = reason { tlsFailure = failure }
             clients.closed(connection, now: now)
+        case .expiring(let connection) where clients.owns(connection):
+            loop.close(connection)
+            clients.closed(connection, now: now)
         default: return false
         }
         return true

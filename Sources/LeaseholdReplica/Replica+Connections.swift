@@ -139,6 +139,19 @@ extension Replica {
         }
     }
 
+    /// Reports that a connection will end with a certificate. If this node has dialed it, it dials another one.
+    ///
+    /// A link stays open until then, because a follower takes its end for a failure of the leader.
+    package mutating func replaceConnection(_ connection: ConnectionID, now: TimeReading) {
+        switch sessions[connection]?.role {
+        case .link(let node):
+            guard let index = peers.index(of: node, using: connection) else { return }
+            peers[index].retire(connection, now: now.monotonic)
+        case .discoveryLink: closeConnection(connection)
+        case .newClient, .client, .newPeer, .peer, .discovery, nil: break
+        }
+    }
+
     // MARK: Frames
 
     /// Dispatches a frame by its kind and by who sent it.
@@ -203,8 +216,9 @@ extension Replica {
         if case .discoveryLink = session?.role { automation?.value.handleLoss(of: connection) }
     }
 
-    /// Closes the connections whose handshake, frame or responses have taken too long.
+    /// Closes the connections whose handshake, frame or responses have taken too long, or whose bearer token has expired.
     mutating func closeTimedOutConnections(now: TimeReading) {
+        if sessions.tokenClock.advance(to: now.wall) { enforceCredentials() }
         guard now.monotonic >= sessions.nextCheck else { return }
         var late = sessions.checkTimeouts(now: now.monotonic)
         if let connection = reads.connectionPaused(before: now.monotonic - ReplicaLimits.pausedReadTimeout) {

@@ -109,4 +109,17 @@ struct PeerLinkTests {
         link.recordOpenConnectionLoss(now: MonotonicTime(20 * second), random: &random)
         #expect(link.clock.verdict == .unknown)
     }
+
+    @Test func retiredConnectionIsUsedUntilAnotherIsOpen() {
+        var (link, now) = (openLink(), MonotonicTime(1_000_000_000))
+        let second = ConnectionID(slot: 2, generation: 1)
+        link.retire(connection, now: now)
+        link.recordProbeResponse()
+        #expect(link.isDialDue(now: now))
+        _ = link.beginDial(now: now)
+        _ = link.recordDial(second, at: "127.0.0.1:1", now: now)
+        #expect(link.openConnection == connection)
+        let replaced = link.completeHandshake(on: second, now: now)
+        #expect(replaced == connection && !link.isDialDue(now: now))
+    }
 }

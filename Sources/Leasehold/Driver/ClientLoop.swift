@@ -287,6 +287,10 @@ package struct ClientLoop: ~Copyable {
             // A node refuses the certificate of a client only after the client has completed its handshake.
             if case .tls(let failure) = reason { tlsFailure = failure }
             handleEnd(of: connection, now: now)
+        case .expiring(let connection):
+            // The core connects again, with the current files, and repeats the requests in flight.
+            loop.close(connection)
+            handleEnd(of: connection, now: now)
         case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused: break
         }
     }

@@ -66,7 +66,7 @@ extension ClockInstant {
     @inlinable public static var never: MonotonicTime { MonotonicTime(.max) }
 }
 
-/// Wall-clock time. It is displayed and stored. Only the first index of a new or restored cluster depends on it.
+/// Wall-clock time. Only the first index of a new or restored cluster, and the expiration of credentials, depend on it.
 @frozen public struct WallTime: ClockInstant {
     /// Nanoseconds since 1970-01-01 UTC.
     public let rawValue: UInt64
@@ -74,14 +74,16 @@ extension ClockInstant {
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
     /// 1970-01-01 UTC.
     @inlinable public static var zero: WallTime { WallTime(0) }
+    /// An instant that never comes.
+    @inlinable public static var never: WallTime { WallTime(.max) }
 }
 
 /// The time of an event. Drivers read it after they have received the event's bytes, and again after anything that
 /// blocks.
 @frozen public struct TimeReading: Hashable, Sendable {
-    /// The clock for all decisions.
+    /// The clock for all decisions about leases and consensus.
     public var monotonic: MonotonicTime
-    /// The clock for display.
+    /// The clock for display, and for the expiration of credentials.
     public var wall: WallTime
 
     /// Creates a reading of both clocks.

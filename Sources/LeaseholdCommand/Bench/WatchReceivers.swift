@@ -95,7 +95,7 @@ struct WatchReceivers: ~Copyable {
             case .connected(let connection): sendHello(connection)
             case .received(let connection): take(connection, now)
             case .dialFailed(let connection, _), .closed(let connection, _): handleDisconnect(connection, now)
-            case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused: break
+            case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused, .expiring: break
             }
         }
         loop.flush()

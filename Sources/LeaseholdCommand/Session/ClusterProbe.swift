@@ -169,7 +169,7 @@ package struct ClusterProbe: ~Copyable {
             }
             handleClosed(connection)
         case .closed(let connection, _), .dialFailed(let connection, _): handleClosed(connection)
-        case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused: break
+        case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused, .expiring: break
         }
     }
 

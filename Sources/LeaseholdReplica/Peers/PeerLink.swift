@@ -67,8 +67,10 @@ struct PeerLink: Sendable {
 
     /// The connection in use.
     private(set) var state: State
-    /// A connection that may replace the one in use, because that one is slow to respond.
+    /// A connection that may replace the one in use, because that one is slow to respond or retired.
     private(set) var replacement: State?
+    /// Whether the connection in use needs a replacement even if it responds.
+    private var isRetired = false
     /// Dials that the driver has not reported yet.
     private var dialsInProgress = 0
     /// Attempts since a connection was last open.
@@ -199,7 +201,7 @@ struct PeerLink: Sendable {
         if case .handshaking(connection, let since) = attempt { recordRoundTrip(now - since, now: now) }
         let replaced = openConnection
         state = .open(connection)
-        replacement = nil
+        (replacement, isRetired) = (nil, false)
         addresses.handshakeCompleted()
         sentAddressesVersion = 0
         clock.reset()
@@ -252,7 +254,13 @@ struct PeerLink: Sendable {
     mutating func recordProbeResponse() {
         pendingProbe = nil
         if case .handshaking = replacement { return }
-        replacement = nil
+        if !isRetired { replacement = nil }
+    }
+
+    /// Dials until another connection has replaced this one, if it is in use.
+    mutating func retire(_ connection: ConnectionID, now: MonotonicTime) {
+        guard connection == openConnection else { return }
+        (replacement, isRetired) = (replacement ?? .idle(until: now), true)
     }
 
     /// Begins to dial another connection beside the open one.

@@ -79,6 +79,7 @@ struct Connection: ~Copyable {
     var dial: DialAttempt?
     /// Encrypts the connection. Nil without TLS.
     var tls: TLSSession?
+    var lifetime = ConnectionLifetime()
     var decryption = DecryptionState.idle
     /// Whether the next step of the handshake waits for its turn.
     var isHandshakeQueued = false
@@ -155,6 +156,7 @@ struct Connection: ~Copyable {
         flowControl = FlowControl()
         dial = nil
         tls = nil
+        lifetime = ConnectionLifetime()
         decryption = .idle
         isHandshakeQueued = false
         hasBegunHandshake = false

@@ -221,6 +221,7 @@ extension ConnectionLoop {
 
     private mutating func finishHandshake(_ slot: Int, _ session: TLSSession, _ events: inout [LoopEvent]) {
         let listener = table[slot].listener
+        beginLifetime(slot, session)
         if listener >= 0 {
             recordIdentity(slot, session.clientIdentity)
             table[slot].phase = .open

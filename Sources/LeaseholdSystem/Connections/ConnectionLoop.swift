@@ -36,6 +36,9 @@ package struct ConnectionLoop: ~Copyable {
     /// Time limits for connection attempts and for closing.
     var deadlines: [(id: ConnectionID, time: MonotonicTime)] = []
     var nextDeadline = MonotonicTime.never
+    /// No connection ends with its certificate, or needs a replacement, before this.
+    var nextLifetimeCheck = WallTime.never
+    var random: RandomSource
     /// Runs the handshakes of a loop that accepts TLS.
     var handshakes: (thread: HandshakeThread, inbox: HandshakeThread.Inbox)?
     /// Handshakes that wait for their next step in a loop that only dials.
@@ -98,8 +101,9 @@ package struct ConnectionLoop: ~Copyable {
     }
 
     package init(maxConnections: Int) throws(SystemError) {
-        let seed = try SystemRandom.next()
+        let (seed, randomSeed) = (try SystemRandom.next(), try SystemRandom.next())
         poller = try Poller()
+        random = RandomSource(seed: randomSeed)
         shared = SharedResources(hash: SeededHash(seed: seed))
         table = ConnectionTable(capacity: maxConnections)
         reservedDescriptor = Self.openReservedDescriptor()
@@ -196,6 +200,7 @@ package struct ConnectionLoop: ~Copyable {
         if !scheduledDecryptions.isEmpty { swap(&decryptions, &scheduledDecryptions) }
         // Deferred events come first, so that the end of a connection is reported before events of its successor.
         swap(&events, &deferredEvents)
+        if nextLifetimeCheck != .never { checkLifetimes(&events) }
         var earlierSockets: [Int] = []
         for index in 0..<count {
             let (data, readiness) = poller.event(index)
@@ -226,7 +231,7 @@ package struct ConnectionLoop: ~Copyable {
     private func timeout(until deadline: MonotonicTime) -> Nanoseconds? {
         if !deferredEvents.isEmpty || !scheduledDecryptions.isEmpty || !handshakeQueue.isEmpty { return .zero }
         if shared.readTurns.ownerCount > 0 { return .zero }
-        let next = min(deadline, nextDeadline, shared.nextSweep)
+        let next = min(deadline, nextDeadline, shared.nextSweep, lifetimeDeadline)
         if next == .never { return nil }
         if next == .zero { return .zero }
         return max(next - SystemClocks.monotonic, .zero)

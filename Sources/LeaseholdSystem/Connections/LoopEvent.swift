@@ -11,6 +11,8 @@ package enum LoopEvent: Sendable {
     case received(ConnectionID)
     /// Reading from a connection was paused (true) because too much output is queued, or has resumed (false).
     case readingPaused(ConnectionID, Bool)
+    /// A connection will end with a certificate, and its replacement is due. See ``ConnectionLifetime``.
+    case expiring(ConnectionID)
     /// The other side or an error ended the connection. Its ID is stale.
     case closed(ConnectionID, CloseReason)
     /// The other side of an accepted connection speaks another protocol. Respond in that protocol, and close the connection.
@@ -54,6 +56,8 @@ package enum CloseReason: Hashable, Sendable, CustomStringConvertible {
     case bufferBudgetExceeded
     /// The other side had not proved who it is, and a newer connection needed its room.
     case displaced
+    /// A certificate in the chain of the other side has expired.
+    case certificateExpired
     case failed(SystemError)
     /// TLS failed, for example because the received data cannot be decrypted.
     case tls(TLSFailure)
@@ -64,6 +68,7 @@ package enum CloseReason: Hashable, Sendable, CustomStringConvertible {
         case .closedByPeer: "closed by the other side"
         case .outputLimitExceeded, .outputTimedOut: "the other side does not read the data"
         case .bufferBudgetExceeded: "the buffers of connections are full"
+        case .certificateExpired: "the certificate of the other side has expired"
         case .displaced: "too many connections have no identity"
         case .failed(let error): "\(error)"
         case .tls(let failure): "\(failure)"

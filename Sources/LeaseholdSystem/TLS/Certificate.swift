@@ -96,7 +96,7 @@ package struct Certificate: Hashable, Sendable {
 
     package var validity: CertificateValidity { CertificateValidity(from: validFrom, until: validUntil) }
 
-    private static func wallTime(_ seconds: Int64) -> WallTime {
+    static func wallTime(_ seconds: Int64) -> WallTime {
         // The type covers the years from 1970 to 2554. Certificates may be valid for longer.
         WallTime(min(UInt64(max(seconds, 0)), .max / 1_000_000_000) * 1_000_000_000)
     }

@@ -1,4 +1,5 @@
 internal import CLeaseholdTLS
+internal import LeaseholdBase
 
 /// The protocols between clients and nodes, as named in the TLS handshake (ALPN). Otherwise a client of another protocol
 /// could be tricked into talking to a port of Leasehold.
@@ -29,6 +30,8 @@ package enum TLSProtocol: String, Sendable {
     package var trustsLeaseholdAuthority: Bool { !authorityKeys.isEmpty }
     /// The owner's certificate. Nil if it has none.
     package let certificate: Certificate?
+    /// When the first certificate in `tls.crt` expires.
+    let validUntil: WallTime
 
     /// Loads OpenSSL, and the certificates and key of a folder. This takes several milliseconds.
     package init(_ folder: CertificateFolder, _ side: Side, _ name: TLSProtocol) throws(TLSError) {
@@ -37,12 +40,14 @@ package enum TLSProtocol: String, Sendable {
         let authorities = try Certificate.parse(
             folder.authorities, path: "\(folder.path)/\(CertificateFolder.authoritiesName)")
         authorityKeys = authorities.filter(\.hasAuthorityURI).map(\.keyHash)
-        certificate =
+        let chain =
             folder.certificates.isEmpty
-            ? nil
+            ? []
             : try Certificate.parse(
                 folder.certificates, path: "\(folder.path)/\(CertificateFolder.certificatesName)"
-            ).first
+            )
+        certificate = chain.first
+        validUntil = chain.map(\.validUntil).min() ?? .never
         var file: Int32 = 0
         var reason = [CChar](repeating: 0, count: Int(leasehold_tls_reason_max))
         let created = unsafe folder.authorities.withUnsafeBytes { authorities in

@@ -253,6 +253,19 @@ extension TLSSession {
         try Certificate.principal(ofVerified: verifiedChain(), authorityKeys: context.authorityKeys)
     }
 
+    /// When the first certificate of ``verifiedChain()`` expires. It decodes no names and keys.
+    var verifiedUntil: WallTime {
+        var end = WallTime.never
+        for index in 0...Certificate.maxChainLength {
+            guard let certificate = unsafe leasehold_tls_verified_certificate(raw, Int32(index)) else { break }
+            defer { unsafe leasehold_certificate_free(certificate) }
+            var (from, until): (Int64, Int64) = (0, 0)
+            guard unsafe leasehold_certificate_validity(certificate, &from, &until) == 0 else { return .zero }
+            end = min(end, Certificate.wallTime(until))
+        }
+        return end
+    }
+
     /// The certificates from that of the other side to the trusted CA. Empty if they are not valid.
     func verifiedChain() -> [Certificate] {
         var chain: [Certificate] = []

@@ -180,7 +180,7 @@ private struct RunningNode: ~Copyable {
             Self.feed(connection, from: &loop, to: &replica, now)
         case .closed(let connection, _): replica.closed(connection, now: now)
         case .ready: wakeUp.clear()
-        case .connected, .dialFailed, .unexpectedProtocol, .handshakeFailed, .readingPaused: break
+        case .connected, .dialFailed, .unexpectedProtocol, .handshakeFailed, .readingPaused, .expiring: break
         }
     }
 

@@ -94,7 +94,7 @@ package struct Gateway: ~Copyable {
         core.handleClientEvents(driver.clients.events, used: driver.clients.usedClients, now)
         for event in driver.httpEvents { handle(event, now) }
         core.endTurn(now)
-        driver.reportHeldBack(now: now)
+        driver.reportHeldBack(core.takeHeldBackNotice(), now: now)
         if now >= nextReload { reloadCertificate(now) }
     }
 
@@ -102,6 +102,7 @@ package struct Gateway: ~Copyable {
         switch event {
         case .accepted(let id, _): core.accept(id, from: driver.address(of: id), now)
         case .received(let id): core.receive(id, now)
+        case .expiring(let id): core.retire(id, now)
         case .closed(let id, _): core.end(id, now)
         // A listener without TLS recognizes HTTP by the first bytes.
         case .unexpectedProtocol(let id, _, .http) where currentCredentials == nil: core.receive(id, now)

@@ -18,6 +18,8 @@ final class SocketDriver: GatewayDriver {
     var dials: [(tag: UInt64, connection: ConnectionID, isShared: Bool)] = []
     /// Why the last connection to a node could not be protected. Nil if a node has answered since.
     var tlsFailure: TLSFailure?
+    /// Counting takes milliseconds with thousands of connections, and a request is charged only for its bytes.
+    private var openFiles = (count: Int?.none, expiresAt: MonotonicTime.zero)
     let configuration: GatewayConfiguration
 
     init(_ loop: consuming ConnectionLoop, _ credentials: DialCredentials?, _ configuration: GatewayConfiguration) {
@@ -109,12 +111,14 @@ final class SocketDriver: GatewayDriver {
         configuration.writeMetrics(&page)
         loop.writeMetrics(to: &page, prefix: "leasehold_http")
         HandshakeThread.shared.writeMetrics(to: &page)
-        CurrentProcess.writeMetrics(to: &page)
+        let now = SystemClocks.monotonic
+        if now >= openFiles.expiresAt { openFiles = (CurrentProcess.countOpenFiles(), now + .seconds(1)) }
+        CurrentProcess.writeMetrics(to: &page, openFiles: openFiles.count)
         return page
     }
 
-    func reportHeldBack(now: MonotonicTime) {
-        if let notice = loop.takeHeldBackNotice(now: now) { configuration.reportHeldBack(notice) }
+    func reportHeldBack(_ noticeOfCore: String?, now: MonotonicTime) {
+        if let notice = noticeOfCore ?? loop.takeHeldBackNotice(now: now) { configuration.reportHeldBack(notice) }
     }
 
     func reportRefusal(of address: String, _ reason: String) { configuration.reportRefusal(address, reason) }

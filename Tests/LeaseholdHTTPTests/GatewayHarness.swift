@@ -18,6 +18,7 @@ final class GatewayHarness: GatewayDriver {
     private(set) var refusals: [String] = []
     /// The principals that read none of their responses.
     var silentReaders: [Principal] = []
+    var metrics = MetricsPage()
     var now = MonotonicTime(1_000_000_000)
     private var clients: [ClientCore] = []
     private var gateway: GatewayCore?
@@ -50,6 +51,7 @@ final class GatewayHarness: GatewayDriver {
         for name in principals { connect(name, sending: Self.request("POST /leasehold/v1/renew")) }
         turn()
         answerChecks(.accepted)
+        turn()
     }
 
     /// Ends a turn, and returns how many bytes it has consumed.
@@ -58,6 +60,10 @@ final class GatewayHarness: GatewayDriver {
         gateway?.endTurn(now)
         return before - connections.reduce(0) { $0 + $1.input.count }
     }
+
+    func retire(_ index: Int) { gateway?.retire(ConnectionID(slot: index, generation: 1), now) }
+
+    func takeHeldBackNotice() -> String? { gateway?.takeHeldBackNotice() }
 
     var hasWork: Bool { gateway?.deadline == .zero }
 
@@ -127,7 +133,7 @@ final class GatewayHarness: GatewayDriver {
     func scheduleTurn(of client: Int) {}
     func isPrivate(_ id: ConnectionID) -> Bool { true }
     func drawBits() -> UInt64 { 1 }
-    func processMetrics() -> MetricsPage { MetricsPage() }
+    func processMetrics() -> MetricsPage { metrics }
     var dialFailure: String? { nil }
     var wallTime: WallTime { .zero }
     var isNodeReady: Bool { true }

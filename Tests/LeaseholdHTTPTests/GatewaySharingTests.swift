@@ -21,7 +21,7 @@ struct GatewaySharingTests {
         #expect(gateway.connections[stranger].statuses == [status, 200])
     }
 
-    @Test(arguments: zip([CallerStatus.refused, .withoutRights, .accepted], [401, 403, 400]))
+    @Test(arguments: zip([CallerStatus.refused, .withoutRights(.anonymous), .accepted], [401, 403, 400]))
     func bodyWaitsUntilItsCallerIsChecked(answer: CallerStatus, status: Int) {
         let gateway = GatewayHarness()
         let request = GatewayHarness.request(Self.paths[0], fields: "Authorization: Bearer a\r\n", body: "???")
@@ -146,5 +146,31 @@ struct GatewaySharingTests {
         gateway.turn()
         #expect(gateway.connections.reduce(0) { $0 + $1.unreadBytes } <= HTTPLimits.unreadBytes)
         #expect(gateway.connections[victim].isOpen && gateway.connections.contains { !$0.isOpen })
+    }
+
+    @Test func requestsWhoseChecksEndTogetherTakeTurnsAndTheirCallerIsNamed() {
+        let gateway = GatewayHarness()
+        gateway.metrics.addGauge("large", String(repeating: "a", count: HTTPLimits.workPerTurn / 4), 1)
+        let request = GatewayHarness.request("GET /metrics")
+        let flood = (0..<100).map { _ in gateway.connect("client/nobody", sending: request) }
+        gateway.turn()
+        #expect(gateway.answerChecks(.withoutRights(.anonymous)) == flood.count)
+        for turns in 1...2 {
+            #expect(gateway.takeHeldBackNotice() == nil)
+            gateway.now = gateway.now + .seconds(1)
+            gateway.turn()
+            #expect(flood.count { gateway.connections[$0].statuses == [200] } <= 4 * turns)
+        }
+        #expect(gateway.takeHeldBackNotice()?.hasPrefix("client/nobody at 10.0.0.1") == true)
+        for _ in 0..<100 where gateway.hasWork { gateway.turn() }
+        #expect(flood.allSatisfy { gateway.connections[$0].statuses == [200] })
+    }
+
+    @Test func retiredConnectionEndsAfterItsNextResponse() {
+        let gateway = GatewayHarness()
+        let caller = gateway.connect("client/a", sending: GatewayHarness.request("GET /livez"))
+        gateway.retire(caller)
+        gateway.turn()
+        #expect(gateway.connections[caller].statuses == [200] && !gateway.connections[caller].isOpen)
     }
 }

@@ -30,6 +30,8 @@ struct GatewayConnection {
     var holdings = GatewayShares.Holdings()
     /// Whether the connection is in the queue of the gateway.
     var isQueued = false
+    /// Whether the connection ends after the next response, because its certificate will expire.
+    var isRetired = false
     /// What holders of Kubernetes leases have written over this connection.
     var holderWrites = HolderWrites()
     var parser = HTTPRequestParser(reportsHeaders: true)
@@ -39,6 +41,8 @@ struct GatewayConnection {
     var refusal: HTTPError?
     /// The request whose caller is being checked.
     var check: (handle: RequestHandle, caller: Caller, access: RequestAccess, request: Request)?
+    /// The request whose caller was accepted, until its owner's turn. Hundreds of checks can end together.
+    var checked: (result: RequestResult, caller: Caller, access: RequestAccess, request: Request)?
     /// The client that performs the call or the stream.
     var client = GatewayCore.ownClient
     /// The request that the cluster has not answered yet.
@@ -69,5 +73,5 @@ struct GatewayConnection {
     var unreadBytes = 0
 
     /// Whether the next request can be parsed.
-    @inline(__always) var canBegin: Bool { id != nil && check == nil && call == nil && stream == nil }
+    @inline(__always) var canBegin: Bool { id != nil && check == nil && checked == nil && call == nil && stream == nil }
 }

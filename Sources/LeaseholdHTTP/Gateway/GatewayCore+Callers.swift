@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdWire
@@ -80,13 +81,13 @@ extension GatewayCore {
         guard case .done(.callerStatus(let status)) = check else { throw failedCheckError }
         switch (status, caller.identity) {
         case (.refused, .bearerToken):
-            throw .unauthenticated("the bearer token is wrong or revoked, or its client is blocked")
+            throw .unauthenticated("the bearer token is wrong, expired or revoked, or its client is blocked")
         case (.refused, .certificate(let principal)): throw .unauthenticated("\(principal) is blocked")
         case _ where access == .identified: return Self.ownClient
-        case (.withoutRights, _):
+        case (.withoutRights(let principal), _):
             throw HTTPError(
                 .forbidden, "denied",
-                "no rule gives this caller a right; an administrator can add one with leasehold rights set")
+                "no rule lets \(principal) use leases; \(Right.hold.advice(for: principal.description, prefix: nil))")
         case (.accepted, _):
             if let client = callers.client(of: caller.identity) { return client }
             return try addClient(for: caller, now)

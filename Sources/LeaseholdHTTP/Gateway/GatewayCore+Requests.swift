@@ -55,6 +55,17 @@ extension GatewayCore {
         connections[id.slot] = GatewayConnection()
     }
 
+    /// Reports that a connection will end with the certificate of its client. Makes the client open another one, without
+    /// interrupting a request.
+    package mutating func retire(_ id: ConnectionID, _ now: MonotonicTime) {
+        guard isCurrent(id) else { return }
+        connections[id.slot].isRetired = true
+        // A stream has no next response. Its client continues from its last event.
+        guard connections[id.slot].stream != nil || connections[id.slot].isCallStreaming else { return }
+        end(id, now)
+        driver.close(id)
+    }
+
     // MARK: Requests
 
     /// Reports that a connection has new input.
@@ -69,6 +80,14 @@ extension GatewayCore {
         if let page = connections[id.slot].deferredPage.take() {
             shares.charge(work: HTTPLimits.workPerTurn, to: connections[id.slot].owner)
             continueCall(of: id, page.request, page.result, now)
+        }
+        if let (result, caller, access, request) = connections[id.slot].checked.take() {
+            shares.charge(work: HTTPLimits.workPerStep + request.http.body.count, to: connections[id.slot].owner)
+            do throws(HTTPError) {
+                // Another caller may have displaced the client since the check.
+                let client = try client(for: caller, access, after: result, now)
+                try perform(request, access, by: client, id, now)
+            } catch { reject(request, error, id, now) }
         }
         for _ in 0..<Self.stepsPerTurn {
             guard isCurrent(id), connections[id.slot].canBegin else { return }
@@ -177,9 +196,9 @@ extension GatewayCore {
                 // Other requests keep their unit, because the gateway's own client performs them too.
                 if check.access == .withRights { release(.checks, of: id) }
                 do throws(HTTPError) {
-                    let client = try client(for: check.caller, check.access, after: result, now)
+                    _ = try client(for: check.caller, check.access, after: result, now)
                     setCaller(check.caller.identity, of: id)
-                    try perform(check.request, check.access, by: client, id, now)
+                    connections[id.slot].checked = (result, check.caller, check.access, check.request)
                 } catch {
                     if error.status == .forbidden {
                         driver.reportRefusal(of: connections[id.slot].address, error.report.message)
@@ -210,7 +229,7 @@ extension GatewayCore {
     @discardableResult
     mutating func respond(_ response: HTTPResponse, to id: ConnectionID, _ now: MonotonicTime) -> Bool {
         guard isCurrent(id) else { return false }
-        let keepsConnection = connections[id.slot].keepsConnection
+        let keepsConnection = connections[id.slot].keepsConnection && !connections[id.slot].isRetired
         release(.bodies, of: id)
         release(.checks, of: id)
         metrics.count(response.status)

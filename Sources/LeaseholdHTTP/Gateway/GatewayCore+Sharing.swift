@@ -17,7 +17,7 @@ extension GatewayCore {
     }
 
     private func hasStep(_ id: ConnectionID) -> Bool {
-        if connections[id.slot].deferredPage != nil { return true }
+        if connections[id.slot].deferredPage != nil || connections[id.slot].checked != nil { return true }
         return connections[id.slot].canBegin
             && (connections[id.slot].deferred != nil || driver.hasInput(id) || connections[id.slot].parser.isInBody)
     }
@@ -52,6 +52,45 @@ extension GatewayCore {
         let wasServed = { [shares, connections] (id: ConnectionID) in shares.hasWorked(for: connections[id.slot].owner)
         }
         queue = skipped.filter { !wasServed($0) } + skipped.filter(wasServed) + queue
+    }
+
+    /// Looks for an owner with many connections in the queue. One that is found twice in a row is named in a notice.
+    /// - Complexity: O(queued connections)
+    mutating func findFlood(_ now: MonotonicTime) {
+        let previous = flood.suspect.take()
+        guard queue.count >= Flood.minConnections else { return }
+        let waiting = queue.filter(isCurrent).map {
+            (slot: $0.slot, owner: connections[$0.slot].owner.account(for: .work))
+        }
+        var counts = FairShare(capacity: waiting.count)
+        for entry in waiting { counts.take(1, for: entry.owner) }
+        guard let largest = counts.largestUser, counts.usage(of: largest) >= Flood.minConnections,
+            let slot = waiting.first(where: { $0.owner == largest })?.slot
+        else { return }
+        flood.suspect = largest
+        guard largest == previous, now >= flood.nextNotice, settings.policy.isEncrypted else { return }
+        let name =
+            switch connections[slot].caller {
+            case .certificate(let principal)?: "\(principal)"
+            case .bearerToken?, nil: "the client"
+            }
+        flood.nextNotice = now + Flood.noticeInterval
+        flood.notice =
+            "\(name) at \(connections[slot].address) has requests on "
+            + "\(counts.usage(of: largest)) HTTP connections, and has to wait"
+    }
+
+    /// Returns a message for the log that names who is being held back.
+    package mutating func takeHeldBackNotice() -> String? { flood.notice.take() }
+
+    /// The search for a caller that floods the gateway.
+    struct Flood {
+        static var minConnections: Int { 64 }
+        static var noticeInterval: Nanoseconds { .seconds(10) }
+
+        var suspect: FairShare.Owner?
+        var notice: String?
+        var nextNotice = MonotonicTime.zero
     }
 
     // MARK: Shares

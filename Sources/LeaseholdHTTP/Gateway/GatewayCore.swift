@@ -37,6 +37,7 @@ package struct GatewayCore {
     var freeClients: [Int] = []
     /// The connections that have requests to continue, each once. Some may have ended.
     var queue: [ConnectionID] = []
+    var flood = Flood()
     /// The bytes of one response.
     var output: [UInt8] = []
 
@@ -174,6 +175,7 @@ package struct GatewayCore {
         let isHeartbeatDue = checkCount % Self.checksPerHeartbeat == 0
         removeIdleClients(now)
         measureOutput()
+        findFlood(now)
         for slot in connections.indices {
             guard let id = connections[slot].id else { continue }
             let unreadBytes = driver.queuedBytes(for: id)

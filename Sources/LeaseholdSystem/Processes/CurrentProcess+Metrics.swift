@@ -6,9 +6,12 @@ extension CurrentProcess {
     /// The unit of times in `/proc`, which Linux keeps the same for all kernels.
     private static var ticksPerSecond: Double { 100 }
 
-    /// Adds the standard metrics of a process. Adds nothing that the system does not report.
+    /// Returns the number of open descriptors, if the system reports it.
     /// - Complexity: O(open files).
-    package static func writeMetrics(to page: inout MetricsPage) {
+    package static func countOpenFiles() -> Int? { try? FileSystem.list("/proc/self/fd").count }
+
+    /// Adds the standard metrics of a process. Adds nothing that the system does not report.
+    package static func writeMetrics(to page: inout MetricsPage, openFiles: Int?) {
         var stat: [UInt8] = []
         _ = try? File("/proc/self/stat", .read).read(at: 0, count: 4_096, appendingTo: &stat)
         // The fields after the name, which is in parentheses. They begin with field 3 of proc_pid_stat(5).
@@ -26,8 +29,6 @@ extension CurrentProcess {
         }
         page.addGauge("leasehold_memory_limit_bytes", "The memory of the container or machine.", memoryLimit)
         if let bytes = residentBytes() { page.addGauge("process_resident_memory_bytes", "Resident memory.", bytes) }
-        if let files = try? FileSystem.list("/proc/self/fd") {
-            page.addGauge("process_open_fds", "Open file descriptors.", files.count)
-        }
+        if let openFiles { page.addGauge("process_open_fds", "Open file descriptors.", openFiles) }
     }
 }

@@ -23,7 +23,7 @@ from harness.access import set_rules
 from harness.client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
 from harness.consul import Agent
 from harness.electors import SOURCES
-from harness.gateway import API
+from harness.gateway import API, Caller
 from harness.kubernetes import LeaseCaller, new_lease, renewed
 from harness.paths import TESTS
 from harness.processes import peak_memory
@@ -44,6 +44,8 @@ RULES = (
 )
 #: In seconds.
 TTL, CONSUL_TTL, CONNECT_LIMIT, BLOCK_LIMIT = 5, 10, 2, 2
+#: The flood of one route is too short to cost a lease. So it must not delay a new client by this many seconds.
+ROUTE_LIMIT = 0.5
 #: By how many MiB the resident memory of a node may grow over all attacks. The buffers of connections may take 384 of them.
 #: The tenant's leases, stored requests and log entries take the rest.
 MEMORY_LIMIT = 768
@@ -62,8 +64,10 @@ def duration(default):
 @pytest.mark.parametrize("identity", attackers.ATTACKS, ids=lambda identity: identity or "strangers")
 @pytest.mark.nightly
 def test_holders_keep_their_leases_during_all_attacks_of_one_caller(stage, identity):
+    # The flood of all routes needs a minute.
+    names = [name for name, function in attackers.ATTACKS[identity].items() if function is not attackers.routes]
     # Longer than the TTL, so that a lease without renewals would expire.
-    attack(stage, [(identity, list(attackers.ATTACKS[identity]))], duration(TTL + 1))
+    attack(stage, [(identity, names)], duration(TTL + 1))
 
 
 @pytest.mark.timeout(90 + sum(map(len, attackers.ATTACKS.values())) * (duration(60) + 30))
@@ -199,7 +203,7 @@ class Site:
     """Three nodes with TLS, rules and audit logs, and the victims."""
 
     def __init__(self, stage, has_tenant):
-        self.cluster = SecureCluster(stage, http=True, audit=f"{stage.directory}/{{id}}.audit")
+        self.cluster = SecureCluster(stage, http=True, rule=None, audit=f"{stage.directory}/{{id}}.audit")
         certs, self.admin = self.cluster.certs, self.cluster.admin
         victim, newcomer, _, _ = map(self.cluster.client_identity, ("victim", "newcomer", "tenant", "nobody"))
         self.directory = stage.directory
@@ -210,7 +214,8 @@ class Site:
         leader = self.cluster.ready()
         self.nodes = sorted(self.cluster.running, key=lambda node: node is not leader)
         ports = [{"client": node.client_address, "peer": node.peer_address, "http": node.http_address} for node in self.nodes]
-        self.target = attackers.Target(ports, certs, create(stage, "foreign") + "/admin-ana", transfer, claims)
+        routes = attackers.all_routes(Caller(leader.http_address, tls=certs).get(f"{API}openapi.json"))
+        self.target = attackers.Target(ports, certs, create(stage, "foreign") + "/admin-ana", transfer, claims, routes)
         self.newcomers = zip(
             itertools.cycle(
                 itertools.product(self.nodes, [(greet, tls_context(newcomer)), (ask_over_http, tls_context(newcomer, None))])
@@ -249,11 +254,16 @@ class Site:
             text=True,
         )
         assert process.stdout.readline() == "started\n", f"first line of {what}"
+        floods_routes = attackers.ATTACKS[identity][names[0]] is attackers.routes
+        if floods_routes:
+            seconds = max(seconds, len(self.target.routes) + TTL)
         began, slowest = boot_time(), 0
         while boot_time() < began + seconds:
             slowest = max(slowest, self.admit_newcomer(what))
             self.check_victims(what)
             time.sleep(0.2)
+        if floods_routes and slowest > ROUTE_LIMIT:
+            raise Timeout(f"{what}: a new client took {milliseconds(slowest)}")
         block = f", blocked in {milliseconds(self.block(identity, what))}" if identity else ""
         process.terminate()
         counts = json.loads(process.communicate(timeout=30)[0] or "{}")

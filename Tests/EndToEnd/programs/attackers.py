@@ -34,6 +34,8 @@ CROWD, CROWD_SIZE = b"tenant/crowd", 19_990
 #: Comparing this text as Unicode takes quadratic time.
 MARKS = "\u0301" * 8_000 + "\u0316" * 8_000
 LEASES = "/apis/coordination.k8s.io/v1/namespaces/tenant/leases"
+#: How many connections flood the routes, and how many others are open meanwhile.
+BUSY_CONNECTIONS, IDLE_CONNECTIONS = 400, 3_600
 
 
 class Target(NamedTuple):
@@ -48,6 +50,10 @@ class Target(NamedTuple):
     transfer: list
     #: Claims on `CROWD`.
     claims: list
+    #: The result of `all_routes`.
+    routes: list
+    #: The `paths` of the OpenAPI description, each with its methods.
+    routes: dict
 
 
 class Session:
@@ -73,7 +79,13 @@ class Attacker:
         #: The results of the first request on each connection to a client port.
         self.answers = set()
         self.has_watches = False
+        #: The attack begins when this many connections are established.
+        self.needed_connections = 0
         self.sources = itertools.cycle([CLIENT_SOURCE] if identity else STRANGER_SOURCES)
+
+    @property
+    def has_begun(self):
+        return self.counts["established"] >= self.needed_connections
 
     def context(self, port):
         return tls_context(self.folder, PROTOCOLS[port])
@@ -106,6 +118,7 @@ class Attacker:
                 reader, writer = await asyncio.open_connection(
                     sock=plain, ssl=context or None, server_hostname=host if context else None
                 )
+                self.counts["established"] += 1
                 try:
                     session = await self._greet(reader, writer) if greets else None
                     await self._exchange(reader, writer, batches(session), pause, reads, greets)
@@ -181,6 +194,51 @@ def http(method, path, body=b""):
 
 def body_with_marks():
     return json.dumps({MARKS: 1} | {f"k{number}": 1 for number in range(16)}, ensure_ascii=False).encode()
+
+
+# Every caller
+
+
+def all_routes(description):
+    """The method, path and body of a valid request for each route. Those of the JSON API come from its OpenAPI description."""
+    name, found = "tenant/routes", []
+    values = {"name": name, "request": "0" * 15 + "1-1"}
+    for template, methods in description["paths"].items():
+        for method, operation in methods.items():
+            keys = {each["name"]: each.get("required") for each in operation["parameters"] if each["in"] == "query"}
+            query = "?prefix=" + name if "prefix" in keys else "".join(f"?{key}=1" for key in keys if keys[key])
+            body = ""
+            if method == "post":
+                required = operation["requestBody"]["content"]["application/json"]["schema"]["required"]
+                body = json.dumps({key: values.get(key, "1") for key in required or ("name", "claim")})
+            found.append((method.upper(), template.replace("{name}", name) + query, body))
+    lease = json.dumps({"metadata": {"name": "a"}, "spec": {"holderIdentity": "a", "leaseDurationSeconds": 1}})
+    session = "00000000-0000-0000-0000-000000000001"
+    kubernetes = ["/version", "/api", "/apis", "/apis/coordination.k8s.io/v1", "/openapi/v3", LEASES, LEASES + "?watch=true"]
+    consul = ["agent/self", "status/leader", "session/list", f"session/info/{session}"]
+    found += [("GET", path, "") for path in kubernetes + [f"/v1/{path}" for path in consul]]
+    found += [("POST", LEASES, lease), ("PUT", LEASES + "/a", lease), ("GET", LEASES + "/a", ""), ("DELETE", LEASES + "/a", "")]
+    found += [("PUT", f"/v1/session/{path}", '{"TTL": "1s"}') for path in ("create", f"renew/{session}", f"destroy/{session}")]
+    return found + [(method, f"/v1/kv/{name}", "") for method in ("PUT", "GET", "DELETE")]
+
+
+def routes(attacker):
+    """Each HTTP route for a second, on hundreds of connections at once, while thousands of others are open."""
+    clock, requests = asyncio.get_running_loop().time, []
+    for method, path, body in attacker.target.routes:
+        # A stream occupies its connection.
+        if "watch" in path:
+            attacker.flood("http", repeatedly(http(method, path)), 100, pause=1, nodes=slice(1))
+        else:
+            requests.append(http(method, path, body.encode()) * 5)
+
+    def batches(_):
+        while True:
+            yield requests[int(clock()) % len(requests)] if attacker.has_begun else b""
+
+    attacker.flood("http", batches, BUSY_CONNECTIONS, pause=1, nodes=slice(1))
+    attacker.flood("http", once(), IDLE_CONNECTIONS, pause=5, nodes=slice(1))
+    attacker.needed_connections = BUSY_CONNECTIONS + IDLE_CONNECTIONS
 
 
 # Strangers
@@ -369,6 +427,8 @@ ATTACKS = {
     "nobody": _by_name(extensions, audited_names, unread_output, forwarding, denied_reads),
     "tenant": _by_name(transfers, acquires, reads, renewals, values, http_requests, watches),
 }
+for _identity, _attacks in ATTACKS.items():
+    _attacks[f"routes-{_identity or 'strangers'}"] = routes
 
 
 async def main():
@@ -379,6 +439,8 @@ async def main():
             attackers[name] = Attacker(target, identity)
             attacks[name](attackers[name])
     tasks = [asyncio.create_task(task) for attacker in attackers.values() for task in attacker.tasks]
+    while not all(attacker.has_begun for attacker in attackers.values()):
+        await asyncio.sleep(0.1)
     print("started", flush=True)
     # A task ends only with a mistake of this program.
     done, _ = await asyncio.wait([*tasks, asyncio.create_task(stop.wait())], return_when=asyncio.FIRST_COMPLETED)

@@ -74,7 +74,7 @@ import Testing
         let loaded = try StateMachine(snapshot: log.machine.snapshotBytes())
         #expect(loaded.bearerTokens.token(withHash: try hash(9))?.id == BearerTokenID(9))
         #expect(loaded.digest == log.machine.digest && loaded.violations() == [])
-        var page = log.machine.bearerTokens.page(after: BearerTokenID(2), maxBytes: 100)
+        var page = log.machine.bearerTokens.page(after: BearerTokenID(2), maxBytes: 120)
         #expect(page.tokens.map(\.id.rawValue) == [3, 4, 5] && page.hasMore)
         page = log.machine.bearerTokens.page(after: BearerTokenID(8), maxBytes: 100)
         #expect(page.tokens.map(\.id.rawValue) == [9] && !page.hasMore)
@@ -85,9 +85,32 @@ import Testing
     @Test func commandsRoundTrip() throws {
         let header = Fixtures.header
         let command = Command(
-            header, .changeBearerTokens(.create(try hash(5), principal: "client/é", note: "what for")))
+            header, .changeBearerTokens(.create(try hash(5), principal: "client/é", note: "what for", ttl: .seconds(9)))
+        )
         var bytes: [UInt8] = []
         command.encode(into: &bytes)
         #expect(try Command(decoding: bytes.span.bytes) == command)
+    }
+
+    @Test func expirationIsInSnapshotsAndTheNextCreationRemovesTheToken() throws {
+        var log = log()
+        #expect(change(.create(try hash(1), principal: "client/a", note: "", ttl: .zero), &log) == .refused(.malformed))
+        _ = change(.create(try hash(1), principal: "client/a", note: "", ttl: .milliseconds(1_500)), &log)
+        _ = create(try hash(2), &log)
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        log.wallOffset = .seconds(2)
+        #expect(log.machine.bearerTokens.token(withHash: try hash(1))?.expiresAt == log.stamp.wallTime)
+        _ = create(try hash(3), &log)
+        #expect(log.machine.bearerTokens.token(withHash: try hash(1)) == nil)
+        #expect(log.machine.bearerTokens.count == 2 && log.output.hasRemovedBearerTokens && log.violations == [])
+    }
+
+    @Test func onlyATokenWithoutTLSComesWithARule() throws {
+        var log = log()
+        _ = create(try hash(1), for: "client/a", &log)
+        for last in [2, 3] as [UInt8] { _ = create(try hash(last), for: "client/b", as: "", &log) }
+        let rights = try StateMachine(snapshot: log.machine.snapshotBytes()).rights
+        #expect(
+            rights.rules == [RightsRule(principal: "client/b", right: .hold, prefix: "")] && rights.areOpenWithoutTLS)
     }
 }

@@ -143,4 +143,21 @@ import Testing
         }
         #expect(try connect(20, .member, name, as: nil, &node) == .refused(.authentication))
     }
+
+    @Test func eachTokenEndsItsConnectionsWhenItExpires() throws {
+        var node = try node()
+        for number in [1, 2] as [UInt8] {
+            let ttl = Nanoseconds.seconds(10 * Int64(number))
+            _ = try change(
+                .create(try hash(number), principal: "client/a", note: "", ttl: ttl), sequence: UInt64(number), &node)
+            #expect(try connect(4 + Int(number), .bearerToken, hash: hash(number), &node) == .identified("client/a"))
+        }
+        let before = node.replica.clientConnectionCount
+        for (seconds, ended) in [(9, 0), (2, 1), (8, 1), (2, 2)] as [(UInt64, Int)] {
+            node.time += seconds * 1_000_000_000
+            node.runTurn()
+            #expect(node.replica.clientConnectionCount == before - ended)
+        }
+        #expect(try connect(8, .bearerToken, hash: hash(2), &node) == .refused(.authentication))
+    }
 }

@@ -187,7 +187,7 @@ final class BearerTokenClient: SimulatedProcess {
         world.checks.claims.bearerTokens.checkRefusal(
             of: session.token, by: session.node.label,
             applied: isSameProcess ? session.node.running?.inPlace { $0.appliedIndex } : nil,
-            committed: session.committed, &world.findings)
+            committed: session.committed, wall: session.node.highestWallTime, &world.findings)
     }
 }
 

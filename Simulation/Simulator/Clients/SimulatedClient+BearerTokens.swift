@@ -27,8 +27,11 @@ extension SimulatedClient {
             let owner = identities.principal(ofClient: random.integer(in: 2...max(2, world.clients.count)))
             let principal =
                 owner == .anonymous || random.chance(1, in: 2) ? BearerTokenClient.principal : owner.description
+            // The other clients need their tokens after the fault phase.
+            let expires = principal == BearerTokenClient.principal && random.chance(1, in: 2)
+            let ttl = expires ? random.duration(in: .seconds(1)...(.seconds(5))) : nil
             (summary, change) = (
-                "create a bearer token for \(principal)", .create(hash, principal: principal, note: "")
+                "create a bearer token for \(principal)", .create(hash, principal: principal, note: "", ttl: ttl)
             )
         }
         submit(summary, .other) { core throws(SubmissionError) in

@@ -66,6 +66,11 @@ package final class SimulatedNode: SimulatedProcess {
     private var callers: [(connection: ConnectionID, principal: Principal)] = []
     /// The bearer tokens of open connections, if the node knew them when they arrived.
     private var bearerTokens: [(connection: ConnectionID, token: BearerTokenID)] = []
+    /// The wall clock in the latest turn, and the highest that any turn has seen.
+    private var wallTime = WallTime.zero
+    private(set) var highestWallTime = WallTime.zero
+    /// Dialed connections whose certificates are renewed in time.
+    private var lifetimes: [(connection: ConnectionID, lifetime: ConnectionLifetime)] = []
 
     init(processIndex: Int, listing: ListedNode, clusterList: [ListedNode], clock: SimulatedClock, disk: SimulatedDisk)
     {
@@ -102,6 +107,7 @@ package final class SimulatedNode: SimulatedProcess {
         callers = []
         floodConnection = nil
         bearerTokens = []
+        lifetimes = []
         exitReason = nil
         isStopRequested = false
         isDirectoryReplaced = false
@@ -237,6 +243,8 @@ package final class SimulatedNode: SimulatedProcess {
 
     /// Ends the replica's turn and starts to carry out its effects.
     private func endTurn(_ now: TimeReading, _ world: World) {
+        (wallTime, highestWallTime) = (now.wall, max(highestWallTime, now.wall))
+        replaceConnections(now, world)
         running?.replica.endTurn(now: now)
         if isStopRequested, running?.inPlace({ $0.acceptsConnections }) == false { isListening = false }
         processor?.chargeTurn(appliedThrough: running?.inPlace { $0.appliedIndex } ?? .zero, world)
@@ -288,6 +296,7 @@ package final class SimulatedNode: SimulatedProcess {
             running?.replica.accepted(connection, on: kind, as: principal, from: source, now: now)
         case .dialed(let tag, let connection, let address):
             unread[connection] = []
+            beginLifetime(of: connection, now, world)
             running?.replica.dialed(declared.target(of: tag), connection, at: address, now: now)
         case .dialFailed(let tag): running?.replica.dialFailed(declared.target(of: tag), now: now)
         case .received(let connection, let bytes): receive(connection, bytes, now, world)
@@ -369,6 +378,23 @@ package final class SimulatedNode: SimulatedProcess {
         }
     }
 
+    /// With identities, every fourth connection to another node has a certificate for a few more seconds.
+    private func beginLifetime(of connection: ConnectionID, _ now: TimeReading, _ world: World) {
+        guard world.plan.identities != nil, !world.faultEngine.hasStopped else { return }
+        var random = RandomSource(seed: now.monotonic.rawValue ^ connection.rawValue)
+        guard random.chance(1, in: 4) else { return }
+        let end = now.wall + .seconds(10)
+        lifetimes.append((connection, ConnectionLifetime(otherEnd: .never, ownEnd: end, now: now.wall, &random)))
+    }
+
+    private func replaceConnections(_ now: TimeReading, _ world: World) {
+        while !world.faultEngine.hasStopped, let due = lifetimes.firstIndex(where: { $0.lifetime.deadline <= now.wall })
+        {
+            let connection = lifetimes.remove(at: due).connection
+            running?.replica.replaceConnection(connection, now: now)
+        }
+    }
+
     /// A node that has applied a block keeps no connection of that principal (property 32).
     private func checkCallers(_ world: World) {
         guard !callers.isEmpty, let running else { return }
@@ -383,12 +409,16 @@ package final class SimulatedNode: SimulatedProcess {
             32, by: label, "keeps a connection of \(blocked.principal)", "it has applied the block of that principal")
     }
 
-    /// A node that has applied the revocation of a bearer token keeps no connection of its clients (property 32).
+    /// A node keeps no connection whose bearer token has expired, or whose revocation it has applied (property 32).
     private func checkBearerTokens(_ world: World) {
         guard !bearerTokens.isEmpty, let running else { return }
         let known = bearerTokens
         let revoked = running.inPlace { replica in known.first { replica.machine.bearerTokens[$0.token] == nil } }
         world.findings.countEvaluation(of: .bearerTokenConnections)
+        let ledger = world.checks.claims.bearerTokens
+        for (_, id) in known where (ledger[id]?.validUntil ?? .never) + .seconds(1) <= wallTime && exitReason == nil {
+            world.violate(32, by: label, "keeps a connection with bearer token \(id)", "it has expired on its clock")
+        }
         guard let revoked else { return }
         world.violate(
             32, by: label, "keeps a connection with bearer token \(revoked.token)",

@@ -12,13 +12,20 @@ package struct BearerToken: Hashable, Sendable {
     package var creator: String
     /// When the token was created, for information only.
     package var createdAt: WallTime
+    /// When the token expires. Each node compares it with its own clock, as for a certificate. The log clock would
+    /// stand still without a leader, and go back with a restore.
+    package var expiresAt: WallTime
 
-    package init(id: BearerTokenID, principal: String, note: String, creator: String, createdAt: WallTime) {
+    package init(
+        id: BearerTokenID, principal: String, note: String, creator: String, createdAt: WallTime,
+        expiresAt: WallTime = .never
+    ) {
         self.id = id
         self.principal = principal
         self.note = note
         self.creator = creator
         self.createdAt = createdAt
+        self.expiresAt = expiresAt
     }
 }
 
@@ -30,7 +37,7 @@ package enum BearerTokenOutcome: Hashable, Sendable {
     case revoked(at: LogIndex)
     /// There is no such token. It may have been revoked before.
     case unknown
-    /// There are as many tokens as there may be (``Limits/bearerTokens``).
+    /// There are as many tokens as there may be (``Limits/bearerTokens``). Without TLS, also: as many rules.
     case limitReached
 
     package func encode(into bytes: inout [UInt8]) {
@@ -68,13 +75,14 @@ extension BearerToken {
     }
 
     /// Appends the encoded token: id 8, created 8, principal length 1, creator length 1, note length 1, principal, creator,
-    /// note.
+    /// note, expiration 8.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
         bytes.append(uint64: createdAt.rawValue)
         let texts = [principal, creator, note].map { $0.utf8.prefix(255) }
         for text in texts { bytes.append(UInt8(text.count)) }
         for text in texts { bytes.append(contentsOf: text) }
+        bytes.append(uint64: expiresAt.rawValue)
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
@@ -85,6 +93,7 @@ extension BearerToken {
         principal = Text.string(try reader.slice(principalBytes))
         creator = Text.string(try reader.slice(creatorBytes))
         note = Text.string(try reader.slice(noteBytes))
+        expiresAt = WallTime(try reader.uint64())
     }
 }
 

@@ -48,7 +48,7 @@ package struct BearerTokenStore: Sendable {
                 break
             }
             let token = entry.token
-            bytes += 20 + token.principal.utf8.count + token.creator.utf8.count + token.note.utf8.count
+            bytes += 27 + token.principal.utf8.count + token.creator.utf8.count + token.note.utf8.count
             page.tokens.append(token)
         }
         return page
@@ -99,6 +99,17 @@ package struct BearerTokenStore: Sendable {
         let entry = entries.remove(at: position)
         keys.removeAll { $0.id == id }
         digest &-= entry.digest
+        return true
+    }
+
+    /// Removes the tokens that have expired. Returns whether there were any.
+    /// - Complexity: O(n log n).
+    mutating func removeExpired(at time: WallTime) -> Bool {
+        let expired = entries.filter { $0.token.expiresAt <= time }
+        guard !expired.isEmpty else { return false }
+        for entry in expired { digest &-= entry.digest }
+        entries.removeAll { $0.token.expiresAt <= time }
+        keys = keys.filter { position(of: $0.id) != nil }
         return true
     }
 

@@ -8,7 +8,7 @@ package import LeaseholdBase
     package var index: LogIndex
     /// The leader's log clock when it appended the entry. All decisions about time use this value (trap 53).
     package var logTime: LogTime
-    /// Wall-clock time, for information only.
+    /// Wall-clock time, for information and for the expiration of bearer tokens.
     package var wallTime: WallTime
 
     @inlinable package init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
@@ -252,7 +252,7 @@ package struct StateMachine: Sendable {
         case .complete(let claim): return complete(claim, by: principal, into: &output)
         case .endQuarantine: return endQuarantine()
         case .changeRights(let change): return changeRights(change, into: &output)
-        case .changeBearerTokens(let change): return changeBearerTokens(change, by: principal)
+        case .changeBearerTokens(let change): return changeBearerTokens(change, by: principal, into: &output)
         case .writeRecord(let write): return writeRecord(write, command.header, into: &output)
         case .forgetJob(let job): return forgetJob(named: job.name)
         }

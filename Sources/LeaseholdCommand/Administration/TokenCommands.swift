@@ -10,7 +10,10 @@ extension Subcommand {
     static let tokenCreate = Subcommand(
         name: "token create",
         parameters: [.required("PRINCIPAL")],
-        flags: [.value("note", "TEXT", "what the token is for; at most 255 bytes")] + Flag.client,
+        flags: [
+            .value("ttl", "DURATION", "how long the token is valid, such as 90d (default: until it is revoked)"),
+            .value("note", "TEXT", "what the token is for; at most 255 bytes"),
+        ] + Flag.client,
         summary: "Create a secret that a client uses instead of a certificate.",
         details: """
             The secret is printed once, and cannot be shown again. Save it in a file that only the client can read. Anyone who
@@ -23,7 +26,7 @@ extension Subcommand {
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let (principal, note) = (arguments.positionals[0], arguments.text("note") ?? "")
-        guard Principal(principal)?.kind == .client else {
+        guard Principal(principal)?.kind == .client, !principal.utf8.contains(UInt8(ascii: "*")) else {
             throw CommandError(
                 .usage,
                 "a bearer token identifies a client such as client/worker, not '\(principal)'; administrators need a "
@@ -32,17 +35,23 @@ extension Subcommand {
         guard note.utf8.count <= Limits.noteBytes, printable(note) == note else {
             throw CommandError(.usage, "--note takes up to \(Limits.noteBytes) bytes without control characters")
         }
+        let ttl = try arguments.duration("ttl")
+        guard ttl.map(Limits.bearerTokenTTL.contains) ?? true else {
+            throw CommandError(.usage, "--ttl takes 1s to 3650d; leave it out for a token that never expires")
+        }
         let secret = try newBearerToken()
         let hash: BearerTokenHash
         do throws(TLSError) { hash = try unsafe BearerTokenHash(of: Array(secret.utf8).span.bytes) } catch {
             throw CommandError(error)
         }
         var session = try ClientSession(arguments)
-        let outcome = try session.changeBearerTokens(.create(hash, principal: principal, note: note))
+        let outcome = try session.changeBearerTokens(.create(hash, principal: principal, note: note, ttl: ttl))
         guard case .created(let id) = outcome else {
             throw CommandError(
                 .overloaded,
-                "there are already \(Limits.bearerTokens) bearer tokens: revoke some with leasehold token revoke")
+                "there are already \(Limits.bearerTokens) bearer tokens: revoke some with leasehold token revoke"
+                    + (DialCredentials.folder == nil
+                        ? ". Or \(Limits.rules) clients have had one, which is the limit without TLS" : ""))
         }
         let result = JSON.object([
             ("id", .decimalString(id.rawValue)), ("principal", .string(principal)), ("secret", .string(secret)),
@@ -65,15 +74,18 @@ extension Subcommand {
                 ("id", .decimalString(token.id.rawValue)), ("principal", .string(token.principal)),
                 ("note", .string(token.note)), ("creator", .string(token.creator)),
                 ("created_at_ms", .number(token.createdAt.rawValue / 1_000_000)),
+                ("expires_at_ms", token.expiresAt == .never ? .null : .number(token.expiresAt.rawValue / 1_000_000)),
             ])
         }
         try arguments.output.write(.array(values)) {
             var table = Table([
-                .number("id"), .text("principal"), .text("created (UTC)"), .text("creator"), .text("note"),
+                .number("id"), .text("principal"), .text("created (UTC)"), .text("expires (UTC)"), .text("creator"),
+                .text("note"),
             ])
             for token in tokens {
                 let created = calendarTime(token.createdAt)
-                table.append(["\(token.id)", token.principal, created, token.creator, token.note])
+                let expires = token.expiresAt == .never ? "never" : calendarTime(token.expiresAt)
+                table.append(["\(token.id)", token.principal, created, expires, token.creator, token.note])
             }
             return table.isEmpty ? "there are no bearer tokens\n" : table.text
         }
@@ -120,7 +132,7 @@ extension Subcommand {
     private static func newBearerToken() throws(CommandError) -> String {
         var bits: [UInt8] = []
         for _ in 0..<4 { bits.append(uint64: try CommandError.randomBits()) }
-        return "leasehold_" + base64ForURLs(bits)
+        return BearerTokenFile.secretPrefix + base64ForURLs(bits)
     }
 
     /// Waits until the nodes that answer have applied an entry. Returns the other members.

@@ -93,8 +93,10 @@ extension AuditLog {
             for rule in rules where !replaced.contains(rule) { write(change, "add_rule", rule) }
         case .changeRights(.block(let principal)): write(change, "block", subject: principal)
         case .changeRights(.unblock(let principal)): write(change, "unblock", subject: principal)
-        case .changeBearerTokens(.create(_, let principal, let note)):
+        case .changeBearerTokens(.create(_, let principal, let note, _)):
             write(change, "create_token", subject: "\(header.index)", note: note, outcome: principal)
+            guard output.replacedRules != nil else { return }
+            write(change, "add_rule", RightsRule(principal: principal, right: .hold, prefix: ""))
         case .changeBearerTokens(.revoke(let id)): write(change, "revoke_token", subject: "\(id)")
         // Their effects are events of leases.
         case .acquire, .renew, .release, .cancel, .update, .forceEnd, .transfer, .complete, .writeRecord: return

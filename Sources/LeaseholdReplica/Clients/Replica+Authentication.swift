@@ -112,7 +112,11 @@ extension Replica {
         guard let token = machine.bearerTokens.token(withHash: hash), let principal = Principal(token.principal) else {
             return false
         }
-        identify(connection, as: principal, by: .bearerToken(token.id))
+        if let reason = sessions.tokenClock.admit(token) {
+            refuseIdentity(connection, .authentication, reason)
+        } else {
+            identify(connection, as: principal, by: .bearerToken(token.id))
+        }
         return true
     }
 
@@ -126,7 +130,7 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         let status = status(of: request.caller)
-        if status == .refused || status == .withoutRights && request.needsRights {
+        if status == .refused || status != .accepted && request.needsRights {
             return addRead(.caller(request.caller), from: requester, as: principal, now: now)
         }
         respondToRead(.caller(request.caller), from: requester, staleness: .zero)
@@ -136,11 +140,15 @@ extension Replica {
     func status(of caller: CallerIdentity) -> CallerStatus {
         let principal: Principal? =
             switch caller {
-            case .bearerToken(let hash): machine.bearerTokens.token(withHash: hash).flatMap { Principal($0.principal) }
+            case .bearerToken(let hash):
+                machine.bearerTokens.token(withHash: hash).flatMap {
+                    sessions.tokenClock.hasExpired($0) ? nil : Principal($0.principal)
+                }
             case .certificate(let principal): principal
             }
         guard let principal, !isBlocked(principal) else { return .refused }
-        return unsafe machine.rights.allowsAnyLease(principal.bytes.span.bytes, .read) ? .accepted : .withoutRights
+        return unsafe machine.rights.allowsAnyLease(principal.bytes.span.bytes, .read)
+            ? .accepted : .withoutRights(principal)
     }
 
     // MARK: Revocation
@@ -160,8 +168,8 @@ extension Replica {
         return Refusal(.unauthenticated, message: "the bearer token was revoked")
     }
 
-    /// Ends the connections of clients whose bearer token was revoked, or for which a removed node acts. Also ends those
-    /// of nodes whose certificate no longer proves their ID.
+    /// Ends the connections of clients whose bearer token has expired or was revoked, or for which a removed node acts.
+    /// Also ends those of nodes whose certificate no longer proves their ID.
     mutating func enforceCredentials() {
         #if PLANTED_BUGS
         if planted(.revokedBearerTokenStays) { return }
@@ -175,15 +183,21 @@ extension Replica {
                 refuseConnection(connection, .authentication, reason)
             }
             switch session.credential {
-            case .bearerToken(let id) where machine.bearerTokens[id] == nil:
-                refuseConnection(connection, .authentication, "the bearer token was revoked")
+            case .bearerToken(let id):
+                guard let token = machine.bearerTokens[id] else {
+                    refuseConnection(connection, .authentication, "the bearer token was revoked")
+                    continue
+                }
+                if let reason = sessions.tokenClock.admit(token) {
+                    refuseConnection(connection, .authentication, reason)
+                }
             case .member(let node, let certificate):
                 if let newest = member(identifiedBy: certificate) {
                     sessions.update(connection) { $0.credential = .member(newest, certificate: certificate) }
                 } else {
                     refuseConnection(connection, .authentication, "node \(node) was removed, and cannot act for others")
                 }
-            case .connection, .bearerToken, .anyNode: break
+            case .connection, .anyNode: break
             }
         }
     }

@@ -88,7 +88,7 @@ extension Replica {
         case .unknownBearerToken(let hash):
             guard sessions[client.connection]?.pendingHandshake != nil, !acceptBearerToken(hash, of: client.connection)
             else { return }
-            refuseIdentity(client.connection, .authentication, "the bearer token is wrong, or was revoked")
+            refuseIdentity(client.connection, .authentication, "the bearer token is wrong, has expired, or was revoked")
         case .blocked(let principal):
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             if isBlocked(principal) { return refuseBlocked(client.connection, principal) }

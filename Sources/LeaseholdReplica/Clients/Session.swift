@@ -145,6 +145,7 @@ struct SessionTable: Sendable {
     private var isTimed: [Bool] = []
     /// When timeouts are checked next.
     private(set) var nextCheck: MonotonicTime
+    var tokenClock = BearerTokenClock()
 
     init(hashSeed: UInt64, nextCheck: MonotonicTime) {
         hash = SeededHash(seed: hashSeed)

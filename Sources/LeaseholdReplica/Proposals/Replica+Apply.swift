@@ -46,7 +46,7 @@ extension Replica {
             }
             switch turn.applyOutput.outcome {
             case .rightsChanged: enforceRights()
-            case .bearerToken(.revoked): enforceCredentials()
+            case .bearerToken where turn.applyOutput.hasRemovedBearerTokens: enforceCredentials()
             default: break
             }
             // Every snapshot contains the bootstrap entry, and nodes that join later have it from the log.

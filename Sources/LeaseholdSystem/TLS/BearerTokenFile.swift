@@ -8,6 +8,10 @@ package struct BearerTokenFile: Sendable {
     /// The largest token in bytes, as the protocol allows.
     private static var maxBytes: Int { 4_096 }
 
+    /// How every secret begins.
+    package static var secretPrefix: String { "leasehold_" }
+    private static var secretBytes: Int { 53 }
+
     private let path: String
     private var token: [UInt8]
 
@@ -28,7 +32,15 @@ package struct BearerTokenFile: Sendable {
         var bytes: [UInt8] = []
         do throws(SystemError) {
             try File(path, .read).read(at: 0, count: maxBytes + 1, appendingTo: &bytes)
-        } catch { throw .invalidFile(path: path, reason: "\(error)") }
+        } catch {
+            // Errors end up in logs.
+            guard path.hasPrefix(secretPrefix), path.utf8.count >= secretBytes else {
+                throw .invalidFile(path: path, reason: "\(error)")
+            }
+            throw .invalidFile(
+                path: secretPrefix + "…",
+                reason: "this looks like a bearer token, not like a path; save it in a file, and name that file")
+        }
         guard bytes.count <= maxBytes else {
             throw .invalidFile(path: path, reason: "a bearer token has at most \(maxBytes) bytes")
         }

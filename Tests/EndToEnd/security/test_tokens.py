@@ -6,6 +6,7 @@ import pathlib
 import shutil
 import signal
 import tempfile
+import time
 
 import pytest
 
@@ -103,7 +104,29 @@ def test_only_clients_get_tokens(cluster, principal):
     cluster.admin.failure(64, "usage", "token", "create", principal)
 
 
+def test_token_expires_on_open_connections_and_for_new_ones(cluster):
+    created = cluster.admin.value(None, "token", "create", "client/worker", "--ttl", "4s")
+    node, secret = cluster.nodes[1], created["secret"]
+    connection = Connection(node.client_address, tls=trust_of(cluster), token=secret.encode(), timeout=10)
+    caller = Caller(node.http_address, tls=trust_of(cluster), token=secret)
+    caller.get(f"{API}leases/a")
+    (listed,) = [token for token in cluster.admin.value(None, "token", "list") if token["id"] == created["id"]]
+    assert 4_000 <= listed["expires_at_ms"] - listed["created_at_ms"] <= 5_000, "lifetime in the list"
+    with pytest.raises(Closed):
+        while True:
+            connection.receive(20)
+    assert time.time() * 1_000 >= listed["expires_at_ms"], "the connection has ended early"
+    assert "has expired" in client(cluster, secret, node.client_address).failure(77, "unauthenticated", "list")["message"]
+    caller.get("/metrics", 401)
+    wait_for(lambda: caller.ask("GET", f"{API}leases/a")[0] == 401, 10, "the refusal of a read")
+
+
 # Wrong tokens
+
+
+def test_error_does_not_repeat_a_secret_that_was_given_as_a_path(cluster):
+    status, output, error = cluster.admin.run("list", "--bearer-token-file", WRONG)
+    assert status == 78 and "save it in a file" in error and WRONG not in output + error
 
 
 def test_every_node_refuses_a_wrong_token(cluster):

@@ -9,7 +9,9 @@ struct BearerTokenLedger {
         /// In the simulator, a secret is its own hash.
         var secret: [UInt8]
         var principal: String
-        /// The entry that has revoked the token, and the true time at which a leader first applied it.
+        /// The token is valid until this time, and for at most a second longer.
+        var validUntil: WallTime
+        /// The entry that has revoked or removed the token, and the true time at which a leader first applied it.
         var revocation: (index: LogIndex, time: UInt64)?
     }
 
@@ -26,12 +28,19 @@ struct BearerTokenLedger {
     }
 
     /// Records what a committed command has changed.
-    mutating func record(_ change: BearerTokenChange, _ outcome: Outcome?, at index: LogIndex, now: UInt64) {
+    mutating func record(
+        _ change: BearerTokenChange, _ outcome: Outcome?, at index: LogIndex, now: UInt64, wall: WallTime = .zero
+    ) {
         switch (change, outcome) {
-        case (.create(let hash, let principal, _), .bearerToken(.created(let id))) where self[id] == nil:
+        case (.create(let hash, let principal, _, let ttl), .bearerToken(.created(let id))) where self[id] == nil:
             var secret: [UInt8] = []
             hash.encode(into: &secret)
-            tokens.append(Token(id: id, secret: secret, principal: principal))
+            for position in tokens.indices where tokens[position].revocation == nil {
+                let isOver = tokens[position].validUntil.rawValue / 1_000_000_000 < wall.rawValue / 1_000_000_000
+                if isOver { tokens[position].revocation = (index, now) }
+            }
+            tokens.append(
+                Token(id: id, secret: secret, principal: principal, validUntil: ttl.map { wall + $0 } ?? .never))
             hasChanged = true
         case (.revoke(let id), .bearerToken(.revoked)):
             guard let position = tokens.firstIndex(where: { $0.id == id && $0.revocation == nil }) else { return }
@@ -63,10 +72,13 @@ struct BearerTokenLedger {
     ///   - id: Nil for a token that has never existed.
     ///   - applied: The last entry that the node has applied. Nil if it was restarted since.
     ///   - committed: The last entry that was committed when the client sent the token.
+    ///   - wall: The latest time that the node's wall clock has shown.
     func checkRefusal(
-        of id: BearerTokenID?, by node: String, applied: LogIndex?, committed: LogIndex, _ findings: inout Findings
+        of id: BearerTokenID?, by node: String, applied: LogIndex?, committed: LogIndex, wall: WallTime = .zero,
+        _ findings: inout Findings
     ) {
         let token = id.flatMap { self[$0] }
+        if let token, token.validUntil < wall { return }
         if let token, token.revocation == nil {
             return findings.add(33, by: node, "says that bearer token \(token.id) is invalid", "it was never revoked")
         }

@@ -209,7 +209,7 @@ final class ClaimLedger {
         case .changeBearerTokens(let change):
             guard case .bearerToken = output.outcome else { return }
             checkRight(of: command?.header.principal, .administer, "", entry, "changes the bearer tokens", &findings)
-            bearerTokens.record(change, output.outcome, at: entry.index, now: findings.now)
+            bearerTokens.record(change, output.outcome, at: entry.index, now: findings.now, wall: header.wallTime)
         default: break
         }
     }

@@ -110,3 +110,15 @@ def test_network_policy_opens_the_peer_port_only_to_nodes(render):
     assert policy["podSelector"] == nodes
     assert sources[7501] == [nodes]
     assert sources[7401][-1] == sources[7601][-1] == {"matchLabels": {"app": "worker"}}
+
+
+def test_network_policy_admits_other_namespaces_only_with_a_label(render):
+    _, own, others = render("replicas=3")["NetworkPolicy/leasehold"]["spec"]["ingress"][1]["from"]
+    assert (own, others) == ({"podSelector": {}}, {"namespaceSelector": {"matchLabels": {"leasehold-client": "true"}}})
+
+
+def test_each_node_has_its_own_audit_log(render):
+    pod = render("audit.volume.persistentVolumeClaim.claimName=logs")["StatefulSet/leasehold"]["spec"]["template"]["spec"]
+    assert {"name": "audit", "persistentVolumeClaim": {"claimName": "logs"}} in pod["volumes"]
+    assert {"name": "audit", "mountPath": "/audit"} in pod["containers"][0]["volumeMounts"]
+    assert {"name": "LEASE_AUDIT", "value": "/audit/$(POD).jsonl"} in pod["containers"][0]["env"]

@@ -37,6 +37,11 @@ backups:
   size: 4Gi
   className: ""
 
+audit:
+  # With a volume, each node appends its audit log to POD.jsonl there. Nothing rotates these files.
+  # For example, a ReadWriteMany claim: {persistentVolumeClaim: {claimName: audit}}.
+  volume: {}
+
 # There is no CPU limit, because a throttled node delays heartbeats and renewals. The memory limit fits the default
 # of the setting state-bytes: raise it before that setting.
 resources:
@@ -72,8 +77,11 @@ clusterDomain: cluster.local
 networkPolicy:
   # Only nodes may connect to the peer port.
   enabled: true
-  # Who may connect to the other ports, as the `from` of a NetworkPolicy. Include Prometheus. Default: everyone.
-  clients: []
+  # Who may connect to the other ports, as the `from` of a NetworkPolicy. Include Prometheus.
+  # The default admits this namespace, and those with the label. For everyone, use [{namespaceSelector: {}}].
+  clients:
+    - podSelector: {}
+    - namespaceSelector: {matchLabels: {leasehold-client: "true"}}
 
 monitoring:
   # These two need the Prometheus operator. Its selectors must match the labels.

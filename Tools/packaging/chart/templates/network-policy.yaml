@@ -12,11 +12,9 @@ spec:
             matchLabels: {{- include "leasehold.nodeLabels" . | nindent 14 }}
       ports: [{port: 7501}]
     - ports: [{port: 7401}, {port: 7601}]
-      {{- with .Values.networkPolicy.clients }}
       from:
         # The nodes, and the pod of `helm test`.
         - podSelector:
-            matchLabels: {{- include "leasehold.labels" $ | nindent 14 }}
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+            matchLabels: {{- include "leasehold.labels" . | nindent 14 }}
+        {{- with .Values.networkPolicy.clients }}{{ toYaml . | nindent 8 }}{{ end }}
 {{- end }}

@@ -48,6 +48,9 @@ spec:
             - {name: LEASE_BACKUP_EVERY, value: {{ $backups.every | quote }}}
             - {name: LEASE_BACKUP_KEEP, value: {{ $backups.keep | quote }}}
             {{- end }}
+            {{- if .Values.audit.volume }}
+            - {name: LEASE_AUDIT, value: "/audit/$(POD).jsonl"}
+            {{- end }}
           ports:
             - {name: client, containerPort: 7401}
             - {name: peer, containerPort: 7501}
@@ -71,7 +74,14 @@ spec:
             {{- if $backups.enabled }}
             - {name: backups, mountPath: /backups}
             {{- end }}
+            {{- if .Values.audit.volume }}
+            - {name: audit, mountPath: /audit}
+            {{- end }}
       volumes:
+        {{- with .Values.audit.volume }}
+        - name: audit
+          {{- toYaml . | nindent 10 }}
+        {{- end }}
         - name: config
           configMap: {name: {{ include "leasehold.name" . }}}
         - {{ include "leasehold.tlsVolume" . | indent 10 | trim }}

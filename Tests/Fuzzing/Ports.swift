@@ -72,8 +72,8 @@ extension FuzzTarget {
             return request(.command, Command(header, .changeRights(change)).bytes, 1)
         }
         let watch = bytes { WatchRequest.encode(.prefix("jobs/"), after: nil, into: &$0) }
-        return step(.connect, 0, [1]) + step(.greet) + request(.watch, watch) + step(.connect, 1, [2]) + step(.greet, 1)
-            + commands.flatMap(\.self)
+        return step(.connect, 0, [1]) + step(.greet) + step(.connect, 1, [2]) + step(.greet, 1) + commands[0]
+            + request(.watch, watch) + commands.dropFirst().flatMap(\.self)
     }
 
     private static let clientSteps: [Step] = [

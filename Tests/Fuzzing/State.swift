@@ -105,7 +105,7 @@ extension FuzzTarget {
             var reader = ByteReader(encoded.span.bytes)
             guard let rights = try? ClusterRights(decoding: &reader) else { return }
             let principal = steps.field()
-            guard let right = Right(rawValue: steps.byte() % 5) else { return }
+            guard let right = Right(rawValue: steps.byte() % 6) else { return }
             let name = steps.rest()
             require(
                 rights.allows(principal.span.bytes, right, name.span.bytes)
@@ -119,18 +119,17 @@ extension FuzzTarget {
     private static func isAllowed(
         _ principal: [UInt8], _ right: Right, _ name: [UInt8], by rights: ClusterRights
     ) -> Bool {
-        if principal.isEmpty, rights.rules.isEmpty { return true }
+        if principal.isEmpty, rights.version == 0 { return true }
         guard let kind = Principal(principal.span.bytes)?.kind,
             !rights.blocked.contains(where: { Array($0.utf8) == principal })
         else { return false }
         if kind == .administrator { return true }
         if kind.isNode { return false }
-        if kind == .client, rights.rules.isEmpty { return right <= .hold }
-        return right < .administer
+        return right != .administer
             && rights.rules.contains { rule in
                 let pattern = Array(rule.principal.utf8)
                 let isMatch = pattern.last == 0x2A ? principal.starts(with: pattern.dropLast()) : principal == pattern
-                return isMatch && rule.right >= right && name.starts(with: Array(rule.prefix.utf8))
+                return isMatch && rule.right.includes(right) && name.starts(with: Array(rule.prefix.utf8))
             }
     }
 }

@@ -23,17 +23,20 @@ struct RightsTests {
         rights.allows(Array(principal.utf8).span.bytes, right, Array(name.utf8).span.bytes)
     }
 
-    @Test func withoutRulesClientsHoldEverything() throws {
-        let rights = ClusterRights()
-        for (principal, highest) in [
-            ("", .administer), ("admin/ana", .administer), ("client/a", .hold), ("cn/a", nil), ("node/2", nil),
-            ("node/a", nil), ("node", nil),
-            ("a", nil),
-        ] as [(String, Right?)] {
-            for right in Right.allCases {
-                #expect(allows(rights, principal, right, "jobs/a") == (highest.map { right <= $0 } ?? false))
-            }
-        }
+    @Test(arguments: Right.allCases) func withoutRulesClientsHaveNoRights(right: Right) throws {
+        let principals = ["", "admin/ana", "client/a", "cn/a", "node/2", "node/a", "node", "a"]
+        #expect(principals.filter { allows(ClusterRights(), $0, right, "") } == ["", "admin/ana"])
+        let emptied = try rights([])
+        #expect(principals.filter { allows(emptied, $0, right, "") } == ["admin/ana"])
+    }
+
+    @Test func backupIsARightOfItsOwn() throws {
+        let rights = try rights(Self.rules + [RightsRule(principal: "client/a", right: .backup, prefix: "")])
+        #expect(Right.allCases.filter { allows(rights, "client/a", $0, "") } == [.backup])
+        #expect(!allows(rights, "client/boss", .backup, ""))
+        let readable = rights.readablePrefixes(of: Array("client/a".utf8).span.bytes, within: RawSpan())
+        #expect(readable == ["public/"])
+        #expect(!RightsRule(principal: "client/a", right: .backup, prefix: "jobs/").isValid)
     }
 
     @Test func rulesOnlyAllow() throws {
@@ -238,7 +241,6 @@ struct RightsTests {
         #expect(log.machine.status(of: ClaimID(1)) == holding(1) && log.violations == [])
     }
 
-    /// Without rules, clients of other CAs have no rights. That includes those that a former rule had allowed.
     @Test func removalOfAllRulesEndsRights() {
         var log = log()
         _ = set([RightsRule(principal: "cn/*", right: .hold, prefix: "")], &log)

@@ -35,7 +35,8 @@ struct RightsFileTests {
     }
 
     @Test(arguments: [
-        ("client/a", "line 1: a rule needs"), ("# x\nclient/a write x", "line 2: a right is read, hold or manage"),
+        ("client/a", "line 1: a rule needs"),
+        ("# x\nclient/a write x", "line 2: a right is read, hold, manage or backup"),
         ("client/*a hold", "* only at their end"), ("worker hold jobs/", "did you mean client/worker?"),
         (String(repeating: "client/a hold\n", count: 65), "64 of them may match"),
     ])
@@ -55,9 +56,10 @@ struct RightsFileTests {
         let page = LeasePageResponse(
             metadata: ReadMetadata(index: LogIndex(9)),
             page: LeaseViewPage(leases: leases, hasMore: false, index: LogIndex(9)), principals: names.map(\.1))
+        var current = ClusterRights()
+        _ = current.setRules([RightsRule(principal: "client/*", right: .hold, prefix: "")], version: 0)
         func error(_ text: String) throws -> CommandError? {
-            var affected = AffectedHolders(
-                changing: ClusterRights(), to: try RightsFile(text, path: "rules").rules)
+            var affected = AffectedHolders(changing: current, to: try RightsFile(text, path: "rules").rules)
             affected.add(page)
             return affected.error
         }
@@ -66,6 +68,6 @@ struct RightsFileTests {
         #expect(
             found.message.contains(": jobs/b (client/b), other (client/a), plain (a client without an identity); add"))
         #expect(found.json.text.contains(#""holder_count": 3, "holders": [{"name": "jobs/b", "claim": "1", "#))
-        #expect(try error("* hold") == nil && error("") == nil)
+        #expect(try error("* hold") == nil && error("") != nil)
     }
 }

@@ -26,6 +26,7 @@ struct ChannelTests {
 
         init(gateway: String = "admin/gateway") throws {
             node = try SingleNode(journalBytesMax: 16 << 20)
+            node.allowAllClients()
             try connect(Self.administrator.slot, as: "admin/ana")
             for secret in [1, 2] as [UInt8] {
                 let change = BearerTokenChange.create(try Self.hash([secret]), principal: "client/\(secret)", note: "")

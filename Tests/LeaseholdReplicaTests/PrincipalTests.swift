@@ -55,6 +55,7 @@ struct PrincipalTests {
     @Test(arguments: ["", "client/worker"]) func commandMustNameThePrincipalOfItsConnection(own: String) throws {
         var node = try SingleNode()
         node.client = ConnectionID(slot: 3, generation: 1)
+        node.allowAllClients()
         node.connectClient(as: try #require(Principal(own)))
         let last = node.replica.raft.lastIndex
         for other in ["", "client/worker", "client/worke", "client/workers", "admin/ana"] where other != own {
@@ -207,6 +208,7 @@ struct PrincipalTests {
         _ = ForwardedRequest.encodeFrame(
             .command, body: body.span.bytes, as: Array(principal.utf8).span.bytes,
             bearerToken: BearerTokenID(bearerToken), correlation: CorrelationID(9), timeout: .seconds(5), into: &frame)
+        leader.allowAllClients()
         _ = leader.replica.received(connection, frame.span.bytes, now: leader.now)
         leader.client = connection
         leader.runTurn()

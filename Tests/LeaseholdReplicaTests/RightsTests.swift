@@ -85,7 +85,7 @@ struct RightsTests {
         #expect(!node.replica.isLeader)
         #expect(try node.request(.rights, [])?.header.kind == .notLeader)
         // Every node serves snapshots from its own disk.
-        #expect(try denial(node.request(.snapshot, [])) == .denied(principal: "client/worker", .administer, name: ""))
+        #expect(try denial(node.request(.snapshot, [])) == .denied(principal: "client/worker", .backup, name: ""))
     }
 
     /// A worker would otherwise keep asking an isolated node, although the cluster has restored its right.
@@ -128,7 +128,7 @@ struct RightsTests {
 
     @Test func readsNeedARightToAllNamesTheyCover() throws {
         var node = try node()
-        #expect(try node.request(.list, list(""))?.header.kind == .page)
+        #expect(try denial(node.request(.list, list(""))) == .denied(principal: "client/worker", .read, name: ""))
         let rule = RightsRule(principal: "client/*", right: .read, prefix: "jobs/")
         try change(.setRules([rule], replacing: 0), &node, sequence: 1)
         #expect(node.replica.machine.rights.rules == [rule])
@@ -177,6 +177,7 @@ struct RightsTests {
     /// The entry that removes a right may be old, so only the repeated request is denied.
     @Test func watchEndsWithTheRightToRead() throws {
         var node = try node()
+        node.allowAllClients()
         for _ in 1...2 { #expect(try node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted) }
         try change(.setRules([readRule("jobs/")], replacing: 0), &node, sequence: 1)
         #expect(node.replica.watchCount == 2)
@@ -261,6 +262,7 @@ struct RightsTests {
 
     @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {
         var node = try node()
+        node.allowAllClients()
         node.replica.setBackpressure(on: node.client, true)
         var body: [UInt8] = []
         ListRequest.encode(prefix: "jobs/", after: "", limit: 10, stale: false, into: &body)

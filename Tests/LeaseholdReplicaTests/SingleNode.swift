@@ -4,9 +4,11 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdPeerWire
-import LeaseholdReplica
 import LeaseholdWire
 import Raft
+
+@testable import LeaseStateMachine
+@testable import LeaseholdReplica
 
 /// A cluster of one node. The test controls its clock and its disk, and acts as its client.
 struct SingleNode {
@@ -65,6 +67,11 @@ struct SingleNode {
         receiveFromClient(hello)
         runTurn()
         received.removeAll()
+    }
+
+    /// Lets clients hold all leases, by a rule that takes no entry and no version.
+    mutating func allowAllClients() {
+        _ = replica.machine.rights.setRules([RightsRule(principal: "client/*", right: .hold, prefix: "")], version: 0)
     }
 
     /// Connects another node.

@@ -6,9 +6,14 @@ import LeaseholdClientCore
 extension SimulatedClient {
     /// Requests the next change if it is due.
     func changeRights(_ world: World, _ now: MonotonicTime) {
-        guard number == 1, let identities = world.plan.identities, let interval = identities.rightsInterval,
+        guard number == 1, let identities = world.plan.identities,
             now >= nextRightsChangeAt, world.now < UInt64(max(0, world.plan.faultDuration)) * 1_000_000
         else { return }
+        guard let interval = identities.rightsInterval else {
+            guard world.checks.claims.rights.version == 0, let rule = world.plan.ruleForAttackers else { return }
+            nextRightsChangeAt = now + .seconds(2)
+            return requestRightsChange(.setRules([rule], replacing: 0), isRestore: false, world, now)
+        }
         rightsChangesMade += 1
         var random = randomSource(.rights, rightsChangesMade)
         nextRightsChangeAt = now + random.duration(in: .milliseconds(1)...(.milliseconds(2 * Int64(interval))))
@@ -107,6 +112,7 @@ extension IdentityPlan {
         }
         for _ in 0..<random.integer(in: 0...3) {
             let (name, right) = (anyName(), [Right.read, .hold, .manage][random.integer(in: 0...2)])
+            if random.chance(1, in: 4) { rules.append(RightsRule(principal: name, right: .backup, prefix: "")) }
             // The history does not contain what the intruder does, so it must never end the claims of others.
             rules.append(
                 RightsRule(
@@ -123,7 +129,7 @@ extension RightsModel {
     private static let everything = [RightsRule(principal: "*", right: .manage, prefix: "")]
 
     /// Whether clients may do everything that they do after healing.
-    var areRestored: Bool { blocked.isEmpty && (version == 0 || rules == Self.everything) }
+    var areRestored: Bool { blocked.isEmpty && rules == Self.everything }
 
     /// The next change that is necessary to restore the rights. Nil if they are restored.
     fileprivate var changeToRestore: RightsChange? {

@@ -32,7 +32,8 @@ extension World {
         let indeterminate = history.indeterminateOperations(duplicates: duplicatePackets)
         let byLog = LogReplayChecker.check(
             history, committedLog, nodeLeases: nodeLeases, settings: settingsRead, queries: leaseQueries,
-            rights: rightsObservations, records: recordObservations, indeterminate: indeterminate)
+            rights: rightsObservations, records: recordObservations, indeterminate: indeterminate,
+            needsRules: plan.identities?.rightsInterval != nil)
         for violation in byLog.violations.prefix(3) { findings.add(violation) }
         let linear = LinearizabilityChecker().check(history.markingIndeterminate(indeterminate))
         for violation in linear.violations.prefix(3) { findings.add(violation) }

@@ -1,9 +1,10 @@
 import DiskSimulator
+import LeaseModel
 import LeaseholdBase
 
 /// Verified identities of clients and nodes, and an intruder with one of its own.
 package struct IdentityPlan: Codable, Hashable, Sendable {
-    /// Number of different principals of clients. One of them is the anonymous principal.
+    /// Number of different principals of clients. If rights change, one of them is the anonymous principal.
     package var principals = 3
     /// Mean time between two attacks of the intruder in milliseconds. Zero for none.
     package var attackInterval = 500
@@ -32,7 +33,7 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
             return group == 1 ? .anonymous : Principal("client/\(group)") ?? .anonymous
         }
         let group = number % max(1, principals)
-        return group == 0 ? .anonymous : Principal("admin/\(group)") ?? .anonymous
+        return Principal("admin/\(group)") ?? .anonymous
     }
 
     /// The principal of a node.
@@ -79,6 +80,15 @@ extension Plan {
         // Declared nodes have no certificates for IDs.
         let fallback: IdentityPlan.NodeCertificates? = declared == nil ? nil : .names
         identities?.nodeCertificates = kind ?? fallback
+    }
+
+    /// The only rule of a run whose rights do not change otherwise. Without it, attacks would not reach the log.
+    var ruleForAttackers: RightsRule? {
+        guard let identities, identities.rightsInterval == nil,
+            identities.attackInterval > 0 || flood?.isForeign == false
+        else { return nil }
+        // Separate gateways have no identity. Their runs have no intruder.
+        return RightsRule(principal: http == nil ? "client/*" : "*", right: http == nil ? .hold : .manage, prefix: "")
     }
 
     /// If clients lack the rights of operators, the first one requests all changes of settings and members.

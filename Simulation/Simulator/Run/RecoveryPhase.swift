@@ -94,6 +94,8 @@ struct RecoveryPhase {
         for client in world.clients { client.stopNewWork(world) }
         if let operating = world.clients.first {
             expect("the settings are not restored") { operating.hasRestoredSettings }
+        }
+        if let operating = world.clients.first, world.plan.identities?.rightsInterval != nil {
             operating.restoreRights(world)
             expect("the rights are not restored") { [world] in world.checks.claims.rights.areRestored }
         }

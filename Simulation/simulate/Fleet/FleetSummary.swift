@@ -1,4 +1,5 @@
 import CommandLineToolkit
+import LeaseholdBase
 import Simulator
 
 /// The summary of a fleet, as text or JSON.

@@ -2,14 +2,15 @@ package import LeaseholdBase
 
 /// Who may do what: the replicated rules and blocks of a cluster.
 ///
-/// Without rules, anonymous callers can do everything, clients can hold all leases, and clients of other CAs have no
-/// rights. With rules, whatever none of them allows is denied. Administrators can do everything, so that the owner of
-/// the CA key can always repair the rules.
+/// Whatever no rule allows is denied. There are two exceptions. Administrators can do everything, so that the owner of the
+/// CA key can always repair the rules. And callers without TLS can do everything until an administrator sets rules.
 package struct ClusterRights: Hashable, Sendable {
     /// The rights of the principals that a pattern matches.
     private struct Pattern: Hashable, Sendable {
         var text: [UInt8]
         var grants: [Grant]
+
+        var readablePrefixes: [[UInt8]] { grants.filter { $0.right.includes(.read) }.map(\.prefix) }
     }
 
     private struct Grant: Hashable, Sendable {
@@ -19,7 +20,7 @@ package struct ClusterRights: Hashable, Sendable {
 
     /// The rules, in the order in which they were given.
     package private(set) var rules: [RightsRule] = []
-    /// Changes with every new list of rules.
+    /// Changes with every list of rules that an administrator sets. Zero before the first one.
     package private(set) var version: UInt64 = 0
     /// The blocked principals, in byte order.
     package var blocked: [String] { blockedNames.map { String(decoding: $0, as: UTF8.self) } }
@@ -36,7 +37,10 @@ package struct ClusterRights: Hashable, Sendable {
     package init() {}
 
     /// Whether there have ever been rules, or there are blocks. If not, holders never lose a right.
-    package var areRestricted: Bool { version > 0 || !blockedNames.isEmpty }
+    package var areRestricted: Bool { version > 0 || !rules.isEmpty || !blockedNames.isEmpty }
+
+    /// Whether callers without an identity may do everything. Removing the last rule does not make this true again.
+    package var areOpenWithoutTLS: Bool { version == 0 }
 
     // MARK: Changes
 
@@ -108,15 +112,14 @@ package struct ClusterRights: Hashable, Sendable {
 
     /// Whether a principal has a right to all leases, or by a rule with a matching prefix.
     private func allows(_ principal: RawSpan, _ right: Right, wherePrefix matches: ([UInt8]) -> Bool) -> Bool {
-        if principal.byteCount == 0, rules.isEmpty { return true }
+        if principal.byteCount == 0, areOpenWithoutTLS { return true }
         guard let kind = Principal.Kind(of: principal), !isBlocked(principal) else { return false }
         switch kind {
         case .administrator: return true
         case .node, .namedNode, .anyNode: return false
-        case .client: if rules.isEmpty { return right <= .hold }
-        case .anonymous, .other: break
+        case .anonymous, .client, .other: break
         }
-        guard right < .administer else { return false }
+        guard right != .administer else { return false }
         if let pattern = Self.pattern(principal, in: exact), hasGrant(exact[pattern], right, matches) { return true }
         for length in prefixLengths where length <= principal.byteCount {
             guard let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) else { continue }
@@ -128,10 +131,10 @@ package struct ClusterRights: Hashable, Sendable {
     /// The prefixes that a principal may read, in byte order. Returns those that begin with `name`, or all of them if
     /// none does. At most ``Limits/rulesPerPrincipal``.
     package func readablePrefixes(of principal: RawSpan, within name: RawSpan) -> [String] {
-        var prefixes = Self.pattern(principal, in: exact).map { exact[$0].grants.map(\.prefix) } ?? []
+        var prefixes = Self.pattern(principal, in: exact).map { exact[$0].readablePrefixes } ?? []
         for length in prefixLengths where length <= principal.byteCount {
             guard let pattern = Self.pattern(principal.extracting(0..<length), in: prefixPatterns) else { continue }
-            prefixes += prefixPatterns[pattern].grants.map(\.prefix)
+            prefixes += prefixPatterns[pattern].readablePrefixes
         }
         // Nodes and blocked principals have no rights, even if a rule matches them.
         guard allowsAnyLease(principal, .read) else { return [] }
@@ -152,7 +155,7 @@ package struct ClusterRights: Hashable, Sendable {
     }
 
     private func hasGrant(_ pattern: Pattern, _ right: Right, _ matches: ([UInt8]) -> Bool) -> Bool {
-        for grant in pattern.grants where grant.right >= right && matches(grant.prefix) { return true }
+        for grant in pattern.grants where grant.right.includes(right) && matches(grant.prefix) { return true }
         return false
     }
 
@@ -193,7 +196,7 @@ package struct ClusterRights: Hashable, Sendable {
 
     /// - Complexity: O(rules + blocks).
     private var computedDigest: UInt128 {
-        guard version > 0 || !blockedNames.isEmpty else { return 0 }
+        guard areRestricted else { return 0 }
         var hash = StateHash(.rights)
         hash.add(version)
         for rule in rules {
@@ -211,7 +214,8 @@ extension RightsRule {
         let (pattern, prefix) = (Array(principal.utf8), Array(prefix.utf8))
         let isPrintable = unsafe pattern.span.bytes.isPrintableText && prefix.span.bytes.isPrintableText
         return (1...Limits.principalBytes).contains(pattern.count) && prefix.count <= Limits.nameBytes && isPrintable
-            && !pattern.dropLast().contains(UInt8(ascii: "*")) && right < .administer
+            && !pattern.dropLast().contains(UInt8(ascii: "*")) && right != .administer
+            && (right != .backup || prefix.isEmpty)
     }
 
     /// Appends the encoded rule: right 1, principal length 1, prefix length 1, principal, prefix.

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
-/// What a principal may do with leases. Each right includes the ones before it.
-package enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
+/// What a principal may do. Each right to leases includes the ones before it.
+package enum Right: UInt8, Hashable, Sendable, CaseIterable {
     /// Reading and watching leases.
     case read = 1
     /// Acquiring leases, and everything about one's own claims.
@@ -10,6 +10,8 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
     case manage = 3
     /// Changing settings, members and rights. No rule grants it: only administrators have it.
     case administer = 4
+    /// Saving backups, which contain the whole state. Its rules have no prefix.
+    case backup = 5
 
     /// The stable name for rules, output and scripts.
     package var name: String {
@@ -18,11 +20,25 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable, Comparable {
         case .hold: "hold"
         case .manage: "manage"
         case .administer: "administer"
+        case .backup: "backup"
         }
     }
 
-    /// Compares how much two rights allow.
-    package static func < (left: Right, right: Right) -> Bool { left.rawValue < right.rawValue }
+    /// Whether a rule with this right also gives another one.
+    package func includes(_ other: Right) -> Bool { self == .backup ? other == .backup : rawValue >= other.rawValue }
+
+    /// What the right allows for a lease or a prefix, after "may" in a message.
+    package func action(on lease: String) -> String {
+        self == .backup ? "save backups" : "\(name) \(lease.isEmpty ? "all leases" : lease)"
+    }
+
+    /// The end of a denial: the command that gives this right.
+    /// - Parameter prefix: Empty for all leases. Nil if the leases are not known.
+    package func advice(for principal: String, prefix: String?) -> String {
+        let words = [principal.isEmpty ? "*" : principal, name, prefix ?? "PREFIX"].filter { !$0.isEmpty }
+        return "an administrator can allow it with: leasehold rights grant "
+            + words.map(shellQuoted).joined(separator: " ")
+    }
 }
 
 /// A rule: some principals have a right to some leases. Rules only allow, so their order does not matter.

@@ -102,7 +102,7 @@ package struct CommandTraits: Sendable {
     package var isAdministrative: Bool {
         switch right {
         case .none: false
-        case .toName(let right), .toClaim(let right): right >= .manage
+        case .toName(let right), .toClaim(let right): right.includes(.manage)
         case .administer, .administratorCertificate: true
         }
     }

@@ -75,11 +75,16 @@ extension StateMachine {
     /// Changes who may do what in a restored state, before its cluster starts.
     /// - Parameters:
     ///   - dropsRules: Whether to remove all rules.
+    ///   - usesTLS: Whether the new cluster has administrators. If not, it is open once its rules are removed.
     ///   - principals: Principals to block, in addition to those that are.
     /// - Returns: False if too many principals would be blocked.
-    package mutating func restoreRights(droppingRules dropsRules: Bool, blocking principals: [String]) -> Bool {
+    package mutating func restoreRights(droppingRules dropsRules: Bool, usesTLS: Bool, blocking principals: [String])
+        -> Bool
+    {
         // The version must differ from all older ones, as after any other change.
-        if dropsRules, !rights.rules.isEmpty { _ = rights.setRules([], version: appliedIndex.rawValue) }
+        if dropsRules {
+            _ = rights.setRules([], version: usesTLS ? appliedIndex.rawValue : 0)
+        }
         return principals.allSatisfy { name in unsafe rights.setBlocked(Array(name.utf8).span.bytes, true) }
     }
 

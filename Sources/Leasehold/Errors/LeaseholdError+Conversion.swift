@@ -59,12 +59,15 @@ extension LeaseholdError {
         of right: Right, to principal: String, name: String, readable: [String]
     ) -> String {
         let who = principal.isEmpty ? "a client without an identity" : principal
-        guard right < .administer else { return "\(who) is no administrator" }
-        let what = "\(who) may not \(right.name) \(name.isEmpty ? "all leases" : name)"
-        guard !readable.isEmpty else { return "\(what): no rule allows it" }
-        let others = readable.count - maxListedPrefixes
-        return "\(what), but it may read \(readable.prefix(maxListedPrefixes).joined(separator: ", "))"
-            + (others > 0 ? " and \(others) others" : "")
+        guard right != .administer else { return "\(who) is no administrator" }
+        // The denial of a command omits a name that the client may not read.
+        let isNameOmitted = name.isEmpty && right.includes(.hold)
+        let advice = right.advice(for: principal, prefix: isNameOmitted ? nil : name)
+        let action = right.action(on: name)
+        guard !readable.isEmpty else { return "\(who) may not \(action): no rule allows it; \(advice)" }
+        let list = readable.prefix(maxListedPrefixes).joined(separator: ", ")
+        let others = readable.count > maxListedPrefixes ? " and \(readable.count - maxListedPrefixes) others" : ""
+        return "\(who) may not \(action), but it may read \(list)\(others); \(advice)"
     }
 
     /// Converts the reason why a request was not submitted.

@@ -25,6 +25,17 @@ package func printable(_ text: String) -> String {
     return safe
 }
 
+/// Quotes text so that a shell reads it as one word.
+package func shellQuoted(_ text: String) -> String {
+    let isPlain = text.unicodeScalars.allSatisfy { scalar in
+        scalar.isASCII
+            && (scalar.properties.isAlphabetic || ("0"..."9").contains(scalar)
+                || "/._-=:,@%+".unicodeScalars.contains(scalar))
+    }
+    if isPlain && !text.isEmpty { return text }
+    return "'" + text.replacingEach("'", with: "'\\''") + "'"
+}
+
 extension [UInt8] {
     /// Appends UTF-8 text as a JSON string. Escapes all controls, because people read JSON in terminals.
     package mutating func append(jsonString text: RawSpan) {

@@ -57,6 +57,7 @@ extension ClientCore {
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))
         case .acquire, .get, .list, .token, .history, .queue, .status, .settings, .rights, .bearerTokens, .checkCaller,
+            .readIndex,
             .members, .records, .jobs:
             restart(index)
         case .keepAlive, .undo: break

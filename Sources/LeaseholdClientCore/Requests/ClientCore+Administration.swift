@@ -20,6 +20,12 @@ extension ClientCore {
         return requests.handle(index)
     }
 
+    /// Asks the leader for its last applied entry. That needs no right.
+    mutating func getReadIndex(timeout: Nanoseconds, now: MonotonicTime) throws(SubmissionError) -> RequestHandle {
+        let index = try submit(.readIndex, .readIndex, timeout: timeout, now: now)
+        return requests.handle(index)
+    }
+
     /// Asks whether the caller of a gateway may use the cluster. Only a refusal needs a leader.
     package mutating func checkCaller(
         _ request: CallerCheckRequest, timeout: Nanoseconds? = nil, now: MonotonicTime

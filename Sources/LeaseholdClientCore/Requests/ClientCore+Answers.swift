@@ -130,6 +130,7 @@ extension ClientCore {
         case (.settings, .settings): .settings(try SettingsResponse(decoding: answer.body))
         case (.rights, .rights): .rights(try decodeRights(answer.body))
         case (.bearerTokens, .bearerTokens): .bearerTokens(try BearerTokensResponse(decoding: answer.body).page)
+        case (.readIndex, .readIndex): .readIndex(try ReadMetadata(decoding: answer.body).index)
         case (.callerStatus, .checkCaller): .callerStatus(try CallerStatus(decoding: answer.body))
         case (.members, .members), (.members, .changeMembers): .members(try MemberList(decoding: answer.body))
         case (.snapshot, .snapshot): .snapshot(try SnapshotResponse(decoding: answer.body))

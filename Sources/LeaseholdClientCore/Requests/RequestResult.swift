@@ -61,8 +61,10 @@ package enum RequestAnswer: Sendable, Equatable {
     indirect case rights(ClusterRights)
     /// To ``ClientCore/getBearerTokens(after:timeout:now:)``.
     indirect case bearerTokens(BearerTokenPage)
+    /// An entry that includes everything that was acknowledged before the request.
+    case readIndex(LogIndex)
     /// To ``ClientCore/checkCaller(_:timeout:now:)``.
-    case callerStatus(CallerStatus)
+    indirect case callerStatus(CallerStatus)
     /// To ``ClientCore/transferLeadership(to:timeout:now:)``: the new leader.
     case leadershipTransferred(LeaderHint)
     /// To ``ClientCore/getMembers(timeout:now:)`` and ``ClientCore/changeMembers(_:timeout:now:)``.

@@ -24,7 +24,7 @@ extension SnapshotDownload {
         // The client has moved to another cluster. Any answer makes `handleCompletion` report that.
         guard core.clusterID == cluster else { return try core.getMembers(timeout: options.timeout, now: now) }
         switch stage {
-        case .index: return try core.list(prefix: "", limit: 1, timeout: options.timeout, now: now)
+        case .index: return try core.getReadIndex(timeout: options.timeout, now: now)
         case .members, .over: return try core.getMembers(timeout: options.timeout, now: now)
         case .begin:
             return try core.getSnapshot(
@@ -48,8 +48,8 @@ extension SnapshotDownload {
         guard core.clusterID == cluster else { return fail(.clusterChanged(from: cluster, to: core.clusterID)) }
         var events: [Event] = []
         switch (stage, result) {
-        case (.index, .done(.page(let page))):
-            minimumIndex = page.metadata.index
+        case (.index, .done(.readIndex(let index))):
+            minimumIndex = index
             advance(to: .members, now: now)
         case (.members, .done(.members(let list))):
             chooseServers(from: list, leader: core.knownLeader)
@@ -150,16 +150,21 @@ extension SnapshotDownload {
             let slowNode = servers[serverIndex].node
             removeServer()
             return servers.isEmpty ? fail(.creationTimedOut(slowNode)) : []
-        case (.begin, .refused(let refusal)) where !refusal.code.isTransient:
-            // This node will never serve the snapshot.
-            nextRequestAt = now
-            removeServer()
-            return servers.isEmpty ? fail(.notDone(reason)) : []
+        case (.begin, .refused(let refusal)) where !refusal.code.isTransient: return skipServer(reason, now: now)
+        // A follower may not have a new rule yet.
+        case (.begin, .declined), (.piece, .declined): return skipServer(reason, now: now)
         case (.index, .refused(let refusal)) where !refusal.code.isTransient,
             (.members, .refused(let refusal)) where !refusal.code.isTransient:
             return fail(.notDone(reason))
         default: return retry(downloadError(for: reason), now: now)
         }
+    }
+
+    /// Continues without a node that will never serve the snapshot.
+    private mutating func skipServer(_ reason: NotDone, now: MonotonicTime) -> [Event] {
+        (stage, nextRequestAt) = (.begin, now)
+        removeServer()
+        return servers.isEmpty ? fail(.notDone(reason)) : []
     }
 
     /// If only one node may serve, its silence is reported differently from a missing leader.

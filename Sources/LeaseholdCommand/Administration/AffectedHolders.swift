@@ -23,7 +23,7 @@ package struct AffectedHolders: Sendable {
     /// Creates an empty list for a change of the rules.
     package init(changing current: ClusterRights, to rules: [RightsRule]) {
         var changed = current
-        _ = changed.setRules(rules, version: current.version)
+        _ = changed.setRules(rules, version: max(current.version, 1))
         (old, new) = (current, changed)
     }
 
@@ -51,7 +51,7 @@ package struct AffectedHolders: Sendable {
         return CommandError(
             .losesHolders,
             "nothing was done: these live holders would lose the right to their leases: "
-                + "\(list.joined(separator: ", "))\(more); add rules for them, or use --force",
+                + "\(list.joined(separator: ", "))\(more); add rules for them, or use rights set --force",
             details: [
                 ("holder_count", .number(count)),
                 (

@@ -6,6 +6,27 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
+    static let rightsGrant = Subcommand(
+        name: "rights grant",
+        parameters: [.required("PRINCIPAL"), .required("RIGHT"), .optional("PREFIX")],
+        flags: Flag.client,
+        summary: "Add a rule that gives a right to a client.",
+        details: """
+            With TLS, a client has no rights until a rule gives them. The rights read, hold and manage apply to the leases
+            whose names begin with PREFIX, or to all. The right backup allows leasehold snapshot save. A principal may end
+            with *. If the rule exists, nothing changes. To remove a rule, use leasehold rights set.
+            """,
+        prerequisite: "as an administrator",
+        example: "leasehold rights grant client/worker hold jobs/"
+    ) { (arguments) throws(CommandError) -> Int32 in
+        let words = arguments.positionals
+        let rule = try parseRule(principal: words[0], right: words[1], prefix: words.count > 2 ? words[2] : "")
+        var session = try ClientSession(arguments)
+        let (rules, version) = try session.grant(rule)
+        try report(rules, version: version, to: arguments.output)
+        return 0
+    }
+
     static let rightsShow = Subcommand(
         name: "rights show",
         flags: Flag.client,
@@ -28,19 +49,17 @@ extension Subcommand {
         name: "rights set",
         parameters: [.required("FILE")],
         flags: [
-            .boolean("force", "also if live holders lose their leases, which then end at their deadlines"),
-            .boolean("remove-all", "accept a file without rules, so that every client can hold all leases"),
+            .boolean("force", "also if live holders lose their leases, which then end at their deadlines")
         ] + Flag.client,
         summary: "Replace the rules that give rights to leases.",
         details: """
-            Each line of the file has a principal, a right (read, hold or manage) and the beginning of the lease names.
+            Each line of the file has a principal, a right (read, hold, manage or backup) and the beginning of the lease names.
             A principal may end with *. Without the third column, a rule applies to all leases. Only administrators can
             change rules.
 
             Begin with the output of leasehold rights show. If the rules have changed since, the command refuses the file. A
             file without the line that names the version replaces the rules of any version. The command also refuses rules
-            that take their leases from live holders, and lists them, unless you give --force. Without rules, every
-            client can hold all leases, so removing the last rule needs --remove-all.
+            that take their leases from live holders, and lists them, unless you give --force.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rights set rules"
@@ -61,34 +80,29 @@ extension Subcommand {
                     + "\(current.version); run leasehold rights show, and make your changes to its output",
                 details: [("version", .decimalString(current.version))])
         }
-        guard !file.rules.isEmpty || current.rules.isEmpty || arguments.has("remove-all") else {
-            throw CommandError(
-                .usage,
-                "nothing was done: \(path) has no rules, so every client could hold all leases; if that is intended, "
-                    + "give --remove-all")
-        }
-        // Without an identity, nobody can set rules, and the answer says so.
-        if !arguments.has("force"), DialCredentials.folder != nil {
-            try session.requireNoLosses(from: current, to: file.rules)
-        }
+        if !arguments.has("force") { try session.requireNoLosses(from: current, to: file.rules) }
         let version = try session.changeRights(.setRules(file.rules, replacing: current.version))
-        let result = JSON.object([("rules", .number(file.rules.count)), ("version", .number(version))])
-        try arguments.output.write(result, done: "there are \(file.rules.count) rules") {
-            fieldTable([("rules", "\(file.rules.count)"), ("version", "\(version)")])
-        }
+        try report(file.rules, version: version, to: arguments.output)
         return 0
+    }
+
+    private static func report(_ rules: [RightsRule], version: UInt64, to output: Output) throws(CommandError) {
+        let result = JSON.object([("rules", .number(rules.count)), ("version", .number(version))])
+        try output.write(result, done: "there are \(rules.count) rules") {
+            fieldTable([("rules", "\(rules.count)"), ("version", "\(version)")])
+        }
     }
 
     static let rightsCheck = Subcommand(
         name: "rights check",
-        parameters: [.required("PRINCIPAL"), .required("RIGHT"), .required("NAME")],
+        parameters: [.required("PRINCIPAL"), .required("RIGHT"), .optional("NAME")],
         flags: Flag.client,
-        summary: "Tell whether a principal may read, hold or manage a lease.",
+        summary: "Tell whether a principal has a right to a lease, or to all.",
         details: "If it may not, the command exits with 77 (denied).",
-        prerequisite: "while leasehold dev runs",
+        prerequisite: "as an administrator",
         example: "leasehold rights check client/worker hold jobs/nightly"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let words = arguments.positionals
+        let words = arguments.positionals + [""]
         let right = try parseRight(words[1])
         var session = try ClientSession(arguments)
         let rights = try session.readRights()
@@ -99,9 +113,8 @@ extension Subcommand {
         let result = JSON.object([
             ("principal", .string(words[0])), ("right", .string(right.name)), ("name", .string(words[2])),
         ])
-        try arguments.output.write(result, done: "\(words[0]) may \(right.name) \(words[2])") {
-            "\(words[0]) may \(right.name) \(words[2])\n"
-        }
+        let done = "\(words[0]) may \(right.action(on: words[2]))"
+        try arguments.output.write(result, done: done) { done + "\n" }
         return 0
     }
 
@@ -167,7 +180,27 @@ extension Subcommand {
 }
 
 extension ClientSession {
-    fileprivate mutating func readRights() throws(CommandError) -> ClusterRights {
+    /// How often a rule is added while other administrators change the rules.
+    private static var maxGrantAttempts: Int { 20 }
+
+    /// Adds a rule unless it exists. Returns all rules, and their version.
+    fileprivate mutating func grant(_ rule: RightsRule) throws(CommandError) -> (rules: [RightsRule], version: UInt64) {
+        var attempts = 0
+        while true {
+            let current = try readRights()
+            if current.rules.contains(rule) { return (current.rules, current.version) }
+            let rules = current.rules + [rule]
+            try requireWithinLimits(rules, context: "nothing was done")
+            // The first rule restricts the clients without TLS.
+            if current.areOpenWithoutTLS { try requireNoLosses(from: current, to: rules) }
+            do { return (rules, try changeRights(.setRules(rules, replacing: current.version))) } catch {
+                attempts += 1
+                guard error.code == .versionMismatch, attempts < Self.maxGrantAttempts else { throw error }
+            }
+        }
+    }
+
+    mutating func readRights() throws(CommandError) -> ClusterRights {
         let answer = try perform { (core, now) throws(SubmissionError) in try core.getRights(now: now) }
         guard case .rights(let rights) = answer else { throw Self.unexpectedAnswerError(answer) }
         return rights
@@ -177,6 +210,8 @@ extension ClientSession {
     fileprivate mutating func requireNoLosses(
         from current: ClusterRights, to rules: [RightsRule]
     ) throws(CommandError) {
+        // Without an identity, nobody can set rules, and the answer says so.
+        guard DialCredentials.folder != nil else { return }
         var affected = AffectedHolders(changing: current, to: rules)
         var after = ""
         while true {
@@ -191,7 +226,7 @@ extension ClientSession {
 
     /// Changes the rights, and returns the version of the rules.
     @discardableResult
-    fileprivate mutating func changeRights(_ change: RightsChange) throws(CommandError) -> UInt64 {
+    mutating func changeRights(_ change: RightsChange) throws(CommandError) -> UInt64 {
         verificationCommand = "leasehold rights show"
         let answer = try perform { (core, now) throws(SubmissionError) in
             try core.submit(.changeRights(change), now: now)

@@ -4,14 +4,14 @@ package import LeaseholdBase
 
 /// Parses a right that rules can grant.
 package func parseRight(_ text: String) throws(CommandError) -> Right {
-    guard let right = Right.allCases.first(where: { $0.name == text && $0 < .administer }) else {
-        throw CommandError(.usage, "a right is read, hold or manage, not '\(text)'")
+    guard let right = Right.allCases.first(where: { $0.name == text && $0 != .administer }) else {
+        throw CommandError(.usage, "a right is read, hold, manage or backup, not '\(text)'")
     }
     return right
 }
 
 /// Whether a pattern can match a principal: `client/…`, `admin/…`, `cn/…`, a URI, or everybody. Without its kind, the
-/// name of a client would match nobody, and the first such rule would lock out all clients.
+/// name of a client would match nobody.
 private func namesKind(_ pattern: String) -> Bool {
     pattern == "*" || pattern.utf8.contains(UInt8(ascii: "/")) || pattern.utf8.contains(UInt8(ascii: ":"))
 }
@@ -22,6 +22,35 @@ package func parsePrincipal(_ text: String) throws(CommandError) -> String {
         throw CommandError(.usage, "'\(text)' is no principal, such as client/worker or admin/ana")
     }
     return text
+}
+
+/// Parses a rule that a file can contain.
+package func parseRule(principal: String, right: String, prefix: String) throws(CommandError) -> RightsRule {
+    let rule = RightsRule(principal: principal, right: try parseRight(right), prefix: prefix)
+    guard rule.right != .backup || prefix.isEmpty else {
+        throw CommandError(.usage, "a backup contains all leases, so its rule takes no prefix")
+    }
+    guard rule.isValid else {
+        throw CommandError(.usage, "names have up to 255 bytes without control characters, and * only at their end")
+    }
+    guard namesKind(principal) else {
+        throw CommandError(.usage, "no client is called '\(principal)'; did you mean client/\(principal)?")
+    }
+    // Such a rule would change on its way through rights show and rights set.
+    guard !principal.utf8.contains(UInt8(ascii: " ")), !prefix.hasPrefix(" "), !prefix.hasSuffix(" ") else {
+        throw CommandError(.usage, "a rule can have no spaces in its principal, or around its prefix")
+    }
+    return rule
+}
+
+/// Throws if a cluster cannot have so many rules.
+func requireWithinLimits(_ rules: [RightsRule], context: String) throws(CommandError) {
+    var rights = ClusterRights()
+    guard !rights.setRules(rules, version: 1) else { return }
+    throw CommandError(
+        .usage,
+        "\(context): there can be \(Limits.rules) rules with \(Limits.ruleBytes >> 10) KiB of text, and "
+            + "\(Limits.rulesPerPrincipal) of them may match one principal")
 }
 
 /// A file of rules.
@@ -49,29 +78,12 @@ package struct RightsFile: Hashable, Sendable {
                 throw CommandError(
                     .usage, "\(location): a rule needs a principal, a right and the beginning of the lease names")
             }
-            let right: Right
-            do { right = try parseRight(words[1]) } catch {
+            let prefix = words.count > 2 ? words[2] : ""
+            do { rules.append(try parseRule(principal: principal, right: words[1], prefix: prefix)) } catch {
                 throw CommandError(.usage, "\(location): \(error.message)")
             }
-            let rule = RightsRule(principal: principal, right: right, prefix: words.count > 2 ? words[2] : "")
-            guard rule.isValid else {
-                throw CommandError(
-                    .usage,
-                    "\(location): names have up to 255 bytes without control characters, and * only at their end")
-            }
-            guard namesKind(principal) else {
-                throw CommandError(
-                    .usage, "\(location): no client is called '\(principal)'; did you mean client/\(principal)?")
-            }
-            rules.append(rule)
         }
-        var rights = ClusterRights()
-        guard rights.setRules(rules, version: 1) else {
-            throw CommandError(
-                .usage,
-                "\(path): there can be \(Limits.rules) rules with \(Limits.ruleBytes >> 10) KiB of text, and "
-                    + "\(Limits.rulesPerPrincipal) of them may match one principal")
-        }
+        try requireWithinLimits(rules, context: path)
         self.rules = rules
     }
 
@@ -106,7 +118,7 @@ extension ClusterRights {
     /// The same text as in a rights file.
     package var text: String {
         "# version \(version) of the rules; leasehold rights set refuses this file if they have changed since\n"
-            + (rules.isEmpty ? "# without rules, every client can hold all leases\n" : "") + list
+            + (rules.isEmpty ? "# without rules, clients with TLS have no rights\n" : "") + list
     }
 
     /// The rules and blocks, in the form of a file.

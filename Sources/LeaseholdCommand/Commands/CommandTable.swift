@@ -27,7 +27,8 @@ extension CommandGroup {
         CommandGroup(
             "Control access",
             [
-                .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock, .tokenCreate, .tokenList,
+                .rightsGrant, .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock, .tokenCreate,
+                .tokenList,
                 .tokenRevoke,
             ]),
         CommandGroup("Other commands", [.bench, .completion, .version]),

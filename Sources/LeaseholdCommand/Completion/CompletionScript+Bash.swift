@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 
 extension CompletionScript {
     var bash: String {

@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdReports
 internal import LeaseholdSystem
@@ -52,7 +53,13 @@ struct DevCluster: ~Copyable {
             let isNew = try plan.isNew()
             try start()
             switch try waitUntilReady(founding: isNew) {
-            case .ready(let leader): printText(ready(leader))
+            case .ready(let leader):
+                do throws(CommandError) { try setFirstRule() } catch {
+                    StandardStream.error.write("leasehold: the rule for all clients was not set: \(error.message)\n")
+                    _ = try stop()
+                    return 1
+                }
+                printText(ready(leader))
             case .stopRequested: return try stop()
             case .failed:
                 // A node that exited by itself has logged the reason.
@@ -121,6 +128,15 @@ struct DevCluster: ~Copyable {
         let waitsForAll = waited < Self.fullClusterTimeout
         let required = max(waitsForAll ? running : 0, plan.nodes / 2 + 1)
         return status.nodesFollowingLeader >= required ? leader : nil
+    }
+
+    /// With TLS, lets every client hold all leases. Later starts keep the rules of the user. The rule also covers
+    /// clients without TLS, for a later start without `--tls`.
+    private func setFirstRule() throws(CommandError) {
+        guard plan.certificates != nil else { return }
+        var session = try ClientSession(plan.ids.map(plan.clientEndpoint), Self.readyTimeout)
+        guard try session.readRights().version == 0 else { return }
+        try session.changeRights(.setRules([RightsRule(principal: "*", right: .hold, prefix: "")], replacing: 0))
     }
 
     private func ready(_ leader: NodeID) -> String {

@@ -20,6 +20,7 @@ extension Subcommand {
             Each node is a separate process with its own data directory and real sockets, as in production. All nodes
             stop with this command, and the next start continues with their data. If a node ends early, the command
             shows how to restart it. It refuses directories that another user owns or can write to.
+            With --tls, the first start sets the rule "* hold", which lets every client hold all leases.
             -o json applies only to errors.
             """,
         example: "leasehold dev --nodes 5 --data leasehold-five --base-port 7600"

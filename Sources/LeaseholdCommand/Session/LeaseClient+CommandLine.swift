@@ -25,8 +25,7 @@ extension CommandError {
             self.init(LeaseError.quotaExceeded(prefix: prefix, limit: limit))
         case .refused: self.init(code ?? .usage, error.reason)
         case .notDone(.quarantined(let remaining)): self.init(LeaseError.quarantined(remaining: Nanoseconds(remaining)))
-        case .notDone(.denied):
-            self.init(.denied, "\(error.reason); an administrator can add a rule with leasehold rights set")
+        case .notDone(.denied): self.init(.denied, error.reason)
         // Errors of the client itself have no code in the cluster.
         case .notDone: self.init(code ?? .unreachable, "nothing was done: \(error.reason)")
         case .unknown(.unexpectedAnswer): self.init(ErrorReport.unexpectedAnswer)

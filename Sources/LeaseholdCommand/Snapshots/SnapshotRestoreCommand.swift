@@ -21,7 +21,7 @@ extension Subcommand {
                 "grant no leases for this long (default 24h; snapshot inspect proposes a shorter time)"),
             .boolean("no-quarantine", "grant leases immediately; only fencing tokens protect against old clients"),
             .repeated("block", "WHO", "also block this principal, such as client/worker; can be given several times"),
-            .boolean("drop-rights", "leave out the rules of the backup; without rules, clients can hold all leases"),
+            .boolean("drop-rights", "leave out the rules of the backup; with TLS, clients then have no rights"),
             .boolean("drop-tokens", "leave out the bearer tokens of the backup"),
             .value("tls", "DIR", "the certificate folder of the new node (default LEASE_TLS; without one: no TLS)"),
         ],
@@ -139,11 +139,10 @@ package struct RestoredNode {
             isDirectory
             ? try StoppedNodeBackup.recover(path, true, isRunning: true).backup : try BackupFile.read(path).backup
         self.rights = rights
-        let ruleCount = backup.machine.rights.rules.count
-        guard ruleCount == 0 || rights.usesTLS || rights.dropsRules else {
+        guard backup.machine.rights.areOpenWithoutTLS || rights.usesTLS || rights.dropsRules else {
             throw CommandError(
                 .tlsRequired,
-                "\(path) was not restored: it contains \(ruleCount) rules, and without TLS nobody is an administrator who "
+                "\(path) was not restored: its clients need rules, and without TLS nobody is an administrator who "
                     + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
                     + "with --drop-rights")
         }
@@ -160,7 +159,7 @@ package struct RestoredNode {
         do throws(RestoreError) {
             plan = try Restoration(
                 backup, as: node, at: clock, quarantine: quarantine, seed: seed, droppingRules: rights.dropsRules,
-                droppingTokens: rights.dropsTokens, blocking: rights.blocked)
+                usesTLS: rights.usesTLS, droppingTokens: rights.dropsTokens, blocking: rights.blocked)
         } catch { throw CommandError(error, restoring: path) }
         try Self.replace(directory, with: plan, journal)
         (self.path, self.directory, self.plan) = (path, directory, plan)
@@ -252,7 +251,11 @@ package struct RestoredNode {
         ]
     }
 
-    private var tokens: [BearerToken] { plan.bearerTokens.page(after: BearerTokenID(0), maxBytes: .max).tokens }
+    private var tokens: [BearerToken] {
+        plan.bearerTokens.page(after: BearerTokenID(0), maxBytes: .max).tokens.filter {
+            $0.expiresAt > plan.header.wallTime
+        }
+    }
 
     /// What the new cluster allows, and what is lost. Empty if the old one has never used rights.
     private var rightsText: String {
@@ -260,7 +263,7 @@ package struct RestoredNode {
         let list =
             plan.rights.areRestricted
             ? "These rules and blocks apply in the new cluster:\n\(plan.rights.list)"
-            : "There are no rules and no blocks in the new cluster.\n"
+            : "There are no rules and no blocks in the new cluster. With TLS, clients have no rights.\n"
         let lines = tokens.map { "\($0.id) \($0.principal) \"\(printable($0.note))\"\n" }
         let secrets = lines.isEmpty ? "" : "These bearer tokens are valid in the new cluster:\n\(lines.joined())"
         return "\n\(list)\(secrets)Changes, blocks and revocations after the backup are lost: repeat them with "

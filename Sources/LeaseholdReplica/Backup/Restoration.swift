@@ -44,11 +44,12 @@ package struct Restoration: Sendable {
     ///     old cluster.
     ///   - seed: A random number, another one for each restore. The cluster ID and the incarnation are derived from it.
     ///   - dropsRules: Whether to leave out the rules of the backup.
+    ///   - usesTLS: Whether the new cluster has administrators.
     ///   - dropsTokens: Whether to leave out the bearer tokens of the backup.
     ///   - blocked: Principals to block, in addition to those of the backup.
     package init(
         _ backup: consuming Backup, as node: ListedNode, at clock: WallTime, quarantine: Nanoseconds, seed: UInt64,
-        droppingRules dropsRules: Bool = false, droppingTokens dropsTokens: Bool = false,
+        droppingRules dropsRules: Bool = false, usesTLS: Bool = true, droppingTokens dropsTokens: Bool = false,
         blocking blocked: [String] = []
     ) throws(RestoreError) {
         var random = RandomSource(seed: seed)
@@ -65,7 +66,9 @@ package struct Restoration: Sendable {
         }
         var machine = backup.machine
         let base = try machine.restore(at: clock, quarantine: quarantine)
-        guard machine.restoreRights(droppingRules: dropsRules, blocking: blocked) else { throw .tooManyBlocks }
+        guard machine.restoreRights(droppingRules: dropsRules, usesTLS: usesTLS, blocking: blocked) else {
+            throw .tooManyBlocks
+        }
         if dropsTokens { machine.removeBearerTokens() }
         identity = DirectoryIdentity(group: backup.header.group, node: node.id, incarnation: incarnation)
         header = SnapshotHeader(

@@ -10,17 +10,17 @@ extension Replica {
     func authorizationError(
         for principal: RawSpan, _ operation: RequestOperation, _ body: RawSpan
     ) -> LeaseError? {
-        // Without rules, an anonymous caller can do everything.
-        if principal.byteCount == 0, machine.rights.rules.isEmpty { return nil }
+        if principal.byteCount == 0, machine.rights.areOpenWithoutTLS { return nil }
         switch operation {
         case .command, .status, .members, .settings, .cancelWatch, .readIndex, .followClaims: return nil
         // An empty node has no rules, and checks the certificate. Any other node only names its cluster.
         case .initialize: return nil
-        case .changeMembers, .transfer, .snapshot, .rights, .bearerTokens: return administrationError(for: principal)
+        case .snapshot: return machine.authorizationError(for: principal, .backup, name: RawSpan())
+        case .changeMembers, .transfer, .rights, .bearerTokens: return machine.administrationError(for: principal)
         case .checkCaller:
             guard case .certificate? = try? CallerCheckRequest(decoding: body).caller else { return nil }
             if Principal.Kind(of: principal)?.isNode == true { return nil }
-            return administrationError(for: principal)
+            return machine.administrationError(for: principal)
         case .get:
             guard let request = try? GetRequest(decoding: body) else { return nil }
             return readError(for: principal, name: request.name)
@@ -54,7 +54,7 @@ extension Replica {
     func authorizationError(for principal: RawSpan, _ query: ReadQuery) -> LeaseError? {
         switch query {
         case .settings, .members, .denial, .outcomeWithoutEntry, .readIndex, .caller: return nil
-        case .rights, .bearerTokens: return administrationError(for: principal)
+        case .rights, .bearerTokens: return machine.administrationError(for: principal)
         case .records(let request):
             return unsafe machine.authorizationError(for: principal, .read, name: Array(request.name.utf8).span.bytes)
         case .get(let name, _), .list(let name, _, _, _), .token(_, let name), .history(let name),
@@ -123,10 +123,6 @@ extension Replica {
         }
     }
 
-    private func administrationError(for principal: RawSpan) -> LeaseError? {
-        machine.authorizationError(for: principal, .administer, name: RawSpan())
-    }
-
     /// The refusal of a command that blocks a member or its own sender. The other nodes would no longer listen to the
     /// member, and the sender would lose its connection before the answer.
     func blockRefusal(_ command: RawSpan) -> Refusal? {
@@ -180,5 +176,11 @@ extension Replica {
         refuseIdentity(
             connection, .authentication,
             "\(principal) is blocked; an administrator can end that with leasehold rights unblock \(principal)")
+    }
+}
+
+extension StateMachine {
+    fileprivate func administrationError(for principal: RawSpan) -> LeaseError? {
+        authorizationError(for: principal, .administer, name: RawSpan())
     }
 }

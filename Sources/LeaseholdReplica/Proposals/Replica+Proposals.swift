@@ -59,7 +59,9 @@ extension Replica {
             // Renewals are never refused for lack of disk space, so nobody may use them to fill the journal.
             refuseInvalidRequest(requester, with: .nameInvalid)
         } else if case .renew(let renewals) = view.operation, renewals.count > machine.maxRenewedClaims(of: principal) {
-            refuseRequest(requester, with: Refusal(.denied, message: "no rule allows it to hold a lease"))
+            let name = Text.string(principal)
+            let message = "no rule allows '\(name)' to hold a lease; \(Right.hold.advice(for: name, prefix: nil))"
+            refuseRequest(requester, with: Refusal(.denied, message: message))
         } else {
             return true
         }

@@ -268,7 +268,7 @@ extension Replica {
             page.encode(into: &output.bytes)
         case .caller(let caller):
             frame = responseHeader(for: requester, .callerStatus).begin(in: &output.bytes)
-            output.bytes.append(status(of: caller).rawValue)
+            status(of: caller).encode(into: &output.bytes)
         case .readIndex:
             frame = responseHeader(for: requester, .readIndex).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)

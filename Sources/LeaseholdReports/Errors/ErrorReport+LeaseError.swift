@@ -36,7 +36,7 @@ extension ErrorReport {
                 details: [("remaining_ms", .number(max(0, remaining.milliseconds)))])
         case .denied(_, .administer, _, _):
             self.init("denied", "\(reason); use a certificate from leasehold cert admin")
-        case .denied: self.init("denied", "\(reason); an administrator can add a rule with leasehold rights set")
+        case .denied: self.init("denied", reason)
         case .alreadyDone(let completion):
             self.init(
                 "already_done", "\(completion.holder) has already done the work in this period; skip this run",

@@ -15,7 +15,7 @@ package enum CallerIdentity: Hashable, Sendable {
 /// The gateway asks over its own connection. So a wrong token costs the nodes no TLS handshake.
 package struct CallerCheckRequest: Hashable, Sendable {
     package var caller: CallerIdentity
-    /// Whether the gateway denies the caller's request if the answer is ``CallerStatus/withoutRights``.
+    /// Whether the gateway denies the caller's request if the answer is ``CallerStatus/withoutRights(_:)``.
     package var needsRights: Bool
 
     package init(_ caller: CallerIdentity, needsRights: Bool) {
@@ -50,18 +50,36 @@ package struct CallerCheckRequest: Hashable, Sendable {
     }
 }
 
-/// Whether a caller may use the cluster. The body of ``ResponseKind/callerStatus``, in one byte.
-package enum CallerStatus: UInt8, Hashable, Sendable {
-    /// The bearer token is wrong or revoked, or the principal is blocked.
-    case refused = 0
-    /// The caller may read only the status and the metrics.
-    case withoutRights = 1
+/// Whether a caller may use the cluster. The body of ``ResponseKind/callerStatus``.
+///
+///     | 0 refused, 1 without rights, 2 accepted u8 | without rights: principal …
+package enum CallerStatus: Hashable, Sendable {
+    /// The bearer token is wrong, expired or revoked, or the principal is blocked.
+    case refused
+    /// The caller may read only the status and the metrics. A gateway does not know the principal of a bearer token.
+    case withoutRights(Principal)
     /// The caller has a right to some leases. Each request is still checked.
-    case accepted = 2
+    case accepted
+
+    package func encode(into bytes: inout [UInt8]) {
+        switch self {
+        case .refused: bytes.append(0)
+        case .withoutRights(let principal):
+            bytes.append(1)
+            bytes.append(contentsOf: principal.bytes)
+        case .accepted: bytes.append(2)
+        }
+    }
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        guard let status = Self(rawValue: try reader.byte()) else { throw .unsupported }
-        self = status
+        switch try reader.byte() {
+        case 0: self = .refused
+        case 1:
+            guard let principal = Principal(try reader.slice(reader.remaining)) else { throw .invalid }
+            self = .withoutRights(principal)
+        case 2: self = .accepted
+        default: throw .unsupported
+        }
     }
 }

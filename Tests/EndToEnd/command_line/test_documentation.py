@@ -25,7 +25,7 @@ ARGUMENTS = {
     "revoke": "{name} --now",
     "release": "{name} --claim {claim}",
     "cancel": "{name} --request 00000000000000aa-1",
-    "rights check": "client/worker hold {name}",
+    "rights check": "admin/ana hold {name}",
     "version": "",
     "init": "",
     "status": "",

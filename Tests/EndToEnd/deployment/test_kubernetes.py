@@ -199,7 +199,7 @@ def test_cluster_returns_after_all_pods_are_deleted(release, holders, flags):
     release.shell(f"kubectl delete pods --selector {NODES} {flags}")
     after = release.wait_until_settled(3)
     assert (after["cluster"], identities(after)) == (before["cluster"], identities(before))
-    assert holders.run("acquire after --ttl 5s --timeout 60s")[0] == 0
+    assert holders.run("acquire services/after --ttl 5s --timeout 60s")[0] == 0
 
 
 @pytest.mark.parametrize("lost", [(1, 2), (0, 1, 2)], ids=["two", "all"])
@@ -215,7 +215,7 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
     endpoints = itertools.cycle([*addresses, ",".join(addresses)])
     end = time.monotonic() + 60
     while time.monotonic() < end:
-        status, _, error = holders.run(f"acquire during --ttl 5s --timeout 5s --endpoints {next(endpoints)}")
+        status, _, error = holders.run(f"acquire services/during --ttl 5s --timeout 5s --endpoints {next(endpoints)}")
         assert status == 69, error
     assert release.ready_pods() == []
     assert holders.losses(), "the check of the other tests notices no loss"

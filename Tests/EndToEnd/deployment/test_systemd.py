@@ -139,7 +139,7 @@ def machines(boot, deb, operator):
     assert "founded cluster" in machines[1].shell(block(PAGE, "leasehold init"))
     for machine in machines:
         wait_until_ready(machine)
-    operator.shell(block(PAGE, "status --check"))
+    operator.shell(block(PAGE, "status --check") + block(PAGE, "rights grant"))
     return machines
 
 

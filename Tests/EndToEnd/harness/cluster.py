@@ -130,14 +130,14 @@ class Cluster:
     """A cluster with its own directory and ports. Keyword arguments are flags of `serve` for every node.
 
     With `identity`, a certificate folder, its statuses are read over TLS. With `http`, its nodes serve HTTP. With
-    `lan`, each node has a machine of its own.
+    `lan`, each node has a machine of its own. With an identity, `init` also grants `rule`, unless that is None.
     """
 
     #: Added to the environment of the nodes. This saves three seconds for each cluster.
     variables = {"LEASE_FOUND_AT_ONCE_FOR_TESTS": "1"}
 
-    def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, **options):
-        self.identity, self.http, self.lan = identity, http, lan
+    def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, rule="client/* hold", **options):
+        self.identity, self.http, self.lan, self.rule = identity, http, lan, rule
         self.binary = stage.binary
         self.options = {key.replace("_", "-"): value for key, value in options.items()}
         self.base = free_base()
@@ -159,7 +159,11 @@ class Cluster:
         """Runs `leasehold init`, and returns its result."""
         self.is_founded = True
         endpoints = ",".join(node.client_address for node in self.declared)
-        return CommandLine(self.binary, endpoints, LEASE_TLS=str(self.identity or "")).value(None, "init", seconds=60)
+        line = CommandLine(self.binary, endpoints, LEASE_TLS=str(self.identity or ""))
+        result = line.value(None, "init", seconds=60)
+        if self.identity and self.rule and result["founded"]:
+            line.value(None, "rights", "grant", *self.rule.split(), "--timeout", "50s", seconds=60)
+        return result
 
     @property
     def addresses(self):

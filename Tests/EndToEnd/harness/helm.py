@@ -186,7 +186,8 @@ class Holders:
 
     def __init__(self, release):
         self._release = release
-        release.follow("cert client certs worker")
+        with release.administrator():
+            release.follow("cert client certs worker")
         manifest = release.text("kind: DaemonSet").replace("registry.example.com/", "localhost/")
         (release.folder / "worker.yaml").write_text(re.sub(r"(localhost/leasehold):\S+", rf"\1:{release.tag}", manifest))
         release.shell("kubectl apply -f worker.yaml; kubectl rollout status daemonset/worker --timeout 2m")

@@ -41,7 +41,7 @@ def backups(stage):
 
 
 def test_follower_with_tls_saves_a_backup_that_restores_the_last_change(stage, backups):
-    old = SecureCluster(stage, backup_dir=backups, backup_every="1s", backup_keep=1000)
+    old = SecureCluster(stage, backup_dir=backups, backup_every="1s", backup_keep=1000, rule=None)
     leader = old.start()
     # The second change records the commit of the first. No lease is held, so no later entry follows it.
     for value in ("6", "7"):

@@ -128,6 +128,7 @@ def test_all_nodes_share_the_secret_for_any_node(stage):
     os.chmod(f"{folder}/tls.key", 0o444)
     node.start(tls=folder)
     wait_for(lambda: log_lines(node, "key_readable"), 30, "the warning about a key that everyone can read")
+    cluster.ready()
 
 
 def test_secret_contains_one_identity(stage):

@@ -1,15 +1,17 @@
 """Rules say who may read, hold and manage which leases."""
 
+import shlex
 import subprocess
 import types
 
 import pytest
 
 from harness import processes, wire
-from harness.access import refusal, set_rules, watch, write_rules
+from harness.access import new_token, refusal, set_rules, watch, write_rules
 from harness.certificates import AUTHORITY, concatenate, issue, signer, uris
 from harness.client import Closed, Connection
 from harness.command_line import check_documented
+from harness.gateway import Caller
 from harness.secure_cluster import SecureCluster
 from harness.timing import boot_time, wait_for
 from harness.tls import add
@@ -74,23 +76,28 @@ def web(cluster):
 
 
 @pytest.fixture(scope="module")
-def unrestricted(module_stage, shared):
+def without_rules(module_stage, shared):
     """A node that never had rules. It has the certificates of the shared nodes."""
-    cluster = SecureCluster(module_stage, "unrestricted", nodes=1)
+    cluster = SecureCluster(module_stage, "without-rules", nodes=1, http=True, rule=None)
     cluster.start()
     return cluster
 
 
-def test_without_rules_clients_hold_and_read_all_leases(unrestricted):
-    worker, web = (line_of(unrestricted, name) for name in ("worker", "web"))
-    claim = web.value(None, "acquire", "services/open", "--ttl", "1h")["claim"]
-    assert worker.value(None, "get", "services/open")["holders"][0]["claim"] == claim, "claim that another client reads"
-    assert web.value(None, "release", "services/open", "--claim", claim)["released"] is True, "release"
+@pytest.mark.parametrize("command", ["acquire a", "get a", "get a --stale", "list", "watch a", "record get a"])
+def test_without_rules_clients_cannot_use_leases(without_rules, command):
+    line_of(without_rules, "worker").failure(77, "denied", *command.split())
+
+
+def test_http_denial_names_the_principal_of_a_bearer_token(without_rules):
+    _, secret = new_token(without_rules.admin, "client/prometheus")
+    caller = Caller(without_rules.nodes[1].http_address, tls=without_rules.identity, token=secret)
+    assert "leasehold rights grant client/prometheus hold" in caller.post("acquire", 403, name="a")["message"]
+    assert "process_open_fds" in caller.get("/metrics")
 
 
 @pytest.fixture(scope="module")
-def held_without_rules(unrestricted):
-    line_of(unrestricted, "web").value(None, "acquire", "services/a", "--ttl", "1h")
+def held_without_rules(without_rules):
+    without_rules.admin.value(None, "acquire", "services/a", "--ttl", "1h")
 
 
 @pytest.mark.parametrize(
@@ -105,22 +112,22 @@ def held_without_rules(unrestricted):
         "member remove 1",
     ],
 )
-def test_without_rules_clients_cannot_administer(unrestricted, held_without_rules, command):
-    line_of(unrestricted, "worker").failure(77, "denied", *command.split())
+def test_without_rules_clients_cannot_administer(without_rules, held_without_rules, command):
+    line_of(without_rules, "worker").failure(77, "denied", *command.split())
 
 
-def test_without_rules_clients_of_another_ca_have_no_rights(unrestricted, billing):
-    unrestricted.line(billing).failure(77, "denied", "get", "billing/a")
+def test_without_rules_clients_of_another_ca_have_no_rights(without_rules, billing):
+    without_rules.line(billing).failure(77, "denied", "get", "billing/a")
 
 
-def test_first_rules_are_refused_while_a_holder_would_lose_its_right(stage):
+def test_rules_are_refused_while_a_holder_would_lose_its_right(stage):
     cluster = SecureCluster(stage, nodes=1)
     cluster.start()
     admin, web = cluster.admin, line_of(cluster, "web")
     claim = web.value(None, "acquire", "services/first", "--ttl", "1h")["claim"]
     error = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
     assert error["holders"] == [{"name": "services/first", "claim": claim, "principal": "client/web"}], "listed holders"
-    assert admin.value(None, "rights", "show")["rules"] == [], "rules after the refusal"
+    assert len(admin.value(None, "rights", "show")["rules"]) == 1, "number of rules after the refusal"
     web.value(None, "release", "services/first", "--claim", claim)
     set_rules(stage, admin, RULES)
 
@@ -130,6 +137,36 @@ def test_first_rules_are_refused_while_a_holder_would_lose_its_right(stage):
 
 def test_rights_show_lists_the_rules(admin):
     assert len(check_documented(admin, "rights show")["rules"]) == RULE_COUNT, "number of rules"
+
+
+def follow_denial(line, admin, *words):
+    """Runs the command that the denial of another one names, and then repeats the other one."""
+    advice = line.failure(77, "denied", *words)["message"].split("leasehold rights grant ")[1]
+    for _ in range(2):
+        assert check_documented(admin, "rights grant", *shlex.split(advice))["rules"] == RULE_COUNT + 1, "number of rules"
+    line.value(None, *words)
+
+
+def test_denial_names_the_command_that_grants_the_right(cluster, admin):
+    follow_denial(line_of(cluster, "new"), admin, "acquire", "it's $new")
+    line_of(cluster, "new").failure(77, "denied", "acquire", "jobs/a")
+
+
+def test_right_to_save_backups_allows_nothing_else(stage, cluster, admin):
+    archiver, path = line_of(cluster, "archiver"), f"{stage.directory}/saved"
+    follow_denial(archiver, admin, "snapshot", "save", path)
+    admin.value(None, "snapshot", "inspect", path)
+    admin.value(None, "rights", "check", "client/archiver", "backup")
+    admin.failure(64, "usage", "rights", "grant", "client/archiver", "backup", "jobs/")
+    for command in ("get a", "acquire a", "rights show", "rights grant client/archiver hold"):
+        archiver.failure(77, "denied", *command.split())
+
+
+def test_concurrent_grants_all_take_effect(admin):
+    commands = [[admin.binary, "rights", "grant", f"client/{number}", "read"] for number in range(4)]
+    grants = [processes.start(command, env=admin.environment, stdout=subprocess.DEVNULL) for command in commands]
+    assert [grant.wait(30) for grant in grants] == [0] * 4, "exit statuses"
+    assert len(admin.value(None, "rights", "show")["rules"]) == RULE_COUNT + 4, "number of rules"
 
 
 def test_rule_can_name_clients_of_another_ca(cluster, billing):
@@ -278,8 +315,8 @@ def test_owner_of_the_ca_key_can_always_make_another_administrator(cluster, admi
     wait_for(lambda: first.run("rights", "show")[0] == 0, 20, "an answer to the administrator that was blocked")
 
 
-def test_node_is_no_client(unrestricted):
-    unrestricted.line(f"{unrestricted.certs}/node-127.0.0.1").failure(77, "denied", "acquire", "a")
+def test_node_is_no_client(without_rules):
+    without_rules.line(f"{without_rules.certs}/node-127.0.0.1").failure(77, "denied", "acquire", "a")
 
 
 # Lost rights
@@ -365,12 +402,12 @@ def test_file_from_windows_keeps_its_rules(stage, admin):
     assert admin.value(None, "rights", "show")["rules"] == rules, "rules from the file"
 
 
-def test_only_an_explicit_flag_removes_the_last_rule(stage, admin):
-    rules = admin.value(None, "rights", "show")["rules"]
-    admin.failure(64, "usage", "rights", "set", write_rules(stage, "# nothing\n"), "--force")
-    assert admin.value(None, "rights", "show")["rules"] == rules, "rules after the refusal"
-    set_rules(stage, admin, "", "--remove-all", "--force")
-    assert admin.value(None, "rights", "show")["rules"] == [], "rules after the removal"
+def test_removal_of_the_last_rule_opens_nothing(stage):
+    cluster = SecureCluster(stage, nodes=1, plaintext="accept")
+    cluster.start()
+    set_rules(stage, cluster.admin, "# nothing\n")
+    for line in (line_of(cluster, "worker"), cluster.line("")):
+        line.failure(77, "denied", "acquire", "a")
 
 
 def test_file_from_before_the_last_change_is_refused(stage, admin):
@@ -422,6 +459,17 @@ def test_restore_lists_rules_blocks_and_tokens(backup, copy):
 def test_restore_can_drop_the_rules(backup, copy):
     value = copy.line("").value(None, *restore(backup, copy, "--drop-rights", has_tls=False))
     assert (value["rules"], value["tokens"]) == ([], [backup.token["id"]]), "rules and tokens with --drop-rights"
+    copy.identity = copy.options["tls"] = None
+    copy.declare(1)
+    copy.start()
+    copy.line("").value(None, "settings", "set", "ttl-minimum", "1s")
+
+
+def test_restore_without_rights_opens_nothing(backup, copy):
+    copy.line("").value(None, *restore(backup, copy, "--drop-rights"))
+    copy.start(plaintext="accept")
+    for line in (line_of(copy, "worker"), copy.line("")):
+        line.failure(77, "denied", "acquire", "jobs/a")
 
 
 def test_restore_can_drop_the_tokens(backup, copy):

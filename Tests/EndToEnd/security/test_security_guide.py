@@ -104,5 +104,7 @@ def test_dev_with_tls_prints_commands_that_work(stage):
     shell(stage, "\n".join([f"cd {shlex.quote(os.getcwd())}", *commands]))
     output = shell(stage, f"{commands[0]}\nleasehold list", LEASE_ENDPOINTS=dev.endpoints)
     assert "jobs/nightly" in output and "jobs/http" in output, f"the commands have acquired only {output}"
+    script = "leasehold cert client dev-certs worker; leasehold acquire a --tls dev-certs/client-worker"
+    shell(stage, script, LEASE_ENDPOINTS=dev.endpoints)
     CommandLine(stage.binary, dev.endpoints, LEASE_TLS="").failure(78, "tls_required", "list")
     dev.stop()

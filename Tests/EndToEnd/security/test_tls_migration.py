@@ -3,15 +3,16 @@
 import signal
 
 from harness import history
+from harness.access import set_rules, write_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.timing import wait_for
-from harness.tls import create
+from harness.tls import add, create
 from harness.workload import verify
 
 
-def test_migration_to_tls_loses_no_acknowledged_write(namespace, stage):
-    """Takes the four steps node by node and under load. From the first step on, the nodes listen beyond loopback."""
+def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, stage):
+    """Takes the steps of the guide node by node and under load. From the first step on, the nodes listen beyond loopback."""
     folder = create(stage, "certs")
     identity = f"{folder}/admin-ana"
     cluster = Cluster(stage, "migrated")
@@ -46,6 +47,7 @@ def test_migration_to_tls_loses_no_acknowledged_write(namespace, stage):
         cluster.ready()
         return [node[key] for node in command_line.value(None, "status")["nodes"]]
 
+    claim = plain.value(None, "acquire", "old", "--ttl", "1h")["claim"]
     old = start_writers("plain")
     restart(old, insecure=True)
     assert column(plain, "protection") == ["unprotected"] * 3, "protection after step 1"
@@ -58,6 +60,14 @@ def test_migration_to_tls_loses_no_acknowledged_write(namespace, stage):
     # A writer has no connection while it looks for the leader.
     wait_for(lambda: any(column(line, "plaintext_connections")), 10, "a connection without TLS in the status")
 
+    losses = ["holder_count", "holders"]
+    line.failure(69, "loses_holders", "rights", "grant", "client/worker", "hold", "jobs/", keys=losses)
+    line.value(None, "rights", "grant", "*", "manage")
+    line.value(None, "rights", "grant", "client/worker", "hold", "jobs/")
+    plain.value(None, "renew", "old", "--claim", claim)
+    worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=add(stage, folder, "client", "worker"))
+    claim = worker.value(None, "acquire", "jobs/new", "--ttl", "1h")["claim"]
+
     finish(old)
     cluster.identity = identity
     new = start_writers("secure", principal=b"admin/ana")
@@ -66,6 +76,13 @@ def test_migration_to_tls_loses_no_acknowledged_write(namespace, stage):
     restart(new, **own)
     finish(new)
     verify(cluster, old + new)
-    assert column(line, "protection") == ["tls"] * 3, "protection after step 4"
+    assert column(line, "protection") == ["tls"] * 3, "protection after step 5"
     assert len(line.value(None, "get", "secure")["holders"]) == 1, "number of holders after the migration"
     plain.failure(78, "tls_required", "get", "secure")
+
+    rules = "client/worker hold jobs/\n"
+    line.failure(69, "loses_holders", "rights", "set", write_rules(stage, rules), keys=losses)
+    # The clients without TLS have stopped, and left their leases behind.
+    set_rules(stage, line, rules, "--force")
+    worker.value(None, "renew", "jobs/new", "--claim", claim)
+    worker.failure(77, "denied", "acquire", "other")

@@ -1,6 +1,7 @@
 import LeaseModel
-import LeaseStateMachine
 import LeaseholdBase
+
+@testable import LeaseStateMachine
 
 /// A state machine driven by a test, which sets the indices and the log time.
 struct TestLog {
@@ -36,7 +37,11 @@ struct TestLog {
             lowestUnanswered: RequestSequence(sequence), newestSeen: machine.logTime)
     }
 
+    /// Applies a command. Until a test sets rules, clients may hold all leases, by a rule that takes no entry and no version.
     @discardableResult mutating func apply(_ command: Command) -> Outcome? {
+        if command.header.principal.hasPrefix("client/"), machine.rights.version == 0, machine.rights.rules.isEmpty {
+            _ = machine.rights.setRules([RightsRule(principal: "client/*", right: .hold, prefix: "")], version: 0)
+        }
         var bytes: [UInt8] = []
         command.encode(into: &bytes)
         return apply(bytes: bytes)

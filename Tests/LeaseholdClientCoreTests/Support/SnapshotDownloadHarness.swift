@@ -120,12 +120,10 @@ struct SnapshotDownloadHarness {
     private mutating func answer(_ request: SentRequest, by node: Int) {
         var frame: [UInt8] = []
         switch request.operation {
-        case .list:
+        case .readIndex:
             var body: [UInt8] = []
             ReadMetadata(index: LogIndex(100)).encode(into: &body)
-            StateMachine().encodeList(
-                prefix: [UInt8]().span.bytes, after: [UInt8]().span.bytes, limit: 1, into: &body)
-            client.makeHeader(request, .page).encodeFrame(body: body.span.bytes, into: &frame)
+            client.makeHeader(request, .readIndex).encodeFrame(body: body.span.bytes, into: &frame)
         case .members:
             let members = (1...UInt64(nodes.count)).map {
                 Member(

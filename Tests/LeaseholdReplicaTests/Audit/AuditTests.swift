@@ -57,6 +57,11 @@ struct AuditTests {
         return response?.header.kind == .outcome ? try response?.outcome().0 : nil
     }
 
+    private func allowWorker(_ node: inout SingleNode) throws {
+        let rule = RightsRule(principal: "client/worker", right: .hold, prefix: "")
+        try send(&node, as: "admin/ana", 1) { Command($0, .changeRights(.setRules([rule], replacing: 0))) }
+    }
+
     private func acquire(
         _ node: inout SingleNode, _ name: String, _ sequence: UInt64, wait: Wait = .none
     ) throws -> UInt64 {
@@ -69,6 +74,7 @@ struct AuditTests {
 
     @Test func linesNameTheLeaseAndWhoseItIs() throws {
         var node = try node()
+        node.allowAllClients()
         _ = takeLines(&node)
         let first = try acquire(&node, "jobs/\"a\"", 1)
         let second = try acquire(&node, "jobs/\"a\"", 2, wait: .forever)
@@ -149,6 +155,7 @@ struct AuditTests {
     /// Wherever the file ends when the node stops, the next start continues it exactly.
     @Test func restartNeitherLosesNorRepeatsLines() throws {
         var node = try node()
+        try allowWorker(&node)
         for number in 1...3 as ClosedRange<UInt64> {
             let claim = try acquire(&node, "jobs/\(number)", number * 3)
             _ = try acquire(&node, "jobs/\(number)", number * 3 + 1, wait: .forever)
@@ -158,7 +165,7 @@ struct AuditTests {
             }
         }
         let all = lines(node)
-        #expect(all.count == 10)
+        #expect(all.count == 11)
         for count in 0...all.count {
             let file = all.prefix(count).map { $0 + "\n" }.joined() + (count % 2 == 0 ? "" : #"{"index":"#)
             let position = try #require(AuditPosition(endOfFile: Array(file.utf8), isWholeFile: true))

@@ -50,8 +50,8 @@ struct LogReplayTests {
             return LogReplayChecker.check(fixture.history, fixture.log, rights: [observation]).violations.map(
                 \.property)
         }
-        #expect(violations(.allowed(principal: "client/a", .hold, name: "a")) == [])
-        #expect(violations(.denied(principal: "client/a", .hold, name: "a")) == [17])
+        #expect(violations(.allowed(principal: "admin/a", .hold, name: "a")) == [])
+        #expect(violations(.denied(principal: "admin/a", .hold, name: "a")) == [17])
         #expect(violations(.denied(principal: "client/a", .manage, name: "a")) == [])
         #expect(violations(.changed(.block("client/a"), version: 0)) == [17])
     }
@@ -221,8 +221,8 @@ struct LogReplayTests {
         fixture.wait(1)
         fixture.pulse()
         fixture.commit(
-            Command(header(2, "client/b"), .acquire(Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever))))
-        fixture.commit(Command(header(3, "admin/ana"), .changeRights(.block("client/b"))))
+            Command(header(2, "admin/b"), .acquire(Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever))))
+        fixture.commit(Command(header(3, "admin/ana"), .changeRights(.block("admin/b"))))
         let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .revokedNow, by: "ana")
         let request = header(3, "admin/ana")
         fixture.call(3, .forceEnd(revocation), Command(request, .forceEnd(revocation)), request.request)

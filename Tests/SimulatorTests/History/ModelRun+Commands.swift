@@ -17,7 +17,7 @@ extension ModelRun {
             random.chance(1, in: 2) ? Command(header(), .complete(success())) : Command(header(), .release(reference()))
         case 11...12: Command(header(), .cancel(cancel()))
         case 13: Command(header(), .update(Update(claim: reference(), value: value())))
-        case 14: random.chance(1, in: 3) ? Command(header(), .settings(changes())) : .renew([renewal()])
+        case 14: random.chance(1, in: 3) ? Command(operatorHeader(), .settings(changes())) : .renew([renewal()])
         case 15...16 where !sent.isEmpty: sent[random.integer(in: max(0, sent.count - 12)...(sent.count - 1))]
         case 17 where !sent.isEmpty: sent[random.integer(in: 0...(sent.count - 1))]
         case 18 where !sent.isEmpty: altered(sent[random.integer(in: max(0, sent.count - 12)...(sent.count - 1))])
@@ -29,7 +29,8 @@ extension ModelRun {
         case 22: random.chance(1, in: 10) ? Command(header(), .quota(quota())) : transfer()
         case 23 where random.chance(1, in: 6): Command(header(), .forgetJob(name: name()))
         case 19 where random.chance(1, in: 4): rights()
-        case 23 where model.logTime < model.quarantineEnd && random.chance(1, in: 2): Command(header(), .endQuarantine)
+        case 23 where model.logTime < model.quarantineEnd && random.chance(1, in: 2):
+            Command(operatorHeader(), .endQuarantine)
         default: Command(header(), .acquire(acquire()))
         }
     }
@@ -37,6 +38,13 @@ extension ModelRun {
     private mutating func quota() -> Quota {
         let prefix = random.chance(1, in: 20) ? name() : ["a", "a/", "b", "a/b", "zz"][random.integer(in: 0...4)]
         return Quota(prefix: prefix, maxClaims: random.chance(1, in: 4) ? nil : UInt32(random.below(8)))
+    }
+
+    /// After the first rules, anonymous clients can no longer administer.
+    private mutating func operatorHeader() -> RequestHeader {
+        var header = header()
+        if model.rights.version > 0, !random.chance(1, in: 4) { header.principal = "admin/q" }
+        return header
     }
 
     /// Mostly rules that allow much, so that other commands still have an effect.
@@ -50,7 +58,7 @@ extension ModelRun {
         }
         let all = RightsRule(principal: "*", right: .manage, prefix: "")
         let lists = [
-            [], [all],
+            random.chance(1, in: 4) ? [] : [all], [all],
             [
                 RightsRule(principal: "client/*", right: .hold, prefix: "a/"),
                 RightsRule(principal: "cn/r", right: .read, prefix: ""),
@@ -77,7 +85,7 @@ extension ModelRun {
         let secret = [UInt8](repeating: UInt8(random.below(4)), count: BearerTokenHash.byteCount)
         guard let hash = BearerTokenHash(secret.span.bytes) else { return .revoke(BearerTokenID(1)) }
         let principal = ["client/p", "client/q", "admin/q"][random.integer(in: 0...2)]
-        return .create(hash, principal: principal, note: "n")
+        return .create(hash, principal: principal, note: "n", ttl: secret[0] == 0 ? .seconds(1) : nil)
     }
 
     /// Mostly a transfer to a waiter.

@@ -52,10 +52,14 @@ extension LogReplayChecker {
     /// - Parameter reason: Nil if the node has called the claim unknown.
     func isEndWithoutEntry(of claim: ClaimID, _ reason: EndReason?, reportedAt time: UInt64) -> Bool {
         let last = log.committedIndex(at: time)
-        guard rightsHistory.contains(where: { $0.from <= last && $0.rights != RightsModel() }) else { return false }
+        guard mayLackRights(through: last) else { return false }
         guard let known = claimEnds[claim] else { return reason == nil }
         guard let end = known else { return false }
         return end.index <= last && (reason == nil || reason == end.reason)
+    }
+
+    private func mayLackRights(through last: LogIndex) -> Bool {
+        needsRules || rightsHistory.contains { $0.from <= last && !$0.rights.blocked.isEmpty }
     }
 
     /// Like ``isEndWithoutEntry(of:_:reportedAt:)``, for the answer to a command.
@@ -65,7 +69,8 @@ extension LogReplayChecker {
         case .release(let reference), .complete(let reference): claim = reference.id
         case .update(let update): claim = update.claim.id
         case .transfer(let transfer): claim = transfer.claim.id
-        case .cancel: if case .refused(.denied) = outcome { return rightsHistory.count > 1 } else { return false }
+        case .cancel:
+            if case .refused(.denied) = outcome { return mayLackRights(through: log.lastIndex) } else { return false }
         default: return false
         }
         switch outcome {

@@ -95,6 +95,8 @@ package struct LogReplayChecker {
     let indeterminate: Set<Int>
     /// Each version of the rules and blocks, and the entry that created it.
     var rightsHistory: [(from: LogIndex, rights: RightsModel)] = [(.zero, RightsModel())]
+    /// Whether some clients have no rights before the first rule.
+    private(set) var needsRules = false
 
     private init(_ history: History, _ log: CommittedLog, indeterminate: Set<Int>) {
         self.indeterminate = indeterminate
@@ -117,9 +119,11 @@ package struct LogReplayChecker {
     /// Also checks what clients have learned about records.
     static func check(
         _ history: History, _ log: CommittedLog, nodeLeases: [NodeLeases], settings: [SettingsRead],
-        queries: [LeaseQuery], rights: [RightsObservation], records: [RecordObservation], indeterminate: Set<Int>
+        queries: [LeaseQuery], rights: [RightsObservation], records: [RecordObservation], indeterminate: Set<Int>,
+        needsRules: Bool = false
     ) -> Result {
         var checker = LogReplayChecker(history, log, indeterminate: indeterminate)
+        checker.needsRules = needsRules
         for case .granted(let claim, _) in records.map(\.fact) { checker.recordsOfHolders[claim] = [] }
         checker.replay(nodeLeases, queries, records.filter { $0.readIndex != nil })
         for observation in records { checker.checkRecordAnswer(observation) }

@@ -79,16 +79,22 @@ extension ReferenceModel {
     }
 
     /// Creates or revokes a bearer token.
-    mutating func changeBearerTokens(_ change: BearerTokenChange) -> Outcome {
+    mutating func changeBearerTokens(_ change: BearerTokenChange, by creator: String) -> Outcome {
         switch change {
-        case .create(let hash, let principal, _):
+        case .create(let hash, let principal, _, let ttl):
+            guard ttl.map(Limits.bearerTokenTTL.contains) ?? true else { return .refused(.malformed) }
             guard principal.hasPrefix("client/") else { return .refused(.malformed) }
             if let known = bearerTokens.first(where: { $0.hash == hash }) {
                 let isSame = known.principal == principal
                 return isSame ? .bearerToken(.created(BearerTokenID(known.id))) : .refused(.malformed)
             }
+            let second = wallTime.rawValue / 1_000_000_000
+            let lastSecond = ttl.map { (wallTime + $0).rawValue / 1_000_000_000 } ?? .max
+            bearerTokens.removeAll { $0.lastSecond < second }
             guard bearerTokens.count < Limits.bearerTokens else { return .bearerToken(.limitReached) }
-            bearerTokens.append((index.rawValue, hash, principal))
+            let rule = RightsRule(principal: principal, right: .hold, prefix: "")
+            if creator.isEmpty, rights.version == 0, !rights.rules.contains(rule) { rights.rules.append(rule) }
+            bearerTokens.append((index.rawValue, hash, principal, lastSecond))
             return .bearerToken(.created(BearerTokenID(index.rawValue)))
         case .revoke(let id):
             let count = bearerTokens.count

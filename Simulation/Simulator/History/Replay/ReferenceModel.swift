@@ -139,7 +139,7 @@ struct ReferenceModel {
     /// Limits of claims under a prefix, in byte order.
     var quotas: [(prefix: String, limit: UInt32, countedThrough: String?)] = []
     /// The bearer tokens.
-    var bearerTokens: [(id: UInt64, hash: BearerTokenHash, principal: String)] = []
+    var bearerTokens: [(id: UInt64, hash: BearerTokenHash, principal: String, lastSecond: UInt64)] = []
     /// Leases that this entry has granted. Each may be granted once per entry.
     var grantedByEntry: Set<String> = []
     /// Events of this entry.
@@ -223,7 +223,7 @@ struct ReferenceModel {
         case .complete(let claim): return complete(claim, header)
         case .endQuarantine: return endQuarantine()
         case .changeRights(let change): return changeRights(change)
-        case .changeBearerTokens(let change): return changeBearerTokens(change)
+        case .changeBearerTokens(let change): return changeBearerTokens(change, by: command.header.principal)
         case .cancel(let request): return cancel(request, header)
         case .update(let request): return update(request, header)
         case .settings(let changes): return changeSettings(changes)

@@ -16,18 +16,18 @@ struct RightsModel: Hashable {
 
     /// Whether a principal has a right to a lease, or to all leases whose names begin like this.
     func allows(_ principal: String, _ right: Right, _ name: String) -> Bool {
-        if principal.isEmpty, rules.isEmpty { return true }
+        if principal.isEmpty, version == 0 { return true }
         // An identity is a kind and a name. Anything else has no rights, even under a rule for everybody.
         if !principal.isEmpty, !principal.utf8.contains(UInt8(ascii: "/")) { return false }
         if blocked.contains(principal) || principal.hasPrefix("node/") { return false }
         if principal.hasPrefix("admin/") { return true }
         if right == .administer { return false }
-        if rules.isEmpty { return principal.hasPrefix("client/") && right != .manage }
         return rules.contains { rule in
             let isMatch =
                 rule.principal.last == "*"
                 ? principal.hasUTF8Prefix(String(rule.principal.dropLast())) : principal == rule.principal
-            return isMatch && rule.right >= right && name.hasUTF8Prefix(rule.prefix)
+            let isEnough = rule.right == right || rule.right != .backup && rule.right.rawValue > right.rawValue
+            return isMatch && isEnough && name.hasUTF8Prefix(rule.prefix)
         }
     }
 

@@ -25,7 +25,7 @@ extension Subcommand {
             .boolean("drop-tokens", "leave out the bearer tokens of the backup"),
             .value("tls", "DIR", "the certificate folder of the new node (default LEASE_TLS; without one: no TLS)"),
         ],
-        summary: "Create the first node of a new cluster from a backup or a volume snapshot.",
+        summary: "Start a new cluster from a backup or a volume snapshot.",
         details: """
             Restore only once, on one node: each restore creates a separate cluster. If FILE is -, the command reads
             standard input. FILE can also be a data directory, such as the node's own or a mounted volume snapshot. Never

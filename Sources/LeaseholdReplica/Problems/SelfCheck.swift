@@ -13,7 +13,8 @@ enum SelfCheck {
         for contact in replica.automation?.value.discovery.contacts ?? [] {
             let (report, node) = (contact.report, contact.report.identity.node)
             guard let condition = report.condition, condition.node == node, report.cluster == replica.cluster,
-                let member = replica.raft.membership.member(node), member.incarnation == report.identity.incarnation,
+                let member = replica.raft.membership.member(node),
+                member.incarnation == report.identity.incarnation || report.fault == .rolledBack,
                 member.peerAddress == report.peerAddress
             else { continue }
             // The last report of a process outlives it.
@@ -113,6 +114,19 @@ extension Automation {
         if stopWait != nil {
             let cause = "it was asked to stop, and serves while the majority needs it"
             problems.append(Problem(.stopWaiting, cause, next: "start the missing voters"))
+        }
+        switch fault {
+        case .rolledBack:
+            let next =
+                application == nil
+                ? "start the other nodes, or run leasehold snapshot restore"
+                : "wait until it has joined as a new member"
+            problems.append(
+                Problem(.diskRolledBack, "its data directory is an old copy, so it does not vote", next: next))
+        case .diverged:
+            let cause = "it has committed entries that the cluster has lost"
+            problems.append(Problem(.logDiverged, cause, next: Enrollment.divergenceAdvice))
+        case nil: break
         }
         guard let leader else { return problems }
         guard leader.peerAddress == declaration.own.peerAddress else {

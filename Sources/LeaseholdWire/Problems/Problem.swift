@@ -12,6 +12,8 @@ package enum ProblemCode: String, Sendable, CaseIterable {
     case diskLow = "disk_low"
     case diskSlow = "disk_slow"
     case diskHung = "disk_hung"
+    case diskRolledBack = "disk_rolled_back"
+    case logDiverged = "log_diverged"
     case fileHung = "file_hung"
     case configurationInvalid = "configuration_invalid"
     case listsDiffer = "lists_differ"

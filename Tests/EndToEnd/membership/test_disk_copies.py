@@ -7,6 +7,7 @@ import signal
 import pytest
 
 from harness.declared import DeclaredCluster
+from harness.problems import await_problem
 from harness.timing import wait_for
 
 
@@ -54,6 +55,7 @@ def test_rolled_back_node_stays_out_of_consensus_and_joins_a_majority_as_a_learn
     node.start()
     node.await_log("was rolled back, and the others have no leader")
     assert " disk_rolled_back " in node.said()
+    assert "leasehold snapshot restore" in str(await_problem(node, "disk_rolled_back")["problems"])
     # These two lack the grants, and have no evidence against each other.
     witness.kill()
     node.kill()
@@ -107,6 +109,7 @@ def test_node_with_the_only_copy_of_a_grant_keeps_it_for_a_restore(cluster):
     highest = [grant(cluster, f"other/{number}") for number in range(10)][-1]
     keeper.start()
     keeper.await_log(" log_diverged ")
+    await_problem(keeper, "log_diverged")
     cluster.await_automation("waiting", "has committed entries that the leader lacks")
     for other in (node, absent):
         other.lose_disk()

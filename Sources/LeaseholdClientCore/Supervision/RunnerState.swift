@@ -39,6 +39,7 @@ package struct RunnerState: Sendable {
     /// The deadline that the guardian has missed.
     private var missedDeadline: MonotonicTime?
     private var status: ExitStatus?
+    private var hasKilledGroups = false
     private let ttl: Nanoseconds
     private let grace: Nanoseconds
 
@@ -148,6 +149,15 @@ package struct RunnerState: Sendable {
 
     /// Whether the runner has taken over from the guardian.
     package var isKilling: Bool { hasLostGuardian || missedDeadline != nil }
+
+    /// The process groups to kill where the runner cannot list its descendants.
+    ///
+    /// Returns them once. The wait for hidden processes has no limit, and other processes may get these IDs meanwhile.
+    package mutating func takeGroupsToKill(guardian: Int32) -> [Int32] {
+        guard isKilling, !hasKilledGroups else { return [] }
+        hasKilledGroups = true
+        return [commandID, hasLostGuardian ? nil : guardian].compactMap { $0 }
+    }
 
     /// The command is no longer wanted, and no guardian was started for it.
     package mutating func cancelStart() { finish(.leaseLostBeforeStart(loss?.reason ?? .cancelled)) }

@@ -162,6 +162,7 @@ struct PartitionCommands {
             guard let guardian = commands[index].guardian else { continue }
             if commands[index].state.mustKillAll(now: now) {
                 unguarded.append(index)
+                if !plan.seesDescendants { Runner.killGroups(of: &commands[index].state, guardian: guardian.id) }
             } else {
                 spared.insert(guardian.id)
             }

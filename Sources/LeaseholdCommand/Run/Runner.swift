@@ -91,7 +91,7 @@ struct Runner: ~Copyable {
             do throws(SystemError) {
                 let guardian = try begin(&run, order)
                 // If this process is killed, the guardian ends the command and releases the leases.
-                outcome = try runCommand(&run, guardian.channel)
+                outcome = try runCommand(&run, guardian.channel, guardian: guardian.id)
             } catch { throw CommandError(error) }
             session.loop.stopWatching(signals)
             let lease = grants[run.firstLeaseToEnd].lease
@@ -129,12 +129,13 @@ struct Runner: ~Copyable {
     }
 
     private mutating func runCommand(
-        _ run: inout RunnerState, _ channel: borrowing MessageChannel
+        _ run: inout RunnerState, _ channel: borrowing MessageChannel, guardian: Int32
     ) throws(SystemError) -> RunnerState.Outcome {
         try session.loop.watch(channel)
         while true {
             receiveMessages(channel, &run)
             if run.mustKillAll(now: SystemClocks.monotonic) {
+                if !plan.seesDescendants { Self.killGroups(of: &run, guardian: guardian) }
                 try killAll(&run)
                 // The guardian would do this, but it is gone.
                 if run.outcome != nil {
@@ -208,19 +209,23 @@ struct Runner: ~Copyable {
 
     /// Reports processes that survived KILL. Does not wait for a slow reader.
     static func reportSurvivingProcesses(_ count: Int) {
+        let which = count > 0 ? "\(count)" : "hidden"
         StandardStream.error.writeNonblocking(
-            "leasehold: \(count > 0 ? "\(count)" : "hidden") processes of the command are still running after KILL; waiting for them\n"
-        )
+            "leasehold: \(which) processes of the command are still running after KILL; waiting for them\n")
     }
 
     static func warn(_ text: String) { StandardStream.error.write("leasehold: \(text)\n") }
 
     // MARK: Without a guardian
 
+    /// Kills the process groups of a command and of its guardian. This needs no list of processes.
+    static func killGroups(of run: inout RunnerState, guardian: Int32) {
+        for id in run.takeGroupsToKill(guardian: guardian) { ProcessGroup(id: id).send(.kill) }
+    }
+
     /// Kills all descendants of this process, including the guardian, and reaps them.
     private mutating func killAll(_ run: inout RunnerState) throws(SystemError) {
-        let seen = Descendants.send(
-            [.kill], group: plan.seesDescendants ? nil : run.commandID, excluding: unrelatedChildren)
+        let seen = Descendants.send([.kill], excluding: unrelatedChildren)
         killRounds += 1
         if killRounds == Self.reportAfterRounds {
             Self.reportSurvivingProcesses(seen)

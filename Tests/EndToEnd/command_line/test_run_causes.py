@@ -108,3 +108,21 @@ def test_hidden_processes_need_a_flag_and_are_awaited(stage, line, setting):
     assert "was ended" not in runner.log.read_text()
     os.remove(file)
     assert runner.loss()["reason"] == "revoked"
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("flags", [[], ["--partitions", "1"]], ids=["lease", "partitions"])
+@pytest.mark.parametrize("fault", ["SIGSTOP", "SIGKILL"])
+def test_runner_replaces_its_guardian_without_a_list_of_processes(stage, line, flags, fault):
+    if not network.is_available():
+        pytest.skip("needs the right to create namespaces")
+    prefix, command = ["unshare", "--pid", "--kill-child"], ["sh", "-c", "sleep 600 & sleep 1; echo started; wait"]
+    runner = Runner(stage, line, "--ttl", "3s", "--allow-hidden", *flags, prefix=prefix, command=command)
+    family = [runner.process.pid]
+    for _ in range(4):
+        family += processes.children_of(family[-1])
+    _, _, guardian, _, work = family
+    os.kill(guardian, signal.Signals[fault])
+    if fault == "SIGSTOP":
+        line.value(None, "revoke", "job/0" if flags else "job")
+    wait_for(lambda: not os.path.exists(f"/proc/{work}"), 15, "the end of the command's process group")

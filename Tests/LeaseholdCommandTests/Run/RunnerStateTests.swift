@@ -32,6 +32,16 @@ struct RunnerStateTests {
         #expect(run.outcome == .ended(.exited(3)))
     }
 
+    @Test(arguments: [false, true]) func groupsAreKilledOnce(hasGuardianExited: Bool) {
+        var run = run
+        run.handleMessage(.started(7))
+        #expect(run.takeGroupsToKill(guardian: 6) == [])
+        if hasGuardianExited { run.handleGuardianExit() }
+        #expect(run.mustKillAll(now: Self.at(1_000)) == true)
+        #expect(run.takeGroupsToKill(guardian: 6) == (hasGuardianExited ? [7] : [7, 6]))
+        #expect(run.takeGroupsToKill(guardian: 6) == [])
+    }
+
     @Test func lostLeasesHaveAReason() {
         var run = run
         run.handleMessage(.started(7))

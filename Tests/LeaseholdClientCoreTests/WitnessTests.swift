@@ -1,6 +1,7 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
+import LeaseholdWire
 import Testing
 
 /// Grants whose tokens show that the cluster was rolled back, and grants that only look like that.
@@ -62,6 +63,16 @@ struct WitnessTests {
         }
         _ = try harness.holding(101, "b")
         #expect(harness.core.managedLeaseCount == 2)
+    }
+
+    @Test mutating func longElectionDoesNotMakeAFormerLeaderCredible() {
+        let election = Array(repeating: ClientHarness.hint(nil, 10), count: 50)
+        for hint in [ClientHarness.hint(1, 9)] + election + [ClientHarness.hint(1, 8)] {
+            var bytes: [UInt8] = []
+            LeaderNotice(leader: hint).encodeFrame(into: &bytes)
+            harness.receive(connection, bytes)
+        }
+        #expect(harness.core.knownLeader == nil)
     }
 
     @Test mutating func leaderOfALowerTermIsFoundAgain() throws {

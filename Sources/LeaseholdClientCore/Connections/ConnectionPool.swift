@@ -22,7 +22,7 @@ struct ConnectionPool: Sendable {
     private static let maxReconnectDelayFactor = 15
     /// The shortest time between two dials of spare connections. Nobody waits for them.
     private static let spareDialInterval = Nanoseconds.seconds(2)
-    /// After this many useless reports, a leader of an older term is tried: a rollback lowers the cluster's term.
+    /// A leader of an older term is tried after this many such reports in a row: a rollback lowers the term.
     private static let maxStaleReports = 20
     private static let maxRecordedChanges = 64
 
@@ -46,6 +46,7 @@ struct ConnectionPool: Sendable {
     private var lastTimeoutAt = MonotonicTime.zero
     /// Reports that named no usable leader, in a row.
     private var searchFailures = 0
+    private var staleReports = 0
     /// Connections that were opened, lost or not established, until a driver takes them.
     private(set) var changes: [ConnectionChange] = []
     /// Where the search for a node to dial continues.
@@ -349,9 +350,8 @@ struct ConnectionPool: Sendable {
         _ hint: LeaderHint, from index: Int, isPinned: (Int) -> Bool, _ context: inout ClientContext
     ) -> ReportResult {
         postponePing(index, &context)
-        if hint.node != nil, hint.term < leaderTerm, searchFailures > Self.maxStaleReports {
-            (leaderTerm, reportedTerm) = (.zero, .zero)
-        }
+        if hint.node != nil { staleReports = hint.term < leaderTerm ? staleReports + 1 : 0 }
+        if staleReports > Self.maxStaleReports { (leaderTerm, reportedTerm, staleReports) = (.zero, .zero, 0) }
         let isCurrent = hint.term >= leaderTerm
         endpoints[index].knowsLeader = isCurrent && hint.node != nil && hint.node != endpoints[index].node
         guard let node = hint.node else {

@@ -37,6 +37,12 @@ struct AttemptFailureTests {
         #expect(harness.core.lastFailure == nil)
     }
 
+    @Test mutating func leaderThatAnswersOnlyPingsIsReachable() throws {
+        _ = try nextRenewal()
+        harness.runAnsweringPings(.seconds(4))
+        #expect(harness.core.lastFailure?.cause == .unconfirmed && harness.core.lastFailure?.address == "n1:7401")
+    }
+
     @Test mutating func lateTurnAtTheEndOfAnOutageIsNoPause() {
         harness.run(.seconds(13))
         harness.now = harness.now + .seconds(2)

@@ -19,6 +19,9 @@ package struct AttemptFailure: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// The error of a request that has timed out on an open connection.
+    static var timeoutError: String { "no answer in time" }
+
     package let cause: Cause
     package let address: String
     package let error: String
@@ -46,6 +49,9 @@ extension ClientCore {
     mutating func recordLeaderKnown(_ isKnown: Bool, at endpoint: Int) {
         guard isKnown else { return recordFailure(.noLeader, at: endpoint, "the node knows no leader") }
         guard let last = lastFailure, last.cause != .unconfirmed else { return }
-        if last.address == connections.endpoints[endpoint].address { lastFailure = nil }
+        guard last.address == connections.endpoints[endpoint].address else { return }
+        lastFailure = nil
+        // A leader that commits nothing still answers pings.
+        if last.error == AttemptFailure.timeoutError { recordFailure(.unconfirmed, at: endpoint, last.error) }
     }
 }

@@ -222,7 +222,7 @@ extension ClientCore {
     /// Records that an attempt was not answered in time.
     mutating func handleTimeout(of attempt: Attempt) {
         let isSilent = connections.endpoints[attempt.endpoint].lastAnsweredAt <= attempt.sentAt
-        recordFailure(isSilent ? .unreachable : .unconfirmed, at: attempt.endpoint, "no answer in time")
+        recordFailure(isSilent ? .unreachable : .unconfirmed, at: attempt.endpoint, AttemptFailure.timeoutError)
         if attempt.isForwarded {
             // Either the follower does not reach the leader, or this client does not reach the follower.
             handleForwardingFailure(of: attempt.endpoint, isTimeout: true)

@@ -105,7 +105,8 @@ final class ServiceRegistration: LeaseClient.EventHandler {
             _ = try? lines.flush()
         case .lost(let loss) where wasRegistered && !isEnding:
             state.withLock { $0.hasExpiredLocally = loss.reason == .expiredLocally }
-            Runner.warn("the registration of \(printable(loss.name)) was lost (\(loss.reason.code)); registering again")
+            let cause = "(\(loss.reason.code))" + (loss.lastAttempt.map { ": \($0)" } ?? "")
+            Runner.warn("the registration of \(printable(loss.name)) was lost \(cause); registering again")
         // The client first asks for the lost claim. That it has ended is no news after the warning above.
         case .acquireFailed(_, .refused(.ended), _) where wasRegistered: break
         case .acquireFailed(_, let error, _) where !isEnding:

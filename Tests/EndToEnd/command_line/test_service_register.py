@@ -89,7 +89,7 @@ def test_revoked_member_warns_and_registers_again(stage, line):
 def test_member_that_expired_locally_warns_of_the_loss_and_of_the_missing_release(stage, cluster, line):
     registration = Registration(stage, line, "services/expired", "2s")
     with stopped(cluster):
-        loss = "the registration of services/expired was lost (expired_locally); registering again"
+        loss = "the registration of services/expired was lost (expired_locally): no node answered"
         wait_for(lambda: loss in registration.warnings, 30, "a warning about the loss")
         registration.stop(signal.SIGTERM)
     assert "services/expired could not be released; the member is listed until its TTL has passed" in registration.warnings

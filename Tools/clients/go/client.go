@@ -77,7 +77,7 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 		if err != nil {
 			return nil, err
 		}
-		c.endpoints = append(c.endpoints, newEndpoint(c.running, u, config, keepingAddress(dial)))
+		c.endpoints = append(c.endpoints, newEndpoint(c.running, u, config, keepingAddress(c.running, dial)))
 	}
 	c.log = startLogQueue(c.running, config.Logger)
 	c.renewer = &renewer{client: c, wake: make(chan struct{}, 1)}

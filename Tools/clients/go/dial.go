@@ -12,22 +12,40 @@ import (
 const lookupTimeout = 200 * time.Millisecond
 
 // keepingAddress returns a dial function for one endpoint that outlasts a DNS outage.
-func keepingAddress(dial dialFunc) dialFunc {
+func keepingAddress(running context.Context, dial dialFunc) dialFunc {
 	var known atomic.Pointer[string]
-	return func(ctx context.Context, network, address string) (conn net.Conn, err error) {
-		if fallback := known.Load(); fallback == nil || *fallback == address {
-			conn, err = dial(ctx, network, address)
-		} else {
-			conn, err = dialWithFallback(ctx, dial, network, address, *fallback)
-		}
-		if err != nil {
-			return nil, err
-		}
+	var isRefreshing atomic.Bool
+	remember := func(conn net.Conn) {
 		if remote, ok := conn.RemoteAddr().(*net.TCPAddr); ok {
 			text := remote.String()
 			known.Store(&text)
 		}
-		return conn, nil
+	}
+	// Without this, a client with a slow name server would stay at an old address that still accepts connections.
+	refresh := func(network, address string) {
+		defer isRefreshing.Store(false)
+		ctx, cancel := context.WithTimeout(running, defaultTimeout)
+		defer cancel()
+		if conn, err := dial(ctx, network, address); err == nil {
+			remember(conn)
+			conn.Close()
+		}
+	}
+	return func(ctx context.Context, network, address string) (conn net.Conn, err error) {
+		began, fallback := time.Now(), known.Load()
+		if fallback == nil || *fallback == address {
+			conn, err = dial(ctx, network, address)
+		} else {
+			conn, err = dialWithFallback(ctx, dial, network, address, *fallback)
+		}
+		switch {
+		case err != nil:
+		case fallback == nil || conn.RemoteAddr().String() != *fallback:
+			remember(conn)
+		case *fallback != address && time.Since(began) >= lookupTimeout && !isRefreshing.Swap(true):
+			go refresh(network, address)
+		}
+		return conn, err
 	}
 }
 

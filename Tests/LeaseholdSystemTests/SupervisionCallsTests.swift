@@ -22,6 +22,7 @@ struct SupervisionCallsTests {
 
     @Test func processTableContainsThisProcessAndItsChildren() throws {
         let child = try ChildProcess.spawn(executable: "/bin/sleep", .init(arguments: ["a (b) c", "1000"]))
+        #expect(ProcessTable.current().isComplete && !ProcessTable([]).isComplete)
         let found = ProcessTable.current().entries.first { $0.id == child.id }
         #expect(found == Self.entry(child.id, CurrentProcess.id, ProcessGroup.current.id))
         try child.send(.kill)

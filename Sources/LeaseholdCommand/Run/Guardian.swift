@@ -154,7 +154,7 @@ struct Guardian: ~Copyable {
             // The process group ID can be reused once the command has been reaped.
             if status == nil { command.send(.kill) }
             Descendants.send([.kill], group: command.id)
-        case .report: Runner.reportSurvivingProcesses(Descendants.send([], group: command.id))
+        case .report: Runner.reportSurvivingProcesses(Descendants.send([], group: command.id) ?? 0)
         }
     }
 

@@ -169,11 +169,11 @@ struct PartitionCommands {
         }
         guard !unguarded.isEmpty else { return killRounds = 0 }
         let found = Descendants.send([.kill], excluding: spared)
-        if plan.seesDescendants ? found == 0 : !hasChildren {
+        if !hasChildren || plan.seesDescendants && found == 0 {
             for index in unguarded { commands[index].state.handleAllExited() }
         }
         killRounds += 1
         nextKillRound = now + Runner.pause(afterKillRounds: killRounds)
-        if killRounds == Runner.reportAfterRounds { Runner.reportSurvivingProcesses(found) }
+        if killRounds == Runner.reportAfterRounds { Runner.reportSurvivingProcesses(found ?? 0) }
     }
 }

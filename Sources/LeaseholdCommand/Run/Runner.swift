@@ -228,7 +228,7 @@ struct Runner: ~Copyable {
         let seen = Descendants.send([.kill], excluding: unrelatedChildren)
         killRounds += 1
         if killRounds == Self.reportAfterRounds {
-            Self.reportSurvivingProcesses(seen)
+            Self.reportSurvivingProcesses(seen ?? 0)
         }
         while true {
             switch try Descendants.nextChange() {

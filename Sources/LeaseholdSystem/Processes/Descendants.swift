@@ -48,15 +48,16 @@ package enum Descendants {
     }
 
     /// Sends signals, in order, to all descendants except the excluded ones and their descendants. Returns the number
-    /// of descendants that were found.
+    /// of descendants that were found, or nil if the processes cannot be listed.
     ///
     /// Whole process groups are signalled first, because no process can escape that by forking. A group is recognized
     /// while its leader is alive. To signal another group, pass it as `group`. Processes that start during the call may
     /// be missed, so call this again until no descendant is left. The kernel reuses process IDs only after all others,
     /// so a signal does not reach a new process by mistake.
     @discardableResult
-    package static func send(_ signals: [Signal], group: Int32? = nil, excluding excluded: Set<Int32> = []) -> Int {
-        let found = ProcessTable.current().descendants(of: CurrentProcess.id, excluding: excluded)
+    package static func send(_ signals: [Signal], group: Int32? = nil, excluding excluded: Set<Int32> = []) -> Int? {
+        let table = ProcessTable.current()
+        let found = table.descendants(of: CurrentProcess.id, excluding: excluded)
         // Where the system does not list processes, only the given group is known.
         let groups = found.isEmpty ? [group].compactMap { $0 } : ProcessTable.groupsLed(by: found, including: group)
         for signal in signals {
@@ -65,6 +66,6 @@ package enum Descendants {
                 _ = leasehold_kill(process.id, signal.number)
             }
         }
-        return found.count
+        return table.isComplete ? found.count : nil
     }
 }

@@ -30,6 +30,12 @@ package struct ProcessTable: Hashable, Sendable {
             list.prefix(Int(max(count, 0))).map { Entry(id: $0.id, parent: $0.parent, group: $0.group) })
     }
 
+    /// False if there are too many processes, or if the listing has failed, for example for lack of file descriptors.
+    package var isComplete: Bool {
+        let own = CurrentProcess.id
+        return entries.count < Self.maxEntries && entries.contains { $0.id == own }
+    }
+
     /// Returns all descendants of a process, except the excluded ones and their descendants.
     /// - Complexity: O(entries).
     package func descendants(of root: Int32, excluding excluded: Set<Int32> = []) -> [Entry] {

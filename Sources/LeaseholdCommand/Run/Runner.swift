@@ -214,7 +214,7 @@ struct Runner: ~Copyable {
             "leasehold: \(which) processes of the command are still running after KILL; waiting for them\n")
     }
 
-    static func warn(_ text: String) { StandardStream.error.write("leasehold: \(text)\n") }
+    static func warn(_ text: String) { StandardStream.error.writeNonblocking("leasehold: \(text)\n") }
 
     // MARK: Without a guardian
 

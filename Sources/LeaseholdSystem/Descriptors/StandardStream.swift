@@ -2,6 +2,8 @@ internal import CLeaseholdSystem
 
 /// A standard stream. Output is not buffered, so nothing is lost when the process exits.
 package struct StandardStream: Sendable {
+    private static let writer = BoundedWait<Int>()
+
     let descriptor: Int32
 
     /// Creates a stream for a descriptor, which the caller keeps open.
@@ -47,11 +49,13 @@ package struct StandardStream: Sendable {
     }
 
     /// Writes a short text if that is possible without blocking. Otherwise the text is dropped, so that a reader that
-    /// hangs cannot block this process.
+    /// hangs cannot block this process. A regular file always claims to be ready, so it can cost one short wait.
     package func writeNonblocking(_ text: String) {
         let bytes = Array(text.utf8)
-        _ = unsafe bytes.withUnsafeBytes { buffer in
-            unsafe leasehold_write_nonblocking(descriptor, buffer.baseAddress, buffer.count)
+        Self.writer.run {
+            unsafe bytes.withUnsafeBytes { buffer in
+                unsafe leasehold_write_nonblocking(descriptor, buffer.baseAddress, buffer.count)
+            }
         }
     }
 

@@ -14,6 +14,7 @@ package struct BearerTokenFile: Sendable {
 
     private let path: String
     private var token: [UInt8]
+    private let reader = BoundedWait<[UInt8]>()
 
     /// Reads a token. A byte order mark, and whitespace at the end, are ignored.
     package init(_ path: String) throws(TLSError) {
@@ -23,8 +24,9 @@ package struct BearerTokenFile: Sendable {
 
     /// Returns the token for the next connection. Reads the file again. A file that cannot be used is ignored: it may be in
     /// the middle of a change.
-    package mutating func nextConnection() -> [UInt8] {
-        if let changed = try? Self.read(path) { token = changed }
+    /// - Parameter timeout: How long to wait for a file that hangs. Nil: a moment.
+    package mutating func nextConnection(timeout: Nanoseconds? = nil) -> [UInt8] {
+        if let changed = reader.run(timeout: timeout, { [path] in try? Self.read(path) }) { token = changed }
         return token
     }
 

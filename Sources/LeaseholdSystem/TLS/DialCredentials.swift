@@ -5,6 +5,7 @@ package struct DialCredentials: Sendable {
     /// Nil if the owner replaces the credentials.
     private var folder: CertificateFolder?
     private var context: TLSContext
+    private let reader = BoundedWait<CertificateFolder>()
     private var checkedAt = SystemClocks.monotonic
     /// How long the files are not read again. Hundreds of clients may connect at once.
     private static var checkInterval: Nanoseconds { .seconds(1) }
@@ -22,7 +23,7 @@ package struct DialCredentials: Sendable {
     package mutating func invalidate() { checkedAt = .zero }
 
     /// Returns the security of the next connection. Reads the files, unless it did in the last second, and loads them if
-    /// they have changed. Files that cannot be used are ignored: they may be in the middle of a change.
+    /// they have changed. Files that hang or cannot be used are ignored: they may be in the middle of a change.
     /// - Parameter node: The node that must answer. Nil: any node.
     package mutating func nextConnection(to node: ExpectedNode? = nil) -> DialSecurity {
         let now = SystemClocks.monotonic
@@ -30,7 +31,7 @@ package struct DialCredentials: Sendable {
             return DialSecurity(context: context, node: node)
         }
         checkedAt = now
-        if let files = try? CertificateFolder(folder.path, needsCertificate: false), files != folder,
+        if let files = reader.run({ try? CertificateFolder(folder.path, needsCertificate: false) }), files != folder,
             let changed = try? TLSContext(files, .dialing, .client)
         {
             (self.folder, context) = (files, changed)

@@ -11,13 +11,13 @@ import Testing
         #expect(throws: TLSError.self) { _ = try BearerTokenFile(path) }
         try write("\u{FEFF}leasehold_first\r\n")
         var token = try BearerTokenFile(path)
-        #expect(token.nextConnection() == Array("leasehold_first".utf8))
+        #expect(token.nextConnection(timeout: .seconds(600)) == Array("leasehold_first".utf8))
         try write("leasehold_second")
-        #expect(token.nextConnection() == Array("leasehold_second".utf8))
+        #expect(token.nextConnection(timeout: .seconds(600)) == Array("leasehold_second".utf8))
         // The file may be in the middle of a change.
         for text in ["", "\n", "two words", String(repeating: "a", count: 4_097)] {
             try write(text)
-            #expect(token.nextConnection() == Array("leasehold_second".utf8))
+            #expect(token.nextConnection(timeout: .seconds(600)) == Array("leasehold_second".utf8))
             #expect(throws: TLSError.self) { _ = try BearerTokenFile(path) }
         }
     }

@@ -66,10 +66,13 @@ extension Subcommand {
                     return store
                 }
             } catch {
-                let folders = [
-                    try? CertificateFolder(folder), httpFolder.flatMap { try? CertificateFolder(forHTTP: $0) },
-                ]
-                guard folders.contains(where: { $0?.latestStart ?? now > now }) else { throw CommandError(error) }
+                let folders = FileWatchdog.watch(.certificates, at: folder) {
+                    [try? CertificateFolder(folder), httpFolder.flatMap { try? CertificateFolder(forHTTP: $0) }]
+                }
+                // During the wait, renewed files may arrive one by one.
+                guard wait.hasPaused || folders.contains(where: { $0?.isOutsideValidity(at: now) == true }) else {
+                    throw CommandError(error)
+                }
                 try wait.pause(because: CommandError(error))
             }
         }

@@ -47,8 +47,8 @@ extension Subcommand {
             Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASE_LISTEN_PEER.
             The command line takes precedence over the environment, and the environment over the file.
 
-            At its start, a node waits until the machine has its name and its addresses, and the clock has reached the start
-            of its certificate. With --check, these are errors. The command then changes nothing, so the node may be running.
+            At its start, a node waits until the machine has its name and its addresses, and its certificate is valid by the
+            clock. With --check, these are errors. The command then changes nothing, so the node may be running.
 
             The first token of a new cluster comes from the wall clock of the node whose name sorts first, so that it is
             above the tokens of earlier clusters. No cluster is founded while that clock is before 2020 or after 2106.
@@ -90,7 +90,10 @@ extension Subcommand {
         try setSecurity(of: &configuration, arguments)
         try StartWait.awaitAddresses(
             of: [configuration.clientEndpoint, configuration.peerEndpoint, http?.endpoint], arguments)
-        guard !arguments.has(Flag.check.name) else { return 0 }
+        guard !arguments.has(Flag.check.name) else {
+            try checkAuditFile(of: configuration)
+            return 0
+        }
         if let reader = ConfigurationReader(arguments, declaration) {
             configuration.nodeListFile = (reader.path, { reader.read() })
         }
@@ -102,6 +105,16 @@ extension Subcommand {
             throw CommandError(CommandErrorCode(rawValue: error.code) ?? .internal, error.description)
         }
         return 0
+    }
+
+    /// Finds a wrong path without creating the file. The start creates the data directory, but no other.
+    private static func checkAuditFile(of configuration: ServerConfiguration) throws(CommandError) {
+        guard let path = configuration.auditFile else { return }
+        let (kind, parent) = (try BackupFile.kind(of: path), BackupFile.directory(of: path))
+        let hasParent = try BackupFile.kind(of: parent) == .directory
+        guard kind == .file || kind == .missing && (hasParent || parent == configuration.directory) else {
+            throw CommandError(.ioError, "--audit needs a regular file in a directory that exists, not \(path)")
+        }
     }
 
     /// Reads the flags, except those about TLS. Opens no file.

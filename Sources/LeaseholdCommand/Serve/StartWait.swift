@@ -10,6 +10,8 @@ struct StartWait {
     private let isCheck: Bool
     private var nextLog = MonotonicTime.zero
 
+    var hasPaused: Bool { nextLog != .zero }
+
     init(_ arguments: Arguments) { isCheck = arguments.has(Flag.check.name) }
 
     /// Returns when the next attempt is due. With `--check`, throws the reason instead.

@@ -64,9 +64,11 @@ extension CertificateFolder {
         return try validity(of: client.verifiedChain(), by: "HTTP clients")
     }
 
-    /// When the last of the certificates and CAs becomes valid.
-    package var latestStart: WallTime? {
-        [certificates, authorities].flatMap { (try? Certificate.parse($0, path: path)) ?? [] }.map(\.validFrom).max()
+    /// Whether a wrong clock can explain a refusal. An old CA may stay in `ca.crt` after its end.
+    package func isOutsideValidity(at now: WallTime) -> Bool {
+        let chain = (try? Certificate.parse(certificates, path: path)) ?? []
+        let trusted = (try? Certificate.parse(authorities, path: path)) ?? []
+        return (chain + trusted).contains { $0.validFrom > now } || chain.contains { $0.validUntil <= now }
     }
 
     private static func lastCertificate(in text: [UInt8]) -> [UInt8] {
@@ -122,6 +124,7 @@ extension CertificateFolder {
             "it is valid from \(calendarTime(own.validFrom)) to \(calendarTime(own.validUntil)), and this machine's clock "
                 + "says \(calendarTime(now)) UTC; "
                 + (own.validFrom > now
-                    ? "set the clock" : "renew it with leasehold cert renew, and copy the folder here"))
+                    ? "set the clock"
+                    : "if that is right, renew it with leasehold cert renew, and copy the folder here"))
     }
 }

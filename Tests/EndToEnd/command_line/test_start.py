@@ -22,6 +22,8 @@ def test_check_finds_mistakes_and_changes_nothing(stage):
     cluster.start(before=["env", "LEASE_CHECK=true"])
     assert line.run(*check)[0] == 0, "beside the running node"
     line.failure(64, "usage", *check, "--backup-keep", "3")
+    line.failure(74, "io_error", *check, "--audit", f"{stage.directory}/missing/audit")
+    assert line.run(*check, "--audit", f"{node.data}/audit")[0] == 0 and not os.path.exists(f"{node.data}/audit")
     line.failure(78, "certificate_invalid", *check, "--tls", f"{cluster.certs}/node-127.0.0.2")
     assert "matches this machine" in line.failure(64, "usage", "serve", "--check", "--nodes", "elsewhere.invalid")["message"]
 
@@ -68,11 +70,12 @@ def test_node_waits_for_the_name_and_the_address_that_it_listens_at(namespace, s
 
 
 @pytest.mark.nightly
-def test_node_waits_until_its_certificate_is_valid(stage):
+@pytest.mark.parametrize(("error", "advice"), [("-2d", "set the clock"), ("+30y", "if that is right")])
+def test_node_waits_until_its_certificate_is_valid(stage, error, advice):
     node, offset = SecureCluster(stage, nodes=1).nodes[1], pathlib.Path(stage.directory, "offset")
-    offset.write_text("-2d")
+    offset.write_text(error)
     node.start(before=with_faketime(f"FAKETIME_TIMESTAMP_FILE={offset}", "FAKETIME_NO_CACHE=1", "DONT_FAKE_MONOTONIC=1"))
-    node.await_log("set the clock")
+    node.await_log(advice)
     offset.write_text("+0d")
     node.await_log(" serving ")
 

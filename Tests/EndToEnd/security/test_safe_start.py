@@ -54,7 +54,9 @@ def test_node_refuses_the_key_of_another_certificate(node, certs):
     check_refusal(node, 78, ["node-127.0.0.1/tls.key"], tls=f"{certs}/node-127.0.0.1")
 
 
-def test_node_refuses_its_expired_certificate(node, certs):
+def test_node_waits_while_its_certificate_has_expired(node, certs):
+    """The clock may be wrong, and systemd would not repeat the start."""
+    valid = shutil.copytree(f"{certs}/node-127.0.0.1", f"{certs}/valid")
     sign(
         certs,
         f"{certs}/node-127.0.0.1",
@@ -64,7 +66,11 @@ def test_node_refuses_its_expired_certificate(node, certs):
         "serverAuth,clientAuth",
     )
     node.start(tls=f"{certs}/node-127.0.0.1")
-    assert node.exit_within(20) == 78, "exit status of a node whose certificate has expired"
+    node.await_log(" start_waiting ")
+    assert processes.run(node.arguments(tls=f"{certs}/node-127.0.0.1", check=True), 20)[0] == 78
+    assert "cert renew" in node.said() and " serving " not in node.said()
+    shutil.copytree(valid, f"{certs}/node-127.0.0.1", dirs_exist_ok=True)
+    node.await_log(" serving ")
 
 
 def test_insecure_excludes_tls(node, certs):

@@ -55,6 +55,12 @@ spec:
             - {name: client, containerPort: 7401}
             - {name: peer, containerPort: 7501}
             - {name: https, containerPort: 7601}
+          # The port opens when the certificate is valid and the settings are read. A restart would not shorten that wait.
+          startupProbe:
+            httpGet: {path: /livez, port: https, scheme: HTTPS}
+            periodSeconds: 2
+            timeoutSeconds: 5
+            failureThreshold: 1800
           # A node without a majority is alive but not ready. It must keep running, so that the majority can return.
           livenessProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}

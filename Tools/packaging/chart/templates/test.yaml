@@ -1,4 +1,4 @@
-# `helm test` reaches the cluster through its Service, and checks that a majority follows a leader.
+# `helm test` reaches the cluster through its Service, and fails if `status` shows any problem.
 apiVersion: v1
 kind: Pod
 metadata: {{- include "leasehold.metadata" (list . "-test" (dict "app.kubernetes.io/component" "test")) | nindent 2 }}

@@ -25,6 +25,16 @@ struct DiskProblemTests {
         }
     }
 
+    @Test func onlyAnIdleDiskIsProbed() {
+        var history = SyncHistory()
+        let probes = (Int64(0)...45).filter { second in
+            let now = MonotonicTime.zero + .seconds(second)
+            if (15...25).contains(second) { _ = history.record(.milliseconds(1), now: now) }
+            return history.takeProbe(now: now)
+        }
+        #expect(probes == [10, 35, 45])
+    }
+
     @Test func onlyRepeatedAndRecentSlowSyncsAreAProblem() {
         var history = SyncHistory()
         for _ in 1...3 {

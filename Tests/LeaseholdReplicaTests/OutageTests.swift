@@ -1,6 +1,9 @@
 import LeaseholdBase
-import LeaseholdReplica
+import LeaseholdPeerWire
+import LeaseholdWire
 import Testing
+
+@testable import LeaseholdReplica
 
 struct OutageTests {
     private func time(_ seconds: Int64) -> MonotonicTime { MonotonicTime(0) + .seconds(seconds) }
@@ -32,6 +35,26 @@ struct OutageTests {
         #expect(reports.count == 3)
         guard case .started(_, let unreported) = reports.last else { return }
         #expect(unreported == 9)
+    }
+
+    @Test func voterThatStaysBehindItsLeaderReportsAProblem() throws {
+        var scene = try ForwardingTests.Scene()
+        func problems(afterSeconds seconds: Int, lag: UInt64) -> [ProblemCode] {
+            for _ in 0..<seconds * 10 {
+                scene.follower.node.time += 100_000_000
+                scene.follower.sendHeartbeat()
+                let node = scene.follower.node
+                guard let probe = node.replica.peers[scene.follower.leader.node]?.pendingProbe else { continue }
+                let report = PeerPing.Report(clock: node.now.monotonic, applied: node.replica.appliedIndex + lag)
+                scene.give(scene.link, PeerPing(correlation: probe.correlation, report: report).encodeFrame)
+            }
+            let node = scene.follower.node
+            return SelfCheck.condition(of: node.replica, now: node.now).problems.map(\.code)
+        }
+        #expect(problems(afterSeconds: 15, lag: 0) == [])
+        #expect(problems(afterSeconds: 9, lag: 1_000_000) == [])
+        #expect(problems(afterSeconds: 6, lag: 1_000_000) == [.nodeBehind])
+        #expect(problems(afterSeconds: 3, lag: 0) == [])
     }
 
     @Test func divergedLeaderLogIsReported() throws {

@@ -13,6 +13,9 @@ package struct HangDetector: Sendable {
         case configuration = "the configuration"
         case certificates = "the certificates"
         case log = "standard error"
+
+        fileprivate var subject: String { "the disk \(self == .log ? "or reader " : "")of \(rawValue)" }
+        fileprivate var advice: String { self == .log ? "check where the log goes" : "check that volume" }
     }
 
     private struct Operation: Sendable {
@@ -21,12 +24,11 @@ package struct HangDetector: Sendable {
         let path: String?
         var ticks = 0
 
-        var cause: String { "the disk of \(purpose.rawValue)\(path.map { " (\($0))" } ?? "") has hung for \(ticks) s" }
+        var cause: String { "\(purpose.subject)\(path.map { " (\($0))" } ?? "") has hung for \(ticks) s" }
     }
 
     private static var hungTicks: Int { 5 }
     private static var ticksPerLine: Int { 60 }
-    private static var advice: String { "check that volume" }
 
     /// The oldest first. Each thread has at most a few.
     private var operations: [Operation] = []
@@ -50,14 +52,14 @@ package struct HangDetector: Sendable {
         let hung = hung
         let before = exchange(&logged, with: hung.map(\.purpose))
         let due = hung.filter { !before.contains($0.purpose) || $0.ticks % Self.ticksPerLine == 0 }
-        return due.map { LogLine(.warning, "disk_hung", "\($0.cause); \(Self.advice)") }
+        return due.map { LogLine(.warning, "disk_hung", "\($0.cause); \($0.purpose.advice)") }
             + before.filter { !logged.contains($0) }.map {
-                LogLine(.info, "disk_resumed", "the disk of \($0.rawValue) responds again")
+                LogLine(.info, "disk_resumed", "\($0.subject) responds again")
             }
     }
 
     package var problems: [Problem] {
-        hung.map { Problem($0.purpose == .data ? .diskHung : .fileHung, $0.cause, next: Self.advice) }
+        hung.map { Problem($0.purpose == .data ? .diskHung : .fileHung, $0.cause, next: $0.purpose.advice) }
     }
 
     private var hung: [Operation] {

@@ -33,15 +33,22 @@ struct DirectoryWatch: Sendable {
     }
 
     /// Saves the hints if they have changed, and looks at the directory. Blocks.
-    func checked(saving hints: [AddressHint]) -> DirectoryWatch {
+    /// - Parameter probing: Saves and syncs them in any case. Caches answer reads even while a disk hangs.
+    func checked(saving hints: [AddressHint], probing: Bool) -> DirectoryWatch {
         var (next, disk) = (self, DataDirectory(path))
-        if hints != savedHints {
-            let text = hints.map { "\($0.name) \($0.address)\n" }.joined()
-            try? FileSystem.writeAll(Array(text.utf8), to: "\(path)/addresses")
-        }
+        if probing || hints != savedHints { try? save(hints, syncing: probing) }
         next.savedHints = hints
         next.isRestorePending = (try? DirectoryReplacement.isPending(on: &disk)) == true
         next.freeBytes = try? FileSystem.freeBytes(at: path)
         return next
+    }
+
+    private func save(_ hints: [AddressHint], syncing: Bool) throws(SystemError) {
+        let bytes = Array((hints.map { "\($0.name) \($0.address)" }.joined(separator: "\n") + "\n").utf8)
+        // Truncating first would lose the hints on a full disk, or in a crash.
+        let file = try File("\(path)/addresses", .openOrCreate)
+        try file.write(unsafe bytes.span.bytes, at: 0)
+        try file.truncate(to: bytes.count)
+        if syncing { try file.synchronizeData() }
     }
 }

@@ -13,6 +13,7 @@ struct WatchedFiles {
     /// Set by SIGHUP. A check that is in progress may have missed the change.
     var needsCertificateCheck = false
     var directory: DirectoryWatch
+    var hasLoggedShortage = false
     var list = NodeListWatch()
     var nextCheck = MonotonicTime.zero
 
@@ -37,22 +38,22 @@ extension Server {
         guard now.monotonic >= files.nextCheck else { return }
         files.nextCheck = now.monotonic + .seconds(1)
         reportProblems(now)
-        startDirectoryCheck()
+        let isProbeDue = disk.syncs.takeProbe(now: now.monotonic)
+        startDirectoryCheck(probing: isProbeDue)
         if let reader = files.listReader { reader.worker.startIfIdle(reader.read) }
     }
 
-    private func startDirectoryCheck() {
+    private func startDirectoryCheck(probing: Bool = false) {
         let (directory, hints) = (files.directory, replica.addressHints)
-        files.directoryWorker.startIfIdle { directory.checked(saving: hints) }
+        files.directoryWorker.startIfIdle { directory.checked(saving: hints, probing: probing) }
     }
 
     mutating func handleFileResults(_ now: TimeReading) {
         files.wakeUp.clear()
         if let directory = files.directoryWorker.takeOutput() {
-            let old = exchange(&files.directory, with: directory)
-            if let cause = directory.shortage(for: replica.configuration),
-                old.shortage(for: replica.configuration) == nil
-            {
+            files.directory = directory
+            let cause = directory.shortage(for: replica.configuration)
+            if !exchange(&files.hasLoggedShortage, with: cause != nil), let cause {
                 log.write(LogLine(.warning, "disk_low", "\(cause); free some space"))
             }
         }

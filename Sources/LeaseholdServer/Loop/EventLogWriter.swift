@@ -18,10 +18,9 @@ package struct EventLogWriter: Sendable {
 
     package init() {}
 
-    /// Writes a line such as `2026-11-21T06:50:00.123Z info leader leading term 4`. If the reader of standard error
-    /// does not keep up, the line is dropped, because a terminal must not block a node.
+    /// Writes a line such as `2026-11-21T06:50:00.123Z info leader leading term 4`.
     ///
-    /// A write to a file always blocks, so servers leave it to a thread. The caller waits briefly unless that is behind:
+    /// A file, pipe or terminal can block, so servers leave it to a thread. The caller waits briefly unless that is behind:
     /// the last lines before a crash matter most.
     package func write(_ line: LogLine) {
         let text = Self.text(of: line)
@@ -41,7 +40,7 @@ package struct EventLogWriter: Sendable {
         _ = try SystemThread(name: "lease-log") {
             while true {
                 let next = backlog.wait { $0.lines.first }
-                FileWatchdog.watch(.log, at: nil) { StandardStream.error.writeNonblocking(next) }
+                FileWatchdog.watch(.log, at: nil) { _ = StandardStream.error.write(next) }
                 backlog.withLockAndNotify {
                     $0.lines.removeFirst()
                     guard $0.droppedCount > 0 else { return }

@@ -38,7 +38,8 @@ def test_init_needs_all_nodes_and_equal_lists(declared):
     first.await_log("run leasehold init once")
     assert declared.init()["founded"]
     assert ids(declared.settle()) == [1, 2, 3]
-    assert "3 nodes declared, 3 voters; tolerates 1 failure\nautomation idle" in declared.line.table("status")
+    summary = "3 nodes declared, 3 voters; tolerates 1 failure\nautomation idle"
+    wait_for(lambda: summary in declared.line.table("status"), 30, "the summary in the status")
 
 
 @pytest.mark.nightly

@@ -2,6 +2,8 @@
 
 import contextlib
 import os
+import pathlib
+import shutil
 import signal
 
 import pytest
@@ -37,13 +39,15 @@ def test_node_serves_and_reports_while_certificates_configuration_and_audit_log_
 
 
 @pytest.mark.nightly
-def test_hung_data_disk_lowers_the_tolerance(stage, cluster, line):
+@pytest.mark.parametrize("is_idle", [False, True])
+def test_hung_data_disk_lowers_the_tolerance(stage, cluster, line, is_idle):
     node, disks = cluster.nodes[3], SlowDisks(stage.directory)
     node.kill()
     node.start(before=disks.prefix(3))
     await_health(cluster)
     with disks.delayed([3], 3600):
-        line.value(None, "acquire", "written")
+        if not is_idle:
+            line.value(None, "acquire", "written")
         assert await_problem(node, "disk_hung", node.data, alone=True)["failures_tolerated"] == 0
         node.await_log(" disk_hung ")
         await_metric(node, "disk_hung")
@@ -88,25 +92,87 @@ def test_gateway_serves_while_its_certificates_hang(stage, capfd):
         assert reachable(address, tls=cluster.identity)
 
 
+def test_client_reconnects_while_its_certificate_hangs(stage):
+    cluster = SecureCluster(stage, nodes=1)
+    node, folder = cluster.start(), shutil.copytree(cluster.identity, f"{stage.directory}/copy")
+    started = pathlib.Path(stage.directory, "started")
+    script = f": >{started}; while [ -e {started} ]; do sleep .1; done"
+    command = [stage.binary, "run", "job", "--ttl", "10m", "--", "sh", "-c", script]
+    runner = processes.start(command, env=cluster.line(folder).environment)
+    wait_for(started.exists, 30, "the command")
+    with hanging_file(f"{folder}/tls.crt") as await_reader:
+        node.kill()
+        await_reader()
+        node.start()
+        cluster.ready()
+        started.unlink()
+        assert runner.wait(30) == 0
+    assert cluster.admin.value(None, "get", "job")["holders"] == []
+
+
 @pytest.mark.nightly
-def test_node_serves_and_keeps_its_lines_while_standard_error_hangs(stage):
-    image, volume = f"{stage.directory}/image", f"{stage.directory}/volume"
-    os.mkdir(volume)
-    configure("mkfs.ext4", "-q", image, "8m")
-    if processes.run(["mount", "-o", "loop", image, volume], 20)[0] != 0:
-        pytest.skip("needs the right to mount a loop device")
-    with contextlib.ExitStack() as cleanup:
-        cleanup.callback(configure, "umount", "--lazy", volume)
-        cluster = Cluster(stage, "logging", nodes=1)
-        cluster.nodes[1].log = f"{volume}/log"
+def test_node_reports_a_reader_of_its_log_that_hangs_and_counts_the_lost_lines(stage):
+    path, received = f"{stage.directory}/pipe", bytearray()
+    os.mkfifo(path)
+    with open(path, "r+b", buffering=0) as pipe:
+        os.set_blocking(pipe.fileno(), False)
+        cluster = Cluster(stage, "piped", nodes=1)
         node = cluster.start()
-        configure("fsfreeze", "--freeze", volume)
-        try:
+        node.kill()
+        node.start(before=["sh", "-c", f'exec "$@" 2>{path}', "sh"])
+        cluster.ready()
+        while pipe.write(b"\n"):
+            pass
+        state = pathlib.Path(f"/proc/{node.pid}/status")
+        for _ in range(1_100):
             node.process.send_signal(signal.SIGUSR1)
-            await_problem(node, "file_hung", "standard error")
-            cluster.client().acquire("meanwhile", 60)
-        finally:
-            configure("fsfreeze", "--unfreeze", volume)
-        node.await_log(" disk_resumed ")
-        assert node.said().index(" signal_ignored ") < node.said().index(" disk_hung ")
-        cluster.stop()
+            wait_for(lambda: "ShdPnd:\t" + "0" * 16 in state.read_text(), 20, "the delivery of a signal", interval=0.001)
+        await_problem(node, "file_hung", "reader of standard error")
+        wait_for(lambda: received.extend(pipe.read(1 << 16) or b"") or b" log_dropped " in received, 30, "log_dropped")
+        assert received.count(b" signal_ignored ") <= 1_024
+
+
+@pytest.fixture
+def volume(stage):
+    image, path = f"{stage.directory}/image", f"{stage.directory}/volume"
+    os.mkdir(path)
+    configure("mkfs.ext4", "-q", image, "8m")
+    if processes.run(["mount", "-o", "loop", image, path], 20)[0] != 0:
+        pytest.skip("needs the right to mount a loop device")
+    yield path
+    configure("umount", "--lazy", path)
+
+
+@contextlib.contextmanager
+def frozen(volume):
+    configure("fsfreeze", "--freeze", volume)
+    try:
+        yield
+    finally:
+        configure("fsfreeze", "--unfreeze", volume)
+
+
+@pytest.mark.nightly
+def test_node_serves_and_keeps_its_lines_while_standard_error_hangs(stage, volume):
+    cluster = Cluster(stage, "logging", nodes=1)
+    cluster.nodes[1].log = f"{volume}/log"
+    node = cluster.start()
+    with frozen(volume):
+        node.process.send_signal(signal.SIGUSR1)
+        await_problem(node, "file_hung", "standard error")
+        cluster.client().acquire("meanwhile", 60)
+    node.await_log(" disk_resumed ")
+    assert node.said().index(" signal_ignored ") < node.said().index(" disk_hung ")
+    cluster.stop()
+
+
+@pytest.mark.nightly
+def test_run_continues_after_a_warning_while_standard_error_hangs(stage, line, volume):
+    starts = pathlib.Path(stage.directory, "starts")
+    starts.touch()
+    with open(f"{volume}/log", "wb") as log, frozen(volume):
+        command = [stage.binary, "run", "group", "--partitions", "1", "--", "sh", "-c", f"echo >>{starts}; exit 1"]
+        runner = processes.start(command, env=line.environment, stderr=log)
+        wait_for(lambda: len(starts.read_text()) >= 2, 30, "a second start of the command")
+    runner.terminate()
+    runner.wait(30)

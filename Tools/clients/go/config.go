@@ -67,6 +67,8 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	switch {
 	case len(c.Endpoints) > maxEndpoints:
 		return c, newError(ErrUsage, "there are %d endpoints; give at most %d", len(c.Endpoints), maxEndpoints)
+	case secretPattern.MatchString(c.BearerTokenFile):
+		return c, newError(ErrUsage, "a bearer token was given as a path; save it in a file, and name that file")
 	case c.RequestTimeout < 0:
 		return c, newError(ErrUsage, "the request timeout must not be negative")
 	case !utf8.ValidString(c.Holder):

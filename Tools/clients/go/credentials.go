@@ -8,11 +8,15 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 )
 
 const maxBearerTokenBytes = 4096
+
+// secretPattern recognizes a bearer token that is given as a path. An error about that file would reveal it in logs.
+var secretPattern = regexp.MustCompile(`^\s*leasehold_[\w-]{43}\s*$`)
 
 func readBearerToken(path string) (string, *Error) {
 	file, err := os.Open(path)

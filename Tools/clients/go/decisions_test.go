@@ -156,3 +156,11 @@ func TestEventReaderDeliversOnlyCompleteEvents(t *testing.T) {
 		t.Errorf("got the incomplete event %v", got)
 	}
 }
+
+func TestSecretGivenAsPathIsNotRepeated(t *testing.T) {
+	secret := "leasehold_" + strings.Repeat("x", 43)
+	_, err := Config{BearerTokenFile: secret + "\n"}.withDefaults(func(string) string { return "" })
+	if err == nil || strings.Contains(err.Error(), secret) {
+		t.Errorf("the error is %v", err)
+	}
+}

@@ -22,6 +22,9 @@ def find_credentials(
 ) -> Credentials:
     """Returns absolute paths: the files are read later, possibly after a change of the working directory."""
     paths = tls or variables.get("LEASE_TLS"), bearer_token_file or variables.get("LEASE_BEARER_TOKEN_FILE")
+    # An error about that file would reveal the secret in logs.
+    if re.fullmatch(r"leasehold_[\w-]{43}", str(paths[1]).strip()):
+        raise ValueError("a bearer token was given as a path; save it in a file, and name that file")
     return Credentials(*(str(pathlib.Path(path).absolute()) if path else None for path in paths))
 
 

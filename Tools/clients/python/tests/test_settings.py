@@ -37,3 +37,10 @@ def test_wrong_addresses_are_refused(addresses):
 
 def test_argument_takes_precedence_and_an_empty_variable_is_missing():
     assert find_credentials("/a", None, {"LEASE_TLS": "/b", "LEASE_BEARER_TOKEN_FILE": ""}) == ("/a", None)
+
+
+def test_secret_given_as_a_path_is_not_repeated():
+    secret = "leasehold_" + "x" * 43
+    with pytest.raises(ValueError, match="save it in a file") as failure:
+        find_credentials(None, None, {"LEASE_BEARER_TOKEN_FILE": secret + "\n"})
+    assert secret not in str(failure.value)

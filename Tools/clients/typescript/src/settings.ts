@@ -17,6 +17,10 @@ export interface Settings {
 export function resolveSettings(options: ClientOptions, environment: Record<string, string | undefined>): Settings {
   const tls = options.tls || environment.LEASE_TLS || undefined;
   const bearerTokenFile = options.bearerTokenFile || environment.LEASE_BEARER_TOKEN_FILE || undefined;
+  // An error about that file would reveal the secret in logs.
+  if (/^\s*leasehold_[\w-]{43}\s*$/.test(bearerTokenFile ?? "")) {
+    throw new TypeError("a bearer token was given as a path; save it in a file, and name that file");
+  }
   const given = options.endpoints ?? (environment.LEASE_HTTP_ENDPOINTS || undefined);
   const addresses =
     given === undefined ? httpAddresses(environment.LEASE_ENDPOINTS || "127.0.0.1:7401,7402,7403") : split(given);

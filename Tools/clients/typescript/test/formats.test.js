@@ -41,3 +41,11 @@ test("a bearer token never travels unencrypted", () => {
   assert.throws(() => resolve("127.0.0.1.example.com:7601"), { code: "tls_required" });
   resolve("127.0.0.1:7601,https://example.com");
 });
+
+test("a secret that is given as a path is not repeated", () => {
+  const secret = `leasehold_${"x".repeat(43)}`;
+  assert.throws(
+    () => resolveSettings({}, { LEASE_BEARER_TOKEN_FILE: `${secret}\n` }),
+    (error) => error.message.includes("save it in a file") && !error.stack.includes(secret),
+  );
+});

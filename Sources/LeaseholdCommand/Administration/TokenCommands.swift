@@ -26,7 +26,8 @@ extension Subcommand {
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let (principal, note) = (arguments.positionals[0], arguments.text("note") ?? "")
-        guard Principal(principal)?.kind == .client, !principal.utf8.contains(UInt8(ascii: "*")) else {
+        // In a file of rules, these characters would give the name another meaning.
+        guard Principal(principal)?.kind == .client, !principal.utf8.contains(where: "* ".utf8.contains) else {
             throw CommandError(
                 .usage,
                 "a bearer token identifies a client such as client/worker, not '\(principal)'; administrators need a "

@@ -61,6 +61,9 @@ extension Subcommand {
 }
 
 extension ClientSession {
+    /// How long a watch that was served outlasts refusals. Its next connection may use a new bearer token.
+    private static var credentialReplacementTime: Nanoseconds { .seconds(2) }
+
     /// Watches leases until the body returns false. Throws if no node serves the watch within the command's timeout.
     mutating func watch(
         _ scope: WatchScope, after position: EventPosition?,
@@ -72,6 +75,7 @@ extension ClientSession {
         } catch { throw CommandError(error) }
         loop.scheduleTurn(of: coreIndex)
         var isServed = false
+        var failsAt = MonotonicTime.never
         while true {
             do throws(SystemError) {
                 try loop.runTurn(until: isServed ? .never : SystemClocks.monotonic + max(remaining, .milliseconds(1)))
@@ -80,13 +84,15 @@ extension ClientSession {
                 guard case .watchUpdated(watch, let update) = coreEvent.effect else { continue }
                 guard try body(update, loop.cores[coreIndex].watchedEvents) else { return }
             }
-            // The bearer token was revoked, or the principal blocked. No other node would serve the watch.
-            if loop.cores[coreIndex].watchServer == nil, let error = loop.cores[coreIndex].connectionError,
+            if loop.cores[coreIndex].watchServer != nil {
+                (isServed, failsAt) = (true, .never)
+            } else if let error = loop.cores[coreIndex].connectionError,
                 error.code == .authentication, let refusal = CommandError(identityRefusal: error, at: endpoints)
             {
-                throw refusal
+                let now = SystemClocks.monotonic
+                guard isServed, now < failsAt else { throw refusal }
+                failsAt = min(failsAt, now + Self.credentialReplacementTime)
             }
-            isServed = isServed || loop.cores[coreIndex].watchServer != nil
             if !isServed, remaining == .zero { throw unservedWatchError }
         }
     }

@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from harness import network, wire
+from harness import network, processes, wire
 from harness.access import WRONG, new_token, refusal, watch
 from harness.client import Closed, Connection
 from harness.cluster import Cluster
@@ -99,7 +99,7 @@ def test_client_cannot_manage_tokens(cluster):
         client(cluster, secret).failure(77, "denied", "token", *words)
 
 
-@pytest.mark.parametrize("principal", ["admin/ana", "node/127.0.0.1", "worker", "cn/a"])
+@pytest.mark.parametrize("principal", ["admin/ana", "node/127.0.0.1", "worker", "cn/a", "client/*", "client/a manage"])
 def test_only_clients_get_tokens(cluster, principal):
     cluster.admin.failure(64, "usage", "token", "create", principal)
 
@@ -119,6 +119,16 @@ def test_token_expires_on_open_connections_and_for_new_ones(cluster):
     assert "has expired" in client(cluster, secret, node.client_address).failure(77, "unauthenticated", "list")["message"]
     caller.get("/metrics", 401)
     wait_for(lambda: caller.ask("GET", f"{API}leases/a")[0] == 401, 10, "the refusal of a read")
+
+
+@pytest.mark.nightly
+def test_holder_and_watch_continue_with_a_replaced_token_when_the_old_one_expires(cluster, secret):
+    worker = client(cluster, cluster.admin.value(None, "token", "create", "client/worker", "--ttl", "8s")["secret"])
+    holder = processes.start([worker.binary, "run", "jobs/rotated", "--ttl", "5s", "--", "sleep", "16"], env=worker.environment)
+    watching = watch(worker, "jobs/rotated")
+    os.replace(token_file(cluster.stage, secret), worker.environment["LEASE_BEARER_TOKEN_FILE"])
+    assert holder.wait(40) == 0, "exit status of the holder"
+    assert '"released"' in watching.stdout.readline(), "next event of the watch"
 
 
 # Wrong tokens

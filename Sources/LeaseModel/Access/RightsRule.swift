@@ -35,6 +35,11 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable {
     /// The end of a denial: the command that gives this right.
     /// - Parameter prefix: Empty for all leases. Nil if the leases are not known.
     package func advice(for principal: String, prefix: String?) -> String {
+        if Principal(principal)?.kind.isNode == true {
+            return "rules do not apply to nodes, so use the certificate of a client or an administrator"
+        }
+        // The command would take such a name for a flag, and give the right to all leases.
+        let prefix = prefix?.utf8.first == UInt8(ascii: "-") ? nil : prefix
         let words = [principal.isEmpty ? "*" : principal, name, prefix ?? "PREFIX"].filter { !$0.isEmpty }
         return "an administrator can allow it with: leasehold rights grant "
             + words.map(shellQuoted).joined(separator: " ")

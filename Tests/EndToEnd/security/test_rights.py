@@ -88,6 +88,13 @@ def test_without_rules_clients_cannot_use_leases(without_rules, command):
     line_of(without_rules, "worker").failure(77, "denied", *command.split())
 
 
+def test_denial_advises_no_rule_that_is_useless_or_too_wide(without_rules):
+    node = without_rules.line(f"{without_rules.certs}/node-127.0.0.1")
+    assert "rules do not apply to nodes" in node.failure(77, "denied", "acquire", "a")["message"]
+    _, _, error = line_of(without_rules, "worker").run("get", "--", "--timeout=5s")
+    assert "rights grant client/worker read PREFIX" in error
+
+
 def test_http_denial_names_the_principal_of_a_bearer_token(without_rules):
     _, secret = new_token(without_rules.admin, "client/prometheus")
     caller = Caller(without_rules.nodes[1].http_address, tls=without_rules.identity, token=secret)

@@ -52,8 +52,6 @@ class Target(NamedTuple):
     claims: list
     #: The result of `all_routes`.
     routes: list
-    #: The `paths` of the OpenAPI description, each with its methods.
-    routes: dict
 
 
 class Session:

@@ -6,6 +6,7 @@ from harness import history
 from harness.access import set_rules, write_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.gateway import Caller, start_gateway
 from harness.timing import wait_for
 from harness.tls import add, create
 from harness.workload import verify
@@ -48,6 +49,8 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
         return [node[key] for node in command_line.value(None, "status")["nodes"]]
 
     claim = plain.value(None, "acquire", "old", "--ttl", "1h")["claim"]
+    gateway, gateway_process = start_gateway(stage, cluster)
+    http_claim = Caller(gateway).post("acquire", name="http", ttl="1h")["claim"]
     old = start_writers("plain")
     restart(old, insecure=True)
     assert column(plain, "protection") == ["unprotected"] * 3, "protection after step 1"
@@ -65,6 +68,8 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
     line.value(None, "rights", "grant", "*", "manage")
     line.value(None, "rights", "grant", "client/worker", "hold", "jobs/")
     plain.value(None, "renew", "old", "--claim", claim)
+    Caller(gateway).post("renew", name="http", claim=http_claim)
+    gateway_process.terminate()
     worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=add(stage, folder, "client", "worker"))
     claim = worker.value(None, "acquire", "jobs/new", "--ttl", "1h")["claim"]
 

@@ -78,7 +78,7 @@ networkPolicy:
   # Only nodes may connect to the peer port.
   enabled: true
   # Who may connect to the other ports, as the `from` of a NetworkPolicy. Include Prometheus.
-  # The default admits this namespace, and those with the label. For everyone, use [{namespaceSelector: {}}].
+  # The default admits this namespace, and those with the label. For all pods, use [{namespaceSelector: {}}].
   clients:
     - podSelector: {}
     - namespaceSelector: {matchLabels: {leasehold-client: "true"}}

@@ -1,6 +1,7 @@
 import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
+import LeaseholdWire
 import Testing
 
 @testable import Leasehold
@@ -22,6 +23,15 @@ struct UnexpectedAnswerTests {
         #expect(error?.code == "internal" && error?.isTransient == false)
         #expect(try await client.get(lease.name).isHeld == false)
         await client.stop()
+    }
+
+    @Test func onlyALimitIsReportedAsOverload() {
+        for code in RefusalCode.allCases {
+            let error = LeaseholdError(NotDone.refused(Refusal(code)))
+            #expect((error.code == "overloaded") == (code == .overloaded || code == .tooManyWatches))
+        }
+        let error = LeaseholdError(NotDone.refused(Refusal(.notReady, retryAfter: .seconds(1))))
+        #expect(error.code == "not_ready" && error.isTransient && error.retryAfter == .seconds(1))
     }
 
     @Test func onlyARefusalPromisesThatNothingWasChanged() {

@@ -106,7 +106,8 @@ extension LeaseholdError {
             .levelUnsupported, .tooManyWatches:
             let delay = refusal.retryAfter > .zero ? Duration(refusal.retryAfter) : nil
             let message = refusal.message.isEmpty ? refusal.code.name : refusal.message
-            self = .notDone(.unavailable(message, retryAfter: delay))
+            let isLimit = refusal.code == .overloaded || refusal.code == .tooManyWatches
+            self = .notDone(isLimit ? .unavailable(message, retryAfter: delay) : .notReady(message, retryAfter: delay))
         }
     }
 }

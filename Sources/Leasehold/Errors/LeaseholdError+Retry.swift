@@ -29,7 +29,7 @@ extension LeaseholdError {
     /// The delay before the next call that the cluster asked for, if it did.
     public var retryAfter: Duration? {
         switch self {
-        case .notDone(.unavailable(_, let delay)): delay
+        case .notDone(.unavailable(_, let delay)), .notDone(.notReady(_, let delay)): delay
         case .notDone(.quarantined(let remaining)): remaining
         default: nil
         }

@@ -117,6 +117,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         switch self {
         case .unreachable: "unreachable"
         case .unavailable: "overloaded"
+        case .notReady: "not_ready"
         case .quarantined: "quarantined"
         case .clusterRolledBack: "cluster_rolled_back"
         case .diskLow: "disk_low"
@@ -140,7 +141,8 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
     public var description: String {
         switch self {
         case .unreachable(let error): error.map { "no node could be reached (\($0))" } ?? "no leader could be reached"
-        case .unavailable(let reason, let delay): delay.map { "\(reason), retry after \($0)" } ?? reason
+        case .unavailable(let reason, let delay), .notReady(let reason, let delay):
+            delay.map { "\(reason), retry after \($0)" } ?? reason
         case .quarantined(let remaining):
             "the cluster was restored from a backup and grants no leases for another "
                 + "\(formatRemaining(Nanoseconds(remaining))), because clients of the old cluster may still hold some"

@@ -86,8 +86,11 @@ public enum LeaseholdError: Error, Hashable, Sendable {
     public enum NotDoneReason: Hashable, Sendable {
         /// No suitable node was reached in time. The text is the last error of a node, of TLS or of a name lookup.
         case unreachable(String?)
-        /// The cluster, or its leader, is overloaded or not ready. The delay is the one that it asked for, if it did.
+        /// A node is overloaded, or a limit is reached. The delay is the one that the node asked for, if it did.
         case unavailable(String, retryAfter: Duration?)
+        /// A node answered, but could not serve the call, for example because it is behind or stopping. Contains its
+        /// reason, and the delay that it asked for.
+        case notReady(String, retryAfter: Duration?)
         /// The cluster was restored from a backup, and grants no lease for this time: clients of the old cluster may
         /// still hold theirs. An operator can end the quarantine.
         case quarantined(remaining: Duration)

@@ -73,7 +73,9 @@ struct HolderReader {
                 case .notDone(.stopped), .notDone(.cancelled): return nil
                 case .unknown(.unexpectedAnswer): throw error
                 // These errors arrive after the timeout, so that no delay is needed.
-                case .notDone(.unreachable), .notDone(.unavailable), .notDone(.clientLimitReached), .unknown: continue
+                case .notDone(.unreachable), .notDone(.unavailable), .notDone(.notReady), .notDone(.clientLimitReached),
+                    .unknown:
+                    continue
                 // The client's dials delay these errors.
                 case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode),
                     .notDone(.unauthenticated):

@@ -121,7 +121,9 @@ extension CommandError {
     /// Whether the load continues after this error.
     fileprivate var isToleratedUnderLoad: Bool {
         switch code {
-        case .held, .unreachable, .overloaded, .diskLow, .ended, .claimUnknown, .requestExpired, .outcomeUnknown: true
+        case .held, .unreachable, .notReady, .overloaded, .diskLow, .ended, .claimUnknown, .requestExpired,
+            .outcomeUnknown:
+            true
         default: false
         }
     }

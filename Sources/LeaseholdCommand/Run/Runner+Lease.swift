@@ -116,7 +116,7 @@ extension CommandErrorCode {
     var isTransient: Bool {
         switch self {
         case .held, .budgetExceeded, .quarantined, .unreachable, .overloaded, .diskLow, .outcomeUnknown, .ended,
-            .clusterRolledBack, .stateFull:
+            .clusterRolledBack, .stateFull, .notReady:
             true
         default: false
         }

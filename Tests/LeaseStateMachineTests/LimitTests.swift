@@ -16,10 +16,12 @@ struct LimitTests {
         var log = TestLog()
         log.acquire("a", 1, value: Array(repeating: 1, count: 4_000))
         log.acquire("b", 2)
-        log.apply(Command(log.header(9), .settings([SettingChange(.stateBytes, 1_024)])))
+        let limit = UInt64(log.machine.stateBytes + StateWeight.instance)
+        log.apply(Command(log.header(9), .settings([SettingChange(.stateBytes, limit)])))
         let undone = Command(log.header(4), .cancel(Cancel(target: .of(2, 1), name: "b")))
-        for _ in 0..<2 { #expect(log.apply(undone) == .cancelled(.ended(claim: ClaimID(2)))) }
-        #expect(log.machine.claimCount == 1 && log.machine.requestCount == 3 && log.violations == [])
+        #expect(log.apply(undone) == .cancelled(.ended(claim: ClaimID(2))) && log.machine.requestCount == 3)
+        #expect(log.apply(undone) == .cancelled(.ended(claim: ClaimID(2))))
+        #expect(log.machine.claimCount == 1 && log.violations == [])
     }
 
     @Test func longOutcomeSurvivesTheRemovalOfAnother() {

@@ -98,6 +98,8 @@ struct StateLimitTests {
         #expect(succeeds(Self.write("kept", 11, .renew(ClaimID(1), ttl: .seconds(10)))) == true)
         #expect(succeeds(.complete(ClaimReference(id: ClaimID(2)))) == true && log.machine.hasJobs)
         #expect(send(.quota(Quota(prefix: "service", maxClaims: 0))) == .quotaChanged)
+        // A cancel that arrives before its acquire has no effect unless it is stored.
+        #expect(send(.cancel(Cancel(target: .of(2, 9), name: "c"))) == .refused(.overloaded))
         let note = EndNote(by: "ops", note: "why")
         let ending = ClaimStatus.ending(.revoked, validFor: .seconds(10), note: note)
         #expect(log.forceEnd(3, .revoked) == .endForced(claim: ClaimID(3), ending))
@@ -110,12 +112,27 @@ struct StateLimitTests {
         #expect(send(Self.acquire("new")) == granted(log.index) && log.machine.violations() == [])
     }
 
-    @Test mutating func recordsAreRenewedUnderALoweredLimit() {
-        for name in ["a", "b"] { send(Self.write(name, 14_000, .acquire(holder: "h", ttl: .seconds(10)))) }
-        send(.settings([SettingChange(.stateBytes, 20_000)]))
-        #expect(succeeds(Self.write("a", 14_000, .renew(ClaimID(1), ttl: .seconds(10)))) == true)
-        // A cancel that arrives before its acquire has no effect unless it is stored.
-        #expect(send(.cancel(Cancel(target: .of(2, 9), name: "c"))) == .refused(.overloaded))
+    @Test(arguments: [("", 15_000), ("admin/a", 30_000)])
+    mutating func limitCannotBeLoweredBelowTheState(principal: String, tooLow: Int) {
+        send(Self.write("a", 14_000, .acquire(holder: "h", ttl: .seconds(10))), as: principal)
+        #expect(send(.settings([SettingChange(.stateBytes, UInt64(tooLow))])) == full)
+        #expect(send(.settings([SettingChange(.stateBytes, UInt64(tooLow + 2_000))])) == .settingsChanged)
+        #expect(succeeds(Self.write("a", 14_000, .renew(ClaimID(1), ttl: .seconds(10))), as: principal) == true)
+    }
+
+    @Test mutating func onePrincipalCannotUseUpTheReserves() {
+        send(.settings([SettingChange(.stateBytes, 64 << 10)]))
+        send(Self.write("kept", 14_000, .acquire(holder: "h", ttl: .seconds(10))), as: "admin/large")
+        log.acquire("lost", ttl: .seconds(1))
+        log.pulse(after: .seconds(1))
+        let member = Command.Operation.acquire(
+            Acquire(name: "service", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited))
+        send(member)
+        fill()
+        fill(as: "admin/hostile") { _ in member }
+        fill(as: "admin/hostile") { Self.write($0, 1, .renew(ClaimID(1), ttl: .seconds(10))) }
+        #expect(send(Self.acquire("lost"), as: "admin/small") == granted(log.index))
+        #expect(succeeds(Self.write("kept", 14_000, .renew(ClaimID(2), ttl: .seconds(10))), as: "admin/large") == true)
     }
 
     @Test mutating func historyForgetsItsOldestItems() {

@@ -48,14 +48,19 @@ struct SettingsWorkTests {
     }
 
     @Test func stateLimitIsReachedAndRestored() {
-        var plan = Plan(seed: 4)
-        plan.faultDuration = 6_000
-        plan.changes = [
-            SettingsChange(at: 500, client: 1, settings: [.init(key: SettingKey.stateBytes.rawValue, value: 1_024)])
-        ]
-        let report = Run(plan).run()
-        #expect(report.violations == [] && report.livenessFailures == [])
-        #expect(report.coverage.markNames.contains("machine.stateFull"))
+        // A limit below the present state is refused, so it falls in steps as far as the state allows.
+        let changes: [SettingsChange] = (0..<24).map { step in
+            let limit = SettingsChange.Setting(key: SettingKey.stateBytes.rawValue, value: UInt64(6_912 - 256 * step))
+            return SettingsChange(at: 1_000 + 200 * step, client: 1, settings: [limit])
+        }
+        for seed: UInt64 in 1...4 {
+            var plan = Plan(seed: seed)
+            (plan.faultDuration, plan.changes) = (8_000, changes)
+            let report = Run(plan).run()
+            #expect(report.violations == [] && report.livenessFailures == [])
+            if report.coverage.markNames.contains("machine.stateFull") { return }
+        }
+        Issue.record("no run has reached the limit")
     }
 
     /// Regression: all requests of ten seconds had forbidden TTLs, and the simulator reported a stalled cluster.

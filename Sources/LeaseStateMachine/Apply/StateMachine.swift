@@ -244,6 +244,7 @@ package struct StateMachine: Sendable {
         case .cancel(let request): return cancel(request, by: principal, into: &output)
         case .update(let request): return update(request, by: principal, into: &output)
         case .settings:
+            if let changed, !allowsStateLimit(Int(clamping: changed.stateBytes)) { return .refused(.stateFull) }
             settings = changed ?? settings
             return .settingsChanged
         case .forceEnd(let end): return forceEnd(end, by: principal, into: &output)

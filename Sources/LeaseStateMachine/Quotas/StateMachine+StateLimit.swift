@@ -44,15 +44,17 @@ extension StateMachine {
 
     /// The principal with the most state, if it has at least a quarter of the limit.
     /// - Complexity: O(principals).
-    package var largestPrincipal: (name: String, bytes: Int)? {
-        guard stateBytes >= stateLimit / 4 else { return nil }
+    package var largestPrincipal: (name: String, bytes: Int)? { findLargestPrincipal(withAtLeast: stateLimit / 4) }
+
+    private func findLargestPrincipal(withAtLeast minBytes: Int) -> (name: String, bytes: Int)? {
+        guard stateBytes >= minBytes else { return nil }
         let stores = [
             claimStore.principalUsage, requestStore.principalUsage, recordStore.principalUsage, jobStore.principalUsage,
         ]
         var largest: (name: String, bytes: Int)?
-        for name in stores.flatMap({ $0.principals(withAtLeast: stateLimit / 4 / stores.count) }) {
+        for name in stores.flatMap({ $0.principals(withAtLeast: minBytes / stores.count) }) {
             let bytes = unsafe stateBytes(of: name.span.bytes)
-            if bytes >= largest?.bytes ?? stateLimit / 4 { largest = (String(decoding: name, as: UTF8.self), bytes) }
+            if bytes >= largest?.bytes ?? minBytes { largest = (String(decoding: name, as: UTF8.self), bytes) }
         }
         return largest
     }
@@ -75,7 +77,11 @@ extension StateMachine {
     func hasRoom(for weight: Int, of principal: RawSpan, within allowance: StateAllowance) -> Bool {
         let (limit, total) = (allowance.bytes(under: stateLimit), stateBytes + weight)
         if weight <= 0 || total <= limit / 2 { return true }
-        return total <= limit && (principal.byteCount == 0 || stateBytes(of: principal) + weight <= limit / 2)
+        guard total <= limit, principal.byteCount > 0 else { return total <= limit }
+        // A principal below its half could take a whole reserve. So the second half of a reserve is only for principals
+        // that are too small to have taken the first.
+        let halfOfReserve = (limit - stateLimit) / 2
+        return stateBytes(of: principal) + weight <= (total <= stateLimit + halfOfReserve ? limit / 2 : halfOfReserve)
     }
 
     /// Whether the current command may add a weight.
@@ -90,8 +96,15 @@ extension StateMachine {
     func hasRoomToRemember(for principal: RawSpan, isNewInstance: Bool, within allowance: StateAllowance) -> Bool {
         let weight = StateWeight.request(answerBytes: 0) + (isNewInstance ? StateWeight.instance : 0)
         if hasRoom(for: weight, of: principal, within: allowance) { return true }
-        // An operator may have lowered the limit below the size of the state.
-        return allowance == .renewalReserve && requestStore.principalUsage.totalBytes + weight <= stateLimit / 16
+        // Large principals must be able to renew in the second half of the reserve too.
+        return allowance == .renewalReserve && stateBytes + weight <= allowance.bytes(under: stateLimit)
+            && requestStore.principalUsage.usage(of: principal).bytes + weight <= stateLimit / 64
+    }
+
+    /// Whether the limit may become a value. Below the present state, it would leave no reserve for renewals.
+    /// - Complexity: O(principals) for a lower limit.
+    func allowsStateLimit(_ limit: Int) -> Bool {
+        limit >= stateLimit || stateBytes <= limit && findLargestPrincipal(withAtLeast: limit / 2 + 1) == nil
     }
 
     mutating func refuseStateFull() -> Outcome {

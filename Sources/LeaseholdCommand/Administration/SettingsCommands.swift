@@ -38,8 +38,17 @@ extension Subcommand {
         let key = try SettingKey(named: words[0])
         let value = try key.parseValue(words[1])
         var session = try ClientSession(arguments)
-        let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.submit(.settings([SettingChange(key, value)]), now: now)
+        let answer: RequestAnswer
+        do throws(CommandError) {
+            answer = try session.perform { (core, now) throws(SubmissionError) in
+                try core.submit(.settings([SettingChange(key, value)]), now: now)
+            }
+        } catch {
+            guard error.code == .stateFull, key == .stateBytes else { throw error }
+            throw CommandError(
+                .stateFull,
+                "nothing was done: the state is above that limit, or one identity above half of it; release leases and "
+                    + "delete records first, or stop the growth with leasehold quota set")
         }
         guard case .outcome(.settingsChanged) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
         try arguments.output.write(

@@ -114,7 +114,20 @@ extension ReferenceModel {
         let others = claims.count + lockDelays.count + records.count + jobs.count + bearerTokens.count
         let count = instances.reduce(others) { $0 + 1 + $1.requests.count }
         if weight <= 0 || (count + 1) * 20_000 <= limit / 2 { return true }
-        return stateBytes() + weight <= limit && (principal.isEmpty || stateBytes(of: principal) + weight <= limit / 2)
+        let total = stateBytes() + weight
+        if principal.isEmpty { return total <= limit }
+        let own = stateBytes(of: principal) + weight
+        // The most that the principal can have taken of the reserve.
+        let taken = min(own, total - stateLimit)
+        return total <= limit && own <= limit / 2 && taken <= (limit - stateLimit) / 2
+    }
+
+    /// Whether the state is above a limit, or a principal above half of it.
+    func exceeds(_ limit: Int) -> Bool {
+        var owners: [String] = claims.map(\.principal) + lockDelays.map(\.principal)
+        owners += instances.map(\.principal)
+        owners += records.values.map(\.owner) + jobs.map(\.owner)
+        return stateBytes() > limit || owners.contains { !$0.isEmpty && stateBytes(of: $0) > limit / 2 }
     }
 
     /// Whether the current command may add a weight. More than 1 KiB of new content gets no reserve.
@@ -122,10 +135,11 @@ extension ReferenceModel {
         fits(weight, of: principal, under: newContent > 1_024 ? stateLimit : limitOfCommand)
     }
 
-    /// Whether a request can be remembered. Renewals have a sixteenth for requests, however large the state is.
+    /// Whether a request can be remembered. For renewals, each principal has a 64th for requests.
     func fitsRequest(_ request: RequestID, of principal: String, under limit: Int) -> Bool {
         let added = instance(request.instance, principal) == nil ? 128 + 96 : 96
-        return fits(added, of: principal, under: limit)
-            || limit == renewalLimit && instances.reduce(added) { $0 + weight(of: $1) } <= stateLimit / 16
+        if fits(added, of: principal, under: limit) { return true }
+        let own = instances.filter { $0.principal == principal }.reduce(added) { $0 + weight(of: $1) }
+        return limit == renewalLimit && stateBytes() + added <= limit && own <= stateLimit / 64
     }
 }

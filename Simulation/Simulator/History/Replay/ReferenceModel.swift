@@ -378,6 +378,7 @@ struct ReferenceModel {
             changed[key] = change.value
         }
         guard changed.ttlMinimum <= changed.ttlMaximum else { return .refused(.settingInvalid) }
+        if changed.stateBytes < settings.stateBytes, exceeds(Int(changed.stateBytes)) { return .refused(.stateFull) }
         settings = changed
         return .settingsChanged
     }

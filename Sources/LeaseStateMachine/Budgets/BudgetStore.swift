@@ -31,7 +31,7 @@ struct BudgetStore: Sendable {
     var services = Table<ServiceRow>()
     /// Services that have changed in this entry. At its end, the first waiters that depend on them are checked again.
     private(set) var changedServices: [ServiceSlot] = []
-    private var texts = ByteArena()
+    private var texts = TextArena()
     private var serviceByName = HashIndex<ServiceRow>(segmentBits: 4)
     private let hash: SeededHash
 

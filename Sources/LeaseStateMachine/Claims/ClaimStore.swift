@@ -11,7 +11,7 @@ struct ClaimStore: Sendable {
     var queues = Table<QueueRow>()
     var claims = Table<ClaimRow>()
     var details = Table<ClaimDetails>()
-    var texts = ByteArena()
+    var texts = TextArena()
     /// The values. Their owners are the slots of their claims.
     private(set) var values = CompactArena()
     var leaseByName = HashIndex<LeaseRow>()
@@ -285,7 +285,7 @@ struct ClaimStore: Sendable {
 
     /// A static function, because it reads one property of the store while it changes another.
     private static func remove(
-        _ slot: LeaseSlot, named nameSlot: UInt32, length: Int, in texts: borrowing ByteArena,
+        _ slot: LeaseSlot, named nameSlot: UInt32, length: Int, in texts: borrowing TextArena,
         from order: inout NameIndex<LeaseRow>
     ) {
         order.remove(slot, key: texts.bytes(nameSlot, length: length))

@@ -18,7 +18,7 @@ struct EndedClaimRow: BitwiseCopyable, Sendable {
 /// Recently ended claims with their reasons. The settings limit their number and age; the oldest are removed first.
 struct EndedClaimStore: Sendable {
     var endedClaims = Table<EndedClaimRow>()
-    var notes = ByteArena()
+    var notes = TextArena()
     var endedClaimByID = HashIndex<EndedClaimRow>(segmentBits: 10)
     var first = EndedClaimSlot.none
     var last = EndedClaimSlot.none

@@ -43,7 +43,7 @@ struct HistoryRow: BitwiseCopyable, Sendable {
 struct HistoryStore: Sendable {
     var tenures = Table<TenureRow>()
     var histories = Table<HistoryRow>()
-    var texts = ByteArena()
+    var texts = TextArena()
     var historyByName = HashIndex<HistoryRow>(segmentBits: 10)
     /// The first and last tenure in the order of recording, across all leases.
     var earliest = TenureSlot.none

@@ -62,7 +62,7 @@ struct PrincipalUsage: Sendable {
 
     /// Changes the usage of a principal whose name is the end of a stored text.
     mutating func add(
-        count: Int, bytes: Int, for name: Range<Int>, ofText slot: UInt32, in texts: borrowing ByteArena
+        count: Int, bytes: Int, for name: Range<Int>, ofText slot: UInt32, in texts: borrowing TextArena
     ) {
         add(count: count, bytes: bytes, for: texts.bytes(slot, length: name.upperBound).extracting(name))
     }

@@ -29,7 +29,7 @@ struct QuotaStore: Sendable {
     // MARK: Counting
 
     /// Counts a claim that was added to a lease or removed from it. A claim stays until its lock-delay has ended.
-    mutating func countClaim(onLease lease: LeaseRow, in texts: borrowing ByteArena, by change: Int) {
+    mutating func countClaim(onLease lease: LeaseRow, in texts: borrowing TextArena, by change: Int) {
         let name = texts.bytes(lease.nameSlot, length: Int(lease.nameLength))
         for index in quotas.indices where quotas[index].includesClaims(named: name) {
             quotas[index].count = UInt64(Int(quotas[index].count) + change)

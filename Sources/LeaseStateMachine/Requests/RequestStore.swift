@@ -61,10 +61,7 @@ struct RequestStore: Sendable {
     private let addressOnlyMarker: (any Sendable)? = nil
     var instances = Table<InstanceRow>()
     var requests = Table<RequestRow>()
-    var texts = ByteArena()
-    /// Outcomes with names or labels. Clients choose their sizes, and could fill each size class of ``texts`` in turn.
-    private var longAnswers = CompactArena()
-    private static var shortAnswerBytes: Int { 48 }
+    var texts = TextArena()
     /// The ``Work`` of removing requests in the current entry.
     var work = 0
     var instanceByNumber = HashIndex<InstanceRow>(segmentBits: 10)
@@ -136,9 +133,7 @@ struct RequestStore: Sendable {
     /// The encoded ``Outcome`` of a request.
     @_lifetime(borrow self)
     func answer(_ slot: RequestSlot) -> RawSpan {
-        let length = Int(requests[slot].textLength)
-        if length > Self.shortAnswerBytes { return longAnswers.bytes(requests[slot].textSlot, length: length) }
-        return texts.bytes(requests[slot].textSlot, length: length)
+        texts.bytes(requests[slot].textSlot, length: Int(requests[slot].textLength))
     }
 
     // MARK: Instances
@@ -291,14 +286,12 @@ struct RequestStore: Sendable {
     ) {
         if capture.isActive { saveInstanceForSnapshot(owner) }
         let first = instances[owner].firstRequest
-        let isLong = answer.byteCount > Self.shortAnswerBytes
-        let textSlot = isLong ? 0 : texts.insert(answer)
+        let textSlot = texts.insert(answer)
         let slot = requests.insert(
             RequestRow(
                 sequence: sequence, contentHash: contentHash, claimID: claimID, owner: owner, previous: .none,
                 next: first,
                 textSlot: textSlot, textLength: UInt16(truncatingIfNeeded: answer.byteCount), kind: kind))
-        if isLong { requests[slot].textSlot = longAnswers.insert(answer, owner: slot.rawValue) }
         if first != .none { requests[first].previous = slot }
         instances[owner].firstRequest = slot
         instances[owner].requestCount += 1
@@ -320,11 +313,7 @@ struct RequestStore: Sendable {
         recordUsage(of: request.owner, count: 0, bytes: -StateWeight.request(answerBytes: Int(request.textLength)))
         requestByID.remove(
             slot, hash: hash(instances[request.owner].instance.rawValue, request.sequence.rawValue))
-        if Int(request.textLength) <= Self.shortAnswerBytes {
-            texts.remove(request.textSlot, length: Int(request.textLength))
-        } else if let moved = longAnswers.remove(request.textSlot, length: Int(request.textLength)) {
-            requests[RequestSlot(moved)].textSlot = request.textSlot
-        }
+        texts.remove(request.textSlot, length: Int(request.textLength))
         requests.remove(slot)
     }
 

@@ -7,7 +7,9 @@ import threading
 import pytest
 
 from harness import processes
-from harness.command_line import BENCH
+from harness.cluster import Cluster
+from harness.command_line import BENCH, CommandLine
+from harness.gateway import API, Caller
 from harness.timing import boot_time, say, wait_for
 
 WATCHERS = 1000
@@ -154,3 +156,34 @@ def check_resumed_watcher(received, everything):
         f"wrong events after {resync_position}: {received[index + 1 :][:5]} …, expected {len(rest)}"
     )
     assert len(rest) < len(everything) - index, "no events were discarded, but resync_required was reported"
+
+
+@pytest.mark.nightly
+def test_watches_at_a_node_that_is_cut_off_end_or_move(stage, lan):
+    cluster = Cluster(stage, "cut", lan=lan, http=True, insecure=True)
+    cluster.start()
+    line = CommandLine(cluster.binary, cluster.endpoints)
+    node = cluster.leader()
+    watches = [Watch(cluster, "cut", 1, number) for number in range(3)]
+    line.value(None, "acquire", "cut", "--ttl", "1h", "--capacity", "2", "--value", "1.")
+    wait_for(lambda: all(watch.has_heard(1) for watch in watches), 20, "the first event")
+    version = Caller(node.http_address).get(f"{API}partitions/cut")["version"]
+    # The status of each response, and a part of its last line.
+    paths = {
+        f"{API}watch?name=cut": (200, b"not_ready"),
+        "/apis/coordination.k8s.io/v1/leases?watch=true": (200, b"ERROR"),
+        f"{API}partitions/cut?version={version}&wait=60s": (503, b"unreachable"),
+        "/v1/kv/cut?index=1&wait=10m": (500, b"leader"),
+    }
+    callers = {path: Caller(node.http_address) for path in paths}
+    for path, caller in callers.items():
+        caller.send("GET", path)
+    streams = {path: callers[path].connection.getresponse() for path in paths if "watch" in path}
+    lan.separate([node.machine], [other.machine for other in cluster.running])
+    began = boot_time()
+    line.value(None, "acquire", "cut", "--ttl", "1h", "--capacity", "2", "--value", "2.", "--timeout", "20s")
+    wait_for(lambda: all(watch.has_heard(2) for watch in watches), 30, "an event of the other nodes")
+    for path, (status, text) in paths.items():
+        response = streams.get(path) or callers[path].connection.getresponse()
+        assert response.status == status and text in response.read(), path
+    assert boot_time() - began < 40, "a read has waited until its own end"

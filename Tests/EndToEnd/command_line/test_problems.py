@@ -181,6 +181,7 @@ def test_one_forwarded_port_shows_health_and_followers_that_cannot_reach_each_ot
 @pytest.mark.alone
 def test_healthy_cluster_under_load_has_no_problem(cluster, line):
     await_health(cluster)
+    line.value(None, "settings", "set", "state-bytes", str(8 << 30))
     command = [cluster.binary, "bench", "--workload", "acquire", "--connections", "4", "--depth", "16", "--seconds", "15"]
     load = processes.start(command, env=line.environment, stdout=subprocess.DEVNULL)
     while load.poll() is None:

@@ -29,9 +29,9 @@ package enum ReplicaLimits {
 
     /// TLS handshakes of clients that may be in progress at the same time.
     package static let clientHandshakes = 1_024
-    /// How many client connections fit into half of this memory. The rest is for the log and the leases.
+    /// How many client connections fit into a quarter of this memory. The rest is for the log and the leases.
     package static func clientConnections(memoryBytes: Int) -> Int {
-        min(clientConnections, max(memoryBytes / 2 / connectionBytes, 64))
+        min(clientConnections, max(memoryBytes / 4 / connectionBytes, 64))
     }
 
     /// The longest average time between two notices or frames of events, however busy the node is.

@@ -160,7 +160,7 @@ struct CommandTests {
                     && clients + ReplicaLimits.refusedConnections + ReplicaLimits.peerConnections + 200 <= descriptors)
         }
         #expect(ReplicaLimits.clientConnections(descriptors: .max) == ReplicaLimits.clientConnections)
-        #expect(ReplicaLimits.clientConnections(memoryBytes: 1 << 30) == 10_922)
+        #expect(ReplicaLimits.clientConnections(memoryBytes: 2 << 30) == 10_922)
     }
 
     @Test func invalidFrameClosesTheConnection() throws {

@@ -20,8 +20,8 @@ package struct Settings: Hashable, Sendable {
     package var pulse: Nanoseconds
     /// The total ``StateWeight`` at which new state is refused (trap 51). Reserves and history add three eighths.
     ///
-    /// A node with 1 GiB has room for its connections and for three copies of the default: its own, a snapshot that it
-    /// receives, and that of a scheduled backup.
+    /// The default is for a node with 2 GiB. Each kind of state keeps the most memory that it has needed, and a
+    /// received snapshot and a scheduled backup are further copies. It cannot be lowered below the present state.
     package var stateBytes: UInt64
     /// The maximum number of stored requests with a key of their own (`RequestSequence.keyed`). No client acknowledges
     /// them, so a script that polls would otherwise fill the state.

@@ -46,7 +46,7 @@ audit:
 # of the setting state-bytes: raise it before that setting.
 resources:
   requests: {cpu: 250m, memory: 256Mi}
-  limits: {memory: 1Gi}
+  limits: {memory: 2Gi}
 
 # At SIGTERM, a node keeps serving for at most this long while its exit would end the majority. After a change of
 # `replicas`, Kubernetes needs up to 90 s to show the nodes the new list. Pods get 30 s more before they are killed.

@@ -65,10 +65,11 @@ extension StateMachine {
         // Rounded up, because refusals begin a few bytes below a limit.
         func percent(_ bytes: Int) -> Int { (100 * bytes + stateLimit - 1) / stateLimit }
         let total = percent(stateBytes)
-        if let largest = largestPrincipal, case let own = percent(2 * largest.bytes), own > max(80, total) {
-            return "\(largest.name) uses \(own) % of its half of the state, and gets no new leases at 100 %"
+        var warnings = total > 80 ? ["the state is \(total) % full"] : []
+        if let largest = largestPrincipal, case let own = percent(2 * largest.bytes), own > 80 {
+            warnings.append("\(largest.name) uses \(own) % of its half of the state")
         }
-        return total > 80 ? "the state is \(total) % full, and new leases are refused at 100 %" : nil
+        return warnings.isEmpty ? nil : warnings.joined(separator: ", ") + ", and new leases are refused at 100 %"
     }
 
     var stateLimit: Int { Int(clamping: settings.stateBytes) }

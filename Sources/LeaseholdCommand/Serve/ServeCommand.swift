@@ -91,7 +91,7 @@ extension Subcommand {
         try StartWait.awaitAddresses(
             of: [configuration.clientEndpoint, configuration.peerEndpoint, http?.endpoint], arguments)
         guard !arguments.has(Flag.check.name) else {
-            try checkAuditFile(of: configuration)
+            try checkPaths(of: configuration)
             return 0
         }
         if let reader = ConfigurationReader(arguments, declaration) {
@@ -107,8 +107,11 @@ extension Subcommand {
         return 0
     }
 
-    /// Finds a wrong path without creating the file. The start creates the data directory, but no other.
-    private static func checkAuditFile(of configuration: ServerConfiguration) throws(CommandError) {
+    /// Finds a wrong path without creating a file. The start creates the data directory, but no other.
+    private static func checkPaths(of configuration: ServerConfiguration) throws(CommandError) {
+        guard [.directory, .missing].contains(try BackupFile.kind(of: configuration.directory)) else {
+            throw CommandError(.ioError, "--data needs a directory, not \(configuration.directory)")
+        }
         guard let path = configuration.auditFile else { return }
         let (kind, parent) = (try BackupFile.kind(of: path), BackupFile.directory(of: path))
         let hasParent = try BackupFile.kind(of: parent) == .directory

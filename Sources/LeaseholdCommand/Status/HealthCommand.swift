@@ -89,7 +89,7 @@ package struct NodeHealth: Sendable {
         case .noRoundTrip:
             return status.leader.map { "it has completed no round trip with the leader, node \($0), within \(timeout)" }
                 ?? "it knows no leader"
-        case .catchingUp: return "it has not caught up with the leader"
+        case .catchingUp: return "its state or its disk is behind the leader; leasehold status says why"
         case .stopping: return "it is stopping"
         case nil: return "it does not report that it is ready; use the same version of leasehold as the node"
         }

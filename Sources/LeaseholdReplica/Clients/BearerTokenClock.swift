@@ -17,7 +17,7 @@ struct BearerTokenClock: Sendable {
             return nil
         }
         return "the bearer token has expired at \(calendarTime(token.expiresAt)) UTC; an administrator can replace it "
-            + "with: leasehold token create \(shellQuoted(token.principal))"
+            + "with: leasehold token create \(shellQuoted(token.principal)) --ttl TIME"
     }
 
     /// Returns whether the tokens of all connections have to be admitted again.

@@ -71,7 +71,7 @@ struct DirectoryEvidence: Sendable {
         return verdict
     }
 
-    /// Records the response to a request. If the current process outlives the start of a rival, that one has a copy.
+    /// Records the response to a request. If the current process outlives the start of a rival, the rival is a copy.
     /// - Returns: Whether two processes compete, and only a dial of the name can decide between them.
     mutating func recordResponse(_ progress: DirectoryProgress, requestedAt: MonotonicTime, isAtName: Bool) -> Bool {
         guard recordMessage(progress) else { return isAtName && !isConfirmed && verdict(on: progress) == .undecided }

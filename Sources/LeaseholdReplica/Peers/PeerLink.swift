@@ -67,7 +67,7 @@ struct PeerLink: Sendable {
 
     /// The connection in use.
     private(set) var state: State
-    /// A connection that may replace the one in use, because that one is slow to respond or retired.
+    /// A connection that may replace the one in use, which is slow to respond or retired.
     private(set) var replacement: State?
     /// Whether the connection in use needs a replacement even if it responds.
     private var isRetired = false

@@ -95,7 +95,10 @@ package struct Diagnosis: Sendable {
         let error = Self.mostSpecific(failing.compactMap { $0.link(to: member.node)?.error })
         let names = (failing.count == 1 ? "node " : "nodes ") + failing.map { "\($0.node)" }.joined(separator: ", ")
         let cause = "\(names) cannot reach \(member.peerAddress): \(error.text)"
-        guard isRunning else { return Problem(.nodeUnreachable, cause, next: error.nextStep) }
+        guard isRunning else {
+            let lost = "its data is no longer at \(member.peerAddress): \(error.text)"
+            return Problem(.nodeUnreachable, error.kind == .otherDirectory ? lost : cause, next: error.nextStep)
+        }
         let isBlocked = error.kind == .silent || error.kind == .notListening
         return Problem(.linkDown, cause, next: isBlocked ? "check firewalls and --listen-peer" : error.nextStep)
     }

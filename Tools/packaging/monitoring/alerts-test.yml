@@ -111,6 +111,14 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'leasehold_future_claims_total{job="leasehold"}', values: 1x90}
+    alert_rule_test: [{eval_time: 70m, alertname: LeaseholdClaimFromFuture, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdClaimFromFuture", alertstate="firing"})
+        eval_time: 5m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       # Node 2 is cut off, and has missed the last success.
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x19 2x20}
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="2"}', values: 1x40}

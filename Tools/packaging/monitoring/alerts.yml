@@ -111,6 +111,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory."
           description: "A snapshot or a backup may not fit. Raise the memory limit. If the state has shrunk, restart the node to free memory."
+      - alert: LeaseholdClaimFromFuture
+        expr: leasehold_future_claims_total > 0 unless leasehold_future_claims_total == leasehold_future_claims_total offset 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "A client of {{ $labels.instance }} renews a claim that the cluster has not granted yet."
+          description: "If volumes were restored from snapshots, run leasehold snapshot restore. Otherwise a client sends wrong IDs."
       - alert: LeaseholdJobsOverdue
         expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
         for: 5m

@@ -163,6 +163,6 @@ struct ClusterStatusTests {
         #expect(health(.notVoter, .learner).notReadyReason?.contains("not a voter") == true)
         #expect(health(.stopping).notReadyReason == "it is stopping")
         #expect(health(nil).notReadyReason != nil)
-        #expect(health(.catchingUp).json.text.hasPrefix(#"{"node": 1, "ready": false, "reason": "it has not caught"#))
+        #expect(health(.catchingUp).json.text.hasPrefix(#"{"node": 1, "ready": false, "reason": "its state or its"#))
     }
 }

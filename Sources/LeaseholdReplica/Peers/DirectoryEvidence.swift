@@ -25,7 +25,8 @@ struct DirectoryEvidence: Sendable {
     private static let maxRefused = 4
 
     let incarnation: Incarnation
-    private var process: Incarnation
+    /// The process that represents the directory.
+    private(set) var process: Incarnation
     /// Whether that process has answered at the name.
     private var isConfirmed = false
     /// The highest synced batch.

@@ -194,6 +194,14 @@ struct PeerLink: Sendable {
         }
     }
 
+    /// Whether the process on the open connection stays, although another one has answered the handshake.
+    ///
+    /// One lost packet starts a replacement, which may reach a clone at a learned address. So only an answer at the
+    /// member's name displaces a process that is still connected.
+    func keepsProcess(_ connected: Incarnation, against other: Incarnation) -> Bool {
+        other != connected && openConnection != nil && !addresses.isHandshakeAtPrimary
+    }
+
     /// Records that the handshake is complete and messages can be sent.
     /// - Returns: The connection that this one replaces.
     @discardableResult

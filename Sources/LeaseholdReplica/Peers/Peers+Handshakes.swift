@@ -85,7 +85,7 @@ extension Peers {
         }
     }
 
-    /// Adds the response to a handshake to the evidence. Returns a refusal if its sender was rolled back.
+    /// Adds the response to a handshake to the evidence. Returns a refusal if its sender may be a copy.
     private mutating func recordProgress(from hello: PeerHello, of index: Int) -> HandshakeRefusal? {
         let known = self.index(withEvidenceOf: hello.sender).flatMap { self[$0].evidence }
         var evidence = known ?? DirectoryEvidence(hello.progress, of: hello.sender.incarnation)
@@ -93,6 +93,9 @@ extension Peers {
         let (expected, isAtName) = (
             known == nil ? 0 : self[index].expectedBatch, self[index].addresses.isHandshakeAtPrimary
         )
+        if self[index].keepsProcess(evidence.process, against: hello.progress.process) {
+            return (.wrongNode, "another process with its data directory is still connected")
+        }
         if evidence.recordHandshake(hello.progress, expected: expected, isAtName: isAtName) { return nil }
         return (
             .diskRolledBack,

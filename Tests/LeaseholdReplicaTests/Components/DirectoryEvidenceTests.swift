@@ -44,6 +44,18 @@ struct DirectoryEvidenceTests {
         #expect(asksName && redials && isAccepted && judge(progress(2, 8...8)) == .rolledBack)
     }
 
+    @Test(arguments: [("10.0.0.9:7501", true), ("b:7501", false)])
+    func connectedProcessGivesWayOnlyToTheName(address: String, isKept: Bool) {
+        var link = PeerLink(id: NodeID(2), address: "b:7501", incarnation: Incarnation(7), driftPartsPerMillion: 0)
+        link.completeHandshake(on: ConnectionID(slot: 1, generation: 1), now: .zero)
+        link.addresses.handshakeStarted(at: address)
+        #expect(link.keepsProcess(Incarnation(1), against: Incarnation(2)) == isKept)
+        #expect(!link.keepsProcess(Incarnation(1), against: Incarnation(1)))
+        var random = RandomSource(seed: 1)
+        link.recordOpenConnectionLoss(now: .zero, random: &random)
+        #expect(!link.keepsProcess(Incarnation(1), against: Incarnation(2)))
+    }
+
     @Test mutating func cloneOfARunningMachineDoesNotStopItsOriginal() {
         let isAccepted = evidence.recordHandshake(progress(1, 5...8), expected: 10, isAtName: false)
         #expect(!isAccepted && judge(progress(1, 5...10)) == .current)

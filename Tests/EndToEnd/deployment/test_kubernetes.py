@@ -85,8 +85,11 @@ def uids(release):
 
 def lose_volumes(release, numbers):
     """Kills these pods, and waits until they run with empty volumes."""
+    before = uids(release)
     release.shell("kubectl delete pvc --wait=false " + " ".join(f"data-leasehold-{n}" for n in numbers))
-    release.shell("kubectl delete pod --grace-period=1 " + " ".join(f"leasehold-{n}" for n in numbers))
+    # The wait of kubectl can miss a deletion, because a new pod takes the name at once.
+    release.shell("kubectl delete pod --wait=false --grace-period=1 " + " ".join(f"leasehold-{n}" for n in numbers))
+    wait_for(lambda: len(uids(release) - before) == len(numbers), TIMEOUT, "the end of the old pods", 2)
     wait_for(lambda: [pod["status"]["phase"] for pod in release.pods().values()] == ["Running"] * 3, TIMEOUT, "new pods", 2)
 
 

@@ -41,6 +41,8 @@ def test_connections_of_a_client_end_with_its_certificate(stage):
     assert time.time() >= end, "the connection has ended early"
     with idle:
         assert idle.recv(1) == b"", "input of an HTTP connection"
+    # OpenSSL reads a coarse clock in whole seconds. Just after the end, it still accepts the certificate.
+    time.sleep(max(0, end + 1.1 - time.time()))
     Caller(node.http_address, tls=identity).get(f"{API}leases/a", 401)
 
 

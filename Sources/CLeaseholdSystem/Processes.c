@@ -104,6 +104,7 @@ int32_t leasehold_reap(int32_t pid, int32_t wait, int32_t *code, int32_t *signal
 
 int32_t leasehold_kill(int32_t pid, int32_t signal) { return (int32_t)checked(kill(pid, signal)); }
 int32_t leasehold_process_id(void) { return getpid(); }
+int32_t leasehold_parent_id(void) { return getppid(); }
 
 #ifdef __linux__
 

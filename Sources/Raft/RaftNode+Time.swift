@@ -73,6 +73,11 @@ extension RaftNode {
         electionDeadline = now + randomSource.duration(in: timeout...timeout * 2)
     }
 
+    /// Lets the next tick start an election if this node is the only voter, and so has no leader to wait for.
+    package mutating func campaignSoonIfSoleVoter() {
+        if Quorum.isSoleVoter(id, in: membership) { electionDeadline = now }
+    }
+
     /// Gives the election in progress the time that it needs on the current disks and network.
     mutating func awaitElectionResult() {
         let spread = max(configuration.electionTimeout, responseTimeout / 2)

@@ -19,13 +19,23 @@ struct DevClusterLayoutTests {
         #expect(
             plan.serveArguments(2).joined(separator: " ")
                 == "serve --nodes \(plan.endpoints) --node-name 127.0.0.1:7402 --data /data/2"
-                + " --small-tokens --http-direct")
+                + " --http-direct --small-tokens")
     }
 
     @Test func highestBasePortLeavesRoomForAllPorts() {
         let highest = DevClusterLayout(
             nodes: DevClusterLayout.nodesMax, basePort: DevClusterLayout.basePortMax, directory: "/data")
         #expect(highest.httpEndpoint(DevClusterLayout.nodesMax).port == 65_535)
+    }
+
+    @Test func clustersAtFreePortsDoNotOverlap() {
+        let ports = DevClusterLayout.freeBaseCandidates.flatMap { base in
+            let layout = DevClusterLayout(nodes: DevClusterLayout.nodesMax, basePort: base, directory: "/data")
+            return (0...layout.nodes).flatMap {
+                [layout.clientEndpoint($0).port, layout.peerEndpoint($0).port, layout.httpEndpoint($0).port]
+            }
+        }
+        #expect(Set(ports).count == ports.count)
     }
 
     @Test func savedLayoutsSurviveARoundTrip() {

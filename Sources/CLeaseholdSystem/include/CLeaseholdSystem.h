@@ -227,6 +227,7 @@ int32_t leasehold_spawn(const leasehold_spawn_options *options);
 int32_t leasehold_reap(int32_t pid, int32_t wait, int32_t *code, int32_t *signal);
 int32_t leasehold_kill(int32_t pid, int32_t signal);
 int32_t leasehold_process_id(void);
+int32_t leasehold_parent_id(void);
 long leasehold_executable_path(char *buffer, size_t capacity);
 int32_t leasehold_working_directory(char *buffer, size_t capacity);
 // Replaces the program of this process. Returns only if that fails.

@@ -13,6 +13,9 @@ struct DevCluster: ~Copyable {
     }
 
     private let plan: DevClusterLayout
+    /// The process that has started this one.
+    private let parent: Int32
+    private let output: Output
     private let executable: String
     private let signals: SignalQueue
     private var loop: ConnectionLoop
@@ -27,21 +30,27 @@ struct DevCluster: ~Copyable {
     private static var fullClusterTimeout: Nanoseconds { .seconds(5) }
     /// How often to check for a leader.
     private static var probeInterval: Nanoseconds { .milliseconds(50) }
+    /// How often a temporary cluster looks for its parent. The kernel's signal would follow the end of a mere thread.
+    private static var parentCheckInterval: Nanoseconds { .milliseconds(200) }
     private static var signalTag: Int { 0 }
 
     /// Prepares to start the nodes.
-    static func prepare(_ plan: DevClusterLayout) throws(SystemError) -> DevCluster {
+    static func prepare(_ plan: DevClusterLayout, parent: Int32, output: Output) throws(SystemError) -> DevCluster {
         let executable = try CurrentProcess.executablePath()
         let signals = try SignalQueue([.interrupt, .terminate, .hangUp, .child])
         var loop = try ConnectionLoop(maxConnections: 1)
         try loop.watch(signals, tag: signalTag)
-        return DevCluster(plan: plan, executable: executable, signals: signals, loop: loop)
+        return DevCluster(
+            plan: plan, parent: parent, output: output, executable: executable, signals: signals, loop: loop)
     }
 
     private init(
-        plan: DevClusterLayout, executable: String, signals: consuming SignalQueue, loop: consuming ConnectionLoop
+        plan: DevClusterLayout, parent: Int32, output: Output, executable: String, signals: consuming SignalQueue,
+        loop: consuming ConnectionLoop
     ) {
         self.plan = plan
+        self.parent = parent
+        self.output = output
         self.executable = executable
         self.signals = signals
         self.loop = loop
@@ -59,18 +68,23 @@ struct DevCluster: ~Copyable {
                     _ = try stop()
                     return 1
                 }
-                printText(ready(leader))
+                guard (try? reportReadiness(leader)) != nil else {
+                    _ = try stop()
+                    return 1
+                }
             case .stopRequested: return try stop()
             case .failed:
                 // A node that exited by itself has logged the reason.
                 let node = nodes.first { !$0.isRunning }?.id ?? 1
-                StandardStream.error.write(
-                    "leasehold: the cluster did not become ready; see \(plan.logFile(node)). "
-                        + "To start afresh, delete \(plan.directory)\n")
+                let advice =
+                    plan.isTemporary
+                    ? "its log ends with:\n" + lastLogLines(node).joined(separator: "\n")
+                    : "see \(plan.logFile(node)). To start afresh, delete \(plan.directory)"
+                StandardStream.error.write("leasehold: the cluster did not become ready; \(advice)\n")
                 _ = try stop()
                 return 1
             }
-            while try !wait(until: .never) {}
+            while try !wait(until: plan.isTemporary ? SystemClocks.monotonic + Self.parentCheckInterval : .never) {}
             return try stop()
         } catch { throw CommandError(error) }
     }
@@ -139,6 +153,17 @@ struct DevCluster: ~Copyable {
         try session.changeRights(.setRules([RightsRule(principal: "*", right: .hold, prefix: "")], replacing: 0))
     }
 
+    /// Throws if nobody reads the output, as when the parent has ended before this process could know it.
+    private func reportReadiness(_ leader: NodeID) throws(CommandError) {
+        let scheme = plan.certificates == nil ? "http" : "https"
+        let urls = plan.ids.map { "\(scheme)://\(plan.httpEndpoint($0))" }
+        let report = JSON.object([
+            ("endpoints", .string(plan.endpoints)), ("http_endpoints", .string(urls.joined(separator: ","))),
+            ("pids", .array(nodes.map { .number($0.process.id) })),
+        ])
+        try Output(format: output.format == .table ? .table : .jsonl).write(report) { ready(leader) }
+    }
+
     private func ready(_ leader: NodeID) -> String {
         let program = displayPath(executable)
         // These are the defaults of the client commands.
@@ -157,7 +182,7 @@ struct DevCluster: ~Copyable {
               \(program) acquire jobs/nightly --ttl 60s\(flags)
               \(program) get jobs/nightly\(flags)
               \(program) status\(flags)\(http)
-            Ctrl-C here stops the cluster. Its data stays in \(plan.directory), together with the log of
+            Ctrl-C here stops the cluster. Its data \(plan.isTemporary ? "is kept until then" : "stays") in \(plan.directory), together with the log of
             each node N in N.log.
 
             """
@@ -182,7 +207,7 @@ struct DevCluster: ~Copyable {
     /// Waits for signals until the deadline, and reaps children. Returns true if the command must stop.
     private mutating func wait(until deadline: MonotonicTime) throws(SystemError) -> Bool {
         try loop.wait(until: deadline, into: &events)
-        var isStopRequested = false
+        var isStopRequested = plan.isTemporary && CurrentProcess.parentID != parent
         while let signal = try signals.next() {
             if signal == .child { try reapChildren(reportingExits: true) } else { isStopRequested = true }
         }
@@ -193,7 +218,8 @@ struct DevCluster: ~Copyable {
         for index in nodes.indices where nodes[index].isRunning {
             guard let status = try nodes[index].process.poll() else { continue }
             nodes[index].isRunning = false
-            if reportsExits { printText(exitReport(nodes[index], status)) }
+            let stream: StandardStream = output.format == .table ? .output : .error
+            if reportsExits { stream.write(exitReport(nodes[index], status)) }
         }
     }
 
@@ -219,7 +245,8 @@ struct DevCluster: ~Copyable {
     /// Sends SIGTERM to all nodes. Kills those that do not exit in time, or after another signal.
     private mutating func stop() throws(SystemError) -> Int32 {
         let deadline = SystemClocks.monotonic + Self.stopTimeout
-        for node in nodes where node.isRunning { try? node.process.send(.terminate) }
+        // A test may have left a node paused, and its data is of no use.
+        for node in nodes where node.isRunning { try? node.process.send(plan.isTemporary ? .kill : .terminate) }
         while nodes.contains(where: \.isRunning), SystemClocks.monotonic < deadline {
             try loop.wait(until: deadline, into: &events)
             var isKillRequested = false
@@ -239,5 +266,5 @@ struct DevCluster: ~Copyable {
         return 0
     }
 
-    private func printText(_ text: String) { StandardStream.output.write(text) }
+    private func printText(_ text: String) { if output.format == .table { StandardStream.output.write(text) } }
 }

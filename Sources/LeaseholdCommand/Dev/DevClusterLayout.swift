@@ -6,13 +6,16 @@ package struct DevClusterLayout: Hashable, Sendable {
     /// The number of nodes.
     package let nodes: Int
     /// Client ports start at this plus 1, peer ports at this plus 101, HTTP ports at this plus 201.
-    package let basePort: Int
+    package var basePort: Int
     /// Contains a data directory for each node, named by its number.
     package let directory: String
     /// The folder of `leasehold cert create` with the certificates of the nodes. Nil: without TLS.
     package var certificates: String?
     /// Whether each node writes an audit log.
     package var hasAuditLogs = false
+    /// Whether the cluster serves a test: its files are small, its tokens are as large as in production, and it ends
+    /// with the process that has started it.
+    package var isTemporary = false
 
     /// The host of all nodes, which therefore share one certificate.
     static var host: String { "127.0.0.1" }
@@ -54,8 +57,9 @@ package struct DevClusterLayout: Hashable, Sendable {
     package func serveArguments(_ id: Int) -> [String] {
         [
             "serve", "--nodes", endpoints, "--node-name", clientEndpoint(id).description, "--data", dataDirectory(id),
-            "--small-tokens", "--http-direct",
-        ] + (certificates.map { ["--tls", "\($0)/node-\(Self.host)"] } ?? [])
+            "--http-direct",
+        ] + (isTemporary ? ["--snapshot-log", "1048576"] : ["--small-tokens"])
+            + (certificates.map { ["--tls", "\($0)/node-\(Self.host)"] } ?? [])
             + (hasAuditLogs ? ["--audit", "\(directory)/\(id).audit"] : [])
     }
 
@@ -71,7 +75,7 @@ package struct DevClusterLayout: Hashable, Sendable {
         }
         guard let nodes = fields[text: "nodes"], (1...nodesMax).contains(nodes),
             let basePort = fields[text: "base_port"],
-            (1...basePortMax).contains(basePort)
+            (0...basePortMax).contains(basePort)
         else { return nil }
         return DevClusterLayout(nodes: nodes, basePort: basePort, directory: directory)
     }

@@ -12,8 +12,9 @@ extension Subcommand {
             .value("tls", "DIR", "use TLS with the certificates in this folder; creates it if it does not exist"),
             .boolean("audited", "let each node N write an audit log: N.audit in the data directory"),
             .value(
-                "base-port", "PORT",
-                "client ports start at PORT+1, peer ports at PORT+101, HTTP ports at PORT+201 (default 7400)"),
+                "port", "PORT",
+                "the first client port, or 0 for free ones; peers use PORT+100, HTTP PORT+200 (default 7401)"),
+            .boolean("temporary", "for tests: one node by default, whose data is deleted at the end"),
         ],
         summary: "Start a cluster on this machine, and show the next steps.",
         details: """
@@ -21,37 +22,54 @@ extension Subcommand {
             stop with this command, and the next start continues with their data. If a node ends early, the command
             shows how to restart it. It refuses directories that another user owns or can write to.
             With --tls, the first start sets the rule "* hold", which lets every client hold all leases.
-            -o json applies only to errors.
+
+            With --temporary, tokens are as large as in production, and the cluster also ends with the process that has
+            started it. With -o json, the only output is one line when the cluster is ready. It has the keys endpoints,
+            http_endpoints and pids.
             """,
-        example: "leasehold dev --nodes 5 --data leasehold-five --base-port 7600"
+        example: "leasehold dev --nodes 5 --data leasehold-five --port 7801"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let directory = try DevClusterLayout.directory(arguments.text("data"))
+        let parent = CurrentProcess.parentID
+        let isTemporary = arguments.has("temporary")
+        let directory = try DevClusterLayout.directory(
+            isTemporary
+                ? DevClusterLayout.temporaryDirectory(insteadOf: arguments.text("data")) : arguments.text("data"))
         try DevClusterLayout.requirePrivate(directory)
         do throws(SystemError) { try FileSystem.makeDirectory(directory) } catch {
             throw CommandError(.ioError, "\(directory): \(error)")
         }
         // Another user may have created it first.
         try DevClusterLayout.requirePrivate(directory)
+        defer { if isTemporary { try? FileSystem.removeTree(directory) } }
         let lock: DirectoryLock
         do throws(DirectoryLockError) { lock = try DirectoryLock(directory) } catch {
             if case .alreadyLocked = error { throw CommandError(.directoryLocked, "\(error)") }
             throw CommandError(.ioError, "\(error)")
         }
+        let port = try arguments.integer("port", in: 0...DevClusterLayout.basePortMax + 1)
+        guard port != 0 || isTemporary else {
+            throw CommandError(.usage, "--port 0 needs --temporary, because a cluster keeps its ports with its data")
+        }
         var plan = try DevClusterLayout.choose(
-            nodes: arguments.integer("nodes", in: 1...DevClusterLayout.nodesMax),
-            basePort: arguments.integer("base-port", in: 1...DevClusterLayout.basePortMax), directory: directory)
+            nodes: arguments.integer("nodes", in: 1...DevClusterLayout.nodesMax) ?? (isTemporary ? 1 : nil),
+            basePort: port.map { $0 - 1 }, directory: directory)
+        plan.isTemporary = isTemporary
+        var reservation: Listener?
+        if port == 0 { reservation = try plan.reserveFreePorts() }
         // The nodes must inherit neither the identity of the person who runs this, nor the settings of a real node.
         for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
         CurrentProcess.setEnvironment(Declaration.foundsAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         plan.hasAuditLogs = arguments.has("audited")
         try plan.checkPorts()
+        let output = arguments.output
         var cluster: DevCluster
-        do throws(SystemError) { cluster = try DevCluster.prepare(plan) } catch {
+        do throws(SystemError) { cluster = try DevCluster.prepare(plan, parent: parent, output: output) } catch {
             throw CommandError(error)
         }
         let status = try cluster.run()
         _ = consume lock
+        _ = consume reservation
         return status
     }
 }
@@ -72,6 +90,11 @@ extension DevClusterLayout {
         if !path.hasPrefix("/") { path = "\(CurrentProcess.workingDirectory)/\(path)" }
         while let shorter = path.removingSuffix("/"), !shorter.isEmpty { path = shorter }
         return path
+    }
+
+    static func temporaryDirectory(insteadOf given: String?) throws(CommandError) -> String {
+        guard given == nil else { throw CommandError(.usage, "--temporary deletes its data; leave out --data") }
+        do throws(SystemError) { return try FileSystem.temporaryPath() } catch { throw CommandError(error) }
     }
 
     /// Refuses a directory in which another user could place links or files.
@@ -128,9 +151,9 @@ extension DevClusterLayout {
     /// - Returns: Whether the cluster exists. If not, the logs of the nodes have the reason.
     func found() throws(SystemError) -> Bool {
         let credentials = try DialCredentials.required()
-        guard
-            (try? initializeCluster(at: ids.map(clientEndpoint), credentials: credentials, within: .seconds(1))) != nil
-        else { return false }
+        let cluster = try? initializeCluster(
+            at: ids.map(clientEndpoint), credentials: credentials, within: .seconds(1), retryInterval: .milliseconds(5))
+        guard cluster != nil else { return false }
         try FileSystem.writeAll(Array(record.utf8), to: Self.recordPath(directory))
         return true
     }
@@ -166,8 +189,8 @@ extension DevClusterLayout {
         if nodes ?? found.nodes == found.nodes && basePort ?? found.basePort == found.basePort { return found }
         throw CommandError(
             .usage,
-            "\(found.directory) holds a cluster of \(found.nodes) nodes at base port \(found.basePort); "
-                + "leave out --nodes and --base-port to continue with it, or choose another --data")
+            "\(found.directory) holds a cluster of \(found.nodes) nodes at port \(found.basePort + 1); "
+                + "leave out --nodes and --port to continue with it, or choose another --data")
     }
 
     /// Throws if a port is in use or a node is already running.
@@ -181,7 +204,7 @@ extension DevClusterLayout {
         for endpoint in ids.flatMap({ [clientEndpoint($0), peerEndpoint($0), httpEndpoint($0)] }) {
             do throws(ListenError) { _ = try Listener(at: endpoint) } catch {
                 if case .addressInUse = error {
-                    throw CommandError(.addressInUse, "\(error); choose other ports with --base-port")
+                    throw CommandError(.addressInUse, "\(error); choose other ports with --port")
                 }
                 throw CommandError(.ioError, "\(error)")
             }

@@ -13,10 +13,7 @@ struct RecordFile {
     var path: String { "\(directory)/record" }
 
     /// Chooses a path. Nothing is created yet.
-    init() throws(SystemError) {
-        let parent = CurrentProcess.environment("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
-        directory = "\(parent)/leasehold-\(hexadecimal(try SystemRandom.next()))"
-    }
+    init() throws(SystemError) { directory = try FileSystem.temporaryPath() }
 
     /// Creates the file. It is empty if the lease has no record.
     mutating func create(_ record: StoredRecord?) throws(SystemError) {
@@ -40,5 +37,13 @@ struct RecordFile {
             if try File(path, .read).size() <= Limits.recordBytes { return try FileSystem.readAll(path) }
         } catch { throw CommandError(.ioError, "\(path): \(error)") }
         throw CommandError(LeaseError.recordTooLong)
+    }
+}
+
+extension FileSystem {
+    /// A random path in the folder for temporary files. Nothing is created.
+    static func temporaryPath() throws(SystemError) -> String {
+        let parent = CurrentProcess.environment("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
+        return "\(parent)/leasehold-\(hexadecimal(try SystemRandom.next()))"
     }
 }

@@ -66,10 +66,12 @@ struct InitializedCluster {
 /// Founds a cluster of the empty nodes behind these endpoints, unless it exists. Waits for nodes that are starting.
 /// - Parameter credentials: Those of an administrator or of a declared node. Nil: no TLS.
 func initializeCluster(
-    at endpoints: [Endpoint], credentials: DialCredentials?, within timeout: Nanoseconds
+    at endpoints: [Endpoint], credentials: DialCredentials?, within timeout: Nanoseconds,
+    retryInterval: Nanoseconds = ClusterInitializer.retryInterval
 ) throws(CommandError) -> InitializedCluster {
     var initializer = ClusterInitializer(endpoints: endpoints.map(\.description))
-    switch try initializer.run(credentials: credentials, until: SystemClocks.monotonic + timeout) {
+    switch try initializer.run(credentials: credentials, every: retryInterval, until: SystemClocks.monotonic + timeout)
+    {
     case .founded(let id): return InitializedCluster(id: id, isNew: true, isReady: true)
     case .exists(let id, let isReady):
         return InitializedCluster(
@@ -98,7 +100,7 @@ func initializeCluster(
 
 extension ClusterInitializer {
     fileprivate mutating func run(
-        credentials: DialCredentials?, until deadline: MonotonicTime
+        credentials: DialCredentials?, every interval: Nanoseconds, until deadline: MonotonicTime
     ) throws(CommandError) -> Outcome {
         while SystemClocks.monotonic < deadline {
             var identityError: CommandError?
@@ -110,7 +112,7 @@ extension ClusterInitializer {
                 identityError = probe.identityError
             } catch { throw CommandError(error) }
             if let identityError, outcomeAtTimeout != .unknown { throw identityError }
-            SystemClocks.sleep(Self.retryInterval)
+            SystemClocks.sleep(interval)
         }
         return outcomeAtTimeout
     }

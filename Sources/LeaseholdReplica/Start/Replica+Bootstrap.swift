@@ -97,6 +97,7 @@ extension Replica {
         raft = RaftNode(
             configuration: configuration.raftConfiguration(incarnation: identity.incarnation), recovery: recovery,
             seed: random.next(), now: now)
+        raft.campaignSoonIfSoleVoter()
         bootstrap.complete(payload: entry.payload)
         log(
             .info, "bootstrapped",

@@ -2,6 +2,8 @@ internal import CLeaseholdSystem
 
 package enum CurrentProcess {
     package static var id: Int32 { leasehold_process_id() }
+    /// It changes when the parent ends.
+    package static var parentID: Int32 { leasehold_parent_id() }
 
     package static func executablePath() throws(SystemError) -> String {
         var path = [CChar](repeating: 0, count: 4097)

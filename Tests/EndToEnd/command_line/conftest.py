@@ -10,7 +10,7 @@ from harness.ports import free_base
 def dev(stage):
     """`leasehold dev` with three nodes. Its home is the stage's directory, and `dev.line` is pointed at it."""
     base = free_base()
-    dev = Dev(stage.binary, 3, base, stage.directory, "--base-port", str(base))
+    dev = Dev(stage.binary, 3, base, stage.directory, "--port", str(base + 1))
     dev.base = base
     dev.line = CommandLine(stage.binary, dev.endpoints, HOME=stage.directory)
     yield dev

@@ -1,9 +1,12 @@
 """`leasehold dev`: its output, its data and its nodes."""
 
+import json
 import os
+import pathlib
 import shutil
 import signal
 import subprocess
+import time
 
 from harness import processes
 from harness.command_line import GRANT, NODE, RELEASE, STATUS, CommandLine, Dev, check_keys
@@ -78,7 +81,7 @@ def test_killed_node_is_reported_with_the_command_that_restarts_it(dev):
 
 def test_five_nodes_continue_after_two_are_killed(stage):
     base, home = free_base(), stage.directory
-    dev = Dev(stage.binary, 5, base, home, "--nodes", "5", "--base-port", str(base), "--data", f"{home}/five")
+    dev = Dev(stage.binary, 5, base, home, "--nodes", "5", "--port", str(base + 1), "--data", f"{home}/five")
     line = CommandLine(stage.binary, dev.endpoints)
     assert len(line.value(STATUS, "status")["nodes"]) == 5, "number of nodes"
     first = line.value(GRANT, "acquire", "five", "--ttl", "10m")
@@ -108,7 +111,7 @@ def test_nodes_do_not_inherit_the_settings_of_a_real_node(stage, monkeypatch):
     monkeypatch.setenv("LEASE_CONFIG", "/nowhere")
     monkeypatch.setenv("LEASE_LISTEN_PEER", "127.0.0.1:1")
     base = free_base()
-    Dev(stage.binary, 1, base, stage.directory, "--nodes", "1", "--base-port", str(base)).stop()
+    Dev(stage.binary, 1, base, stage.directory, "--nodes", "1", "--port", str(base + 1)).stop()
 
 
 def test_cluster_is_founded_again_after_all_its_directories_were_deleted(stage, dev):
@@ -119,3 +122,38 @@ def test_cluster_is_founded_again_after_all_its_directories_were_deleted(stage, 
     again = Dev(stage.binary, 3, dev.base, stage.directory)
     assert dev.line.value(STATUS, "status")["cluster"] != cluster
     again.stop()
+
+
+def start_temporary(stage, *launcher):
+    """Starts a temporary cluster with its files in the test's directory."""
+    command = [*launcher, stage.binary, "dev", "--temporary", "--port", "0", "-o", "json"]
+    return processes.start(command, stdout=subprocess.PIPE, env=os.environ | {"TMPDIR": str(stage.directory)})
+
+
+def temporary_files(stage):
+    return list(pathlib.Path(stage.directory).glob("leasehold-*/**/*"))
+
+
+def test_temporary_clusters_are_separate_and_leave_nothing(stage):
+    clusters = [start_temporary(stage) for _ in range(3)]
+    for process in clusters:
+        ready = json.loads(process.stdout.readline())
+        assert list(ready) == ["endpoints", "http_endpoints", "pids"]
+        _, output, _ = processes.run([stage.binary, "acquire", "a", "--endpoints", ready["endpoints"], "-o", "json"], 20)
+        assert int(json.loads(output)["token"]) > 10**15, "the first token"
+        os.kill(ready["pids"][0], signal.SIGSTOP)
+    assert 0 < sum(file.stat().st_size for file in temporary_files(stage)) / len(clusters) < 2e6, "bytes of a cluster"
+    for process in clusters:
+        process.terminate()
+        assert (process.wait(30), process.stdout.read()) == (0, b""), "exit status and further output"
+    assert not temporary_files(stage)
+
+
+def test_temporary_cluster_ends_with_its_parent(stage):
+    start = time.monotonic()
+    parent = start_temporary(stage, "sh", "-c", '"$@"; exit', "sh")
+    (node,) = json.loads(parent.stdout.readline())["pids"]
+    say(f"ready after {milliseconds(time.monotonic() - start)}")
+    parent.kill()
+    assert parent.stdout.read() == b"", "output until the end of dev"
+    assert not os.path.exists(f"/proc/{node}") and not temporary_files(stage)

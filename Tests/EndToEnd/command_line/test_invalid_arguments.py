@@ -38,7 +38,7 @@ CASES = [
     (64, "usage", ["serve"]),
     (64, "usage", ["serve", "--nodes", "0.0.0.0"]),
     (64, "usage", ["dev", "--nodes", "0"]),
-    (64, "usage", ["dev", "--base-port", "99999"]),
+    (64, "usage", ["dev", "--port", "99999"]),
     (64, "usage", ["bench", "--workload", "nonsense"]),
     (64, "usage", ["bench"]),
     (64, "usage", ["acquire", "x", "--capacity", "0"]),

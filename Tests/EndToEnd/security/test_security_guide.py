@@ -96,7 +96,7 @@ def test_dev_with_tls_prints_commands_that_work(stage):
     if not shutil.which("curl"):
         pytest.skip("needs curl")
     base = free_base()
-    dev = Dev(stage.binary, 3, base, stage.directory, "--base-port", str(base), "--tls", f"{stage.directory}/dev-certs")
+    dev = Dev(stage.binary, 3, base, stage.directory, "--port", str(base + 1), "--tls", f"{stage.directory}/dev-certs")
     wait_for(lambda: dev.find("^Ctrl-C"), 20, "the commands that dev prints")
     commands = [line.strip() for line in dev.lines if line.startswith("  ")]
     assert commands[0].startswith("export LEASE_TLS="), f"dev does not print the variable: {dev.lines}"

@@ -60,7 +60,7 @@ def test_port_in_use_is_refused(stage, owner, port):
 
 
 def test_dev_refuses_ports_in_use(stage, owner):
-    words = ["dev", "--base-port", str(owner.cluster.base), "--data", f"{stage.directory}/dev"]
+    words = ["dev", "--port", str(owner.cluster.base + 1), "--data", f"{stage.directory}/dev"]
     CommandLine(stage.binary, "").failure(73, "address_in_use", *words)
 
 

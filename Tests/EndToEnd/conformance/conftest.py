@@ -20,6 +20,10 @@ def pytest_generate_tests(metafunc):
     excluded = {name for marker in test.iter_markers("not_for") for name in marker.args}
     names = ["other"] if os.environ.get("CONFORMANCE_DRIVER") else [name for name in libraries.NAMES if name not in excluded]
     parameters = [pytest.param(name, marks=marks) for name in names]
+    if (for_run := test.get_closest_marker("for_run")) and names != ["other"]:
+        parameters.append(
+            pytest.param("run", id="leasehold_run", marks=[] if for_run.kwargs.get("is_short") else [pytest.mark.nightly])
+        )
     for client in WRONG_CLIENTS:
         if test.name == f"test_{client.test}" and client.form in names:
             parameters.append(

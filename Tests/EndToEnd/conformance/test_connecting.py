@@ -9,11 +9,11 @@ import time
 
 import pytest
 
-from harness import network
+from harness import errors, network
 from harness.access import WRONG, new_token
 from harness.connections import is_connected, is_readable
 from harness.driver import TIMEOUT
-from harness.fault_proxy import Fault, response
+from harness.fault_proxy import Fault
 from harness.gateway import SecureCluster, start_gateway, start_http
 from harness.ports import free_base
 from harness.proxy import PREFIX, Proxy
@@ -46,6 +46,7 @@ def token_file(lab, secret):
     return replace_file(f"{lab.stage.directory}/token", secret + "\n")
 
 
+@pytest.mark.for_run
 def test_rule19_endpoints_of_the_command_line_are_enough(lab):
     host, ports = "127.0.0.1", [address.split(":")[1] for address in lab.cluster.addresses]
     # Nothing listens at port 9.
@@ -58,6 +59,7 @@ def test_rule19_http_endpoints_take_precedence(lab):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule20_certificate_and_bearer_token_identify_a_client(lab, secure):
     identity = add(lab.stage, secure.certificates, "client", lab.name)
     first = lab.start(LEASE_TLS=identity).hold(lab.name)
@@ -72,6 +74,7 @@ def test_rule20_certificate_and_bearer_token_identify_a_client(lab, secure):
     ]
 
 
+@pytest.mark.for_run
 def test_rule20_holder_keeps_its_lease_when_its_token_is_replaced(lab, secure):
     old, secret = new_token(secure.admin)
     driver = lab.start(LEASE_TLS=secure.trust, LEASE_BEARER_TOKEN_FILE=token_file(lab, secret))
@@ -117,6 +120,14 @@ def test_rule20_wrong_token_is_reported_at_once(lab, secure):
 
 def test_rule20_cluster_without_tls_is_reported_at_once(lab):
     check_refused_at_once(lab, lab.start(timeout=30, LEASE_TLS=f"{create(lab.stage, 'certs')}/admin-ana"), "tls_not_spoken")
+
+
+@speaks_http
+def test_rule20_tls_folder_excludes_an_endpoint_without_tls(lab):
+    proxy = lab.proxy()
+    driver = lab.start([f"http://{address}" for address in proxy.addresses], LEASE_TLS=f"{create(lab.stage, 'certs')}/admin-ana")
+    driver.send("get", name=lab.name).error("usage")
+    assert not proxy.requests, "the client has sent plain text"
 
 
 def test_rule20_token_is_not_sent_to_another_machine_without_tls(lab, namespace):
@@ -194,7 +205,7 @@ def test_rule22_clients_begin_at_different_nodes(lab):
 @speaks_http
 def test_rule22_node_without_a_leader_keeps_its_connection(lab):
     driver, proxy = lab.start_behind_proxy(timeout=60)
-    no_leader = response(503, '{"error": "unreachable", "message": "no leader"}', "Leasehold-API: 1", connection="keep-alive")
+    no_leader = errors.table()["unreachable"].http_response()
     proxy.rule = lambda request: Fault(answer=no_leader)
     call = driver.send("get", name=lab.name)
     wait_for(lambda: len(proxy.requests) >= 15, TIMEOUT, "five rounds of attempts")

@@ -45,6 +45,7 @@ def test_rule14_names_and_values_pass_unchanged(lab):
     assert driver.send("get_record", name=name).result()["content"] == text
 
 
+@pytest.mark.for_run
 def test_rule14_readers_share_a_lease_and_exclude_a_writer(lab):
     readers = [lab.start().hold(lab.name, capacity="shared") for _ in range(2)]
     tenures = [reader.started() for reader in readers]
@@ -55,6 +56,7 @@ def test_rule14_readers_share_a_lease_and_exclude_a_writer(lab):
     assert writer.started().started_at > max(tenure.stopped_at for tenure in tenures)
 
 
+@pytest.mark.for_run
 def test_rule14_semaphore_admits_its_capacity(lab):
     driver = lab.start()
     calls = [driver.hold(lab.name, capacity=2) for _ in range(2)]
@@ -96,10 +98,10 @@ def test_rule15_next_holder_gets_the_record(lab):
 
 def test_rule15_delayed_save_does_not_undo_a_later_one(lab):
     driver, proxy = lab.start_behind_proxy(timeout=2)
-    call = driver.hold(lab.name)
+    call = driver.hold(lab.name, ttl=8)
     call.started()
     arrival = threading.Event()
-    proxy.once("earlier", Fault(delay=arrival), then=DROP)
+    proxy.drop_retries("earlier", Fault(delay=arrival))
     call.send("save", content="earlier").error("outcome_unknown")
     proxy.heal()
     proxy.reset()
@@ -111,14 +113,61 @@ def test_rule15_delayed_save_does_not_undo_a_later_one(lab):
 
 def test_rule15_holder_saves_after_a_save_with_an_unknown_outcome(lab):
     driver, proxy = lab.start_behind_proxy(timeout=2)
-    call = driver.hold(lab.name)
+    call = driver.hold(lab.name, ttl=8)
     call.started()
-    proxy.once("earlier", DROP_RESPONSE, then=DROP)
+    proxy.drop_retries("earlier", DROP_RESPONSE)
     call.send("save", content="earlier").error("outcome_unknown")
     proxy.heal()
     proxy.reset()
     call.send("save", content="later").result()
     assert lab.record() == "later"
+
+
+def test_rule15_save_outlasts_an_outage_that_its_lease_survives(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=1)
+    call = driver.hold(lab.name)
+    call.started()
+    proxy.refuse()
+    save = call.send("save", content="saved")
+    time.sleep(4)
+    proxy.heal()
+    save.result()
+    assert lab.record() == "saved"
+
+
+def test_rule15_save_gives_up_after_one_ttl(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=1)
+    call = driver.hold(lab.name, ttl=6)
+    tenure = call.started()
+    proxy.drop_retries("unanswered", DROP)
+    save = call.send("save", content="unanswered")
+    save.error("outcome_unknown")
+    assert 4 < save.duration < 9, f"the save has ended after {save.duration:.1f} s"
+    tenure.check_held()
+
+
+def test_rule15_delayed_update_does_not_undo_a_later_one(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    call, other = driver.hold(lab.name), driver.hold(f"{lab.name}/other")
+    call.started()
+    other.started()
+    arrival = threading.Event()
+    faults = iter([Fault(delay=arrival)])
+
+    def drop_save(request):
+        return DROP if request.mentions("still-open") else None
+
+    proxy.rule = lambda request: next(faults, DROP) if request.is_command("update") else drop_save(request)
+    # While an older request is open, the cluster does not refuse the late one as expired.
+    other.send("save", content="still-open")
+    wait_for(lambda: any(map(drop_save, proxy.requests)), TIMEOUT, "the older request")
+    call.send("update", value="earlier").error("outcome_unknown")
+    proxy.rule = drop_save
+    proxy.reset()
+    call.send("update", value="later").result()
+    arrival.set()
+    time.sleep(1)
+    assert lab.lease()["holders"][0]["value"] == "later", "the late update has replaced a newer one"
 
 
 def test_rule15_record_without_a_holder_needs_its_version(lab):

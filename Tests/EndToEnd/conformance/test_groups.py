@@ -1,10 +1,10 @@
-"""Rules 17 and 18: services and partitions."""
+"""Rules 17, 18 and 30: services and partitions."""
 
 import time
 
 import pytest
 
-from harness.driver import TIMEOUT
+from harness.driver import HANG_MS, TIMEOUT
 from harness.timing import wait_for
 
 
@@ -61,6 +61,7 @@ def wait_for_shares(workers, shares):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule18_partitions_move_with_their_records(lab):
     first = join(lab, cleanup_ms=100, save_at_end="moved")
     wait_for_shares([first], [6])
@@ -86,6 +87,7 @@ def test_rule18_workers_that_join_together_cause_one_round_of_moves(lab):
     assert sum(len(worker.tenures) for worker in workers) == 12 + 9, "a partition has moved twice"
 
 
+@pytest.mark.for_run
 def test_rule18_partitions_of_a_killed_or_isolated_worker_are_taken_over(lab):
     driver, proxy = lab.start_behind_proxy(timeout=1)
     survivor, killed, isolated = (join(lab, worker, ttl_ms=3000) for worker in (None, None, driver))
@@ -97,6 +99,7 @@ def test_rule18_partitions_of_a_killed_or_isolated_worker_are_taken_over(lab):
     wait_for_shares([survivor, isolated], [3, 3])
 
 
+@pytest.mark.for_run
 def test_rule18_lost_partition_is_acquired_again(lab):
     worker = join(lab, count=1, ttl_ms=3000)
     worker.started()
@@ -105,7 +108,7 @@ def test_rule18_lost_partition_is_acquired_again(lab):
 
 
 def test_rule18_worker_ends_when_its_work_fails_or_its_count_differs(lab):
-    worker = join(lab)
+    worker = join(lab, on_error="stop")
     wait_for_shares([worker], [6])
     join(lab, count=7).error("partition_count_mismatch")
     worker.send("fail")
@@ -114,6 +117,7 @@ def test_rule18_worker_ends_when_its_work_fails_or_its_count_differs(lab):
     assert worker.driver.send("list", prefix=f"{lab.name}/").result()["names"] == []
 
 
+@pytest.mark.for_run
 def test_rule18_partition_that_is_used_as_a_service_ends_no_worker(lab):
     caller = lab.caller()
     stray = caller.post("acquire", name=f"{lab.name}/0", ttl="10m", capacity="unlimited")
@@ -124,3 +128,124 @@ def test_rule18_partition_that_is_used_as_a_service_ends_no_worker(lab):
     wait_for_shares([worker], [1])
     caller.post("release", name=stray["name"], claim=stray["claim"])
     wait_for_shares([worker], [2])
+
+
+@pytest.mark.for_run
+def test_rule18_error_of_work_that_moves_is_only_a_warning(lab):
+    first = join(lab, count=2, on_error="stop", finish_ms=300, fail_at_end=True)
+    wait_for_shares([first], [2])
+    second = join(lab, count=2)
+    wait_for_shares([first, second], [1, 1])
+    for tenure in first.tenures:
+        assert not tenure.interruption, "a move has interrupted work that looks at stopping"
+        if tenure.is_working:
+            tenure.check_held(1)
+        else:
+            first.driver.wait_for_warning(tenure.names[0])
+    first.driver.terminate()
+    first.result()
+
+
+@pytest.mark.for_run
+def test_rule29_partition_moves_although_its_work_outlasts_the_grace(lab):
+    first = join(lab, count=2, ttl_ms=8000, grace_ms=1000, cleanup_ms=HANG_MS)
+    wait_for_shares([first], [2])
+    wait_for_shares([first, join(lab, count=2)], [1, 1])
+    assert len(first.tenures) == 2, "the partition that stays has been restarted"
+
+
+def attempts(workers, name):
+    return [tenure for worker in workers for tenure in worker.tenures if tenure.names == [name]]
+
+
+@pytest.mark.for_run
+def test_rule30_newcomer_does_not_wait_for_the_regular_renewals(lab):
+    first = join(lab, count=2, ttl_ms=600_000)
+    wait_for_shares([first], [2])
+    wait_for_shares([first, join(lab, count=2)], [1, 1])
+
+
+@pytest.mark.for_run
+def test_rule30_crash_loop_costs_about_one_share(lab):
+    healthy = [join(lab, count=12, steps=False) for _ in range(3)]
+    wait_for_shares(healthy, [4, 4, 4])
+    for _ in range(6):
+        crashing = join(lab, count=12, steps=False)
+        time.sleep(2)
+        crashing.driver.kill()
+    # The dead members expire much later.
+    wait_for(lambda: sum(len(worker.working) for worker in healthy) >= 9, 10, "work on all shares but one")
+
+
+@pytest.mark.short
+@pytest.mark.for_run(is_short=True)
+def test_rule30_failed_partition_runs_again_and_disturbs_no_other(lab):
+    worker = join(lab, count=2)
+    wait_for_shares([worker], [2])
+    worker.send("fail", name=f"{lab.name}/1")
+    assert worker.started(3).names == [f"{lab.name}/1"]
+    attempts([worker], f"{lab.name}/0")[0].check_held()
+    worker.driver.wait_for_warning(f"{lab.name}/1")
+
+
+@pytest.mark.for_run
+def test_rule30_partition_that_always_fails_on_one_worker_reaches_another(lab):
+    first = join(lab, count=4)
+    wait_for_shares([first], [4])
+    # The first worker keeps its lowest partitions.
+    broken = join(lab, count=4, fail_names=[f"{lab.name}/3"])
+    wait_for(lambda: attempts([broken], f"{lab.name}/3"), TIMEOUT, "the first failure")
+    wait_for(
+        lambda: f"{lab.name}/3" in first.working and attempts([first], f"{lab.name}/3")[1:],
+        TIMEOUT,
+        "the move of the failing partition",
+    )
+    wait_for_shares([first, broken], [1, 3])
+    assert len(attempts([broken], f"{lab.name}/2")) == 1, "the worker has not kept its other partition"
+
+
+@pytest.mark.parametrize("cause", ["progress", "break"])
+def test_rule30_partition_whose_work_hangs_reaches_another_worker(lab, cause):
+    first = join(lab, count=4, ttl_ms=6000)
+    wait_for_shares([first], [4])
+    hanging = join(lab, count=4, ttl_ms=6000, progress_timeout_ms=3000, grace_ms=1000, cleanup_ms=HANG_MS)
+    wait_for_shares([first, hanging], [2, 2])
+    name = max(hanging.working)
+    if cause == "progress":
+        hanging.send("stall", name=name)
+    else:
+        lab.line.value(None, "break", name, "--grace", "1s")
+    wait_for(lambda: name in first.working, TIMEOUT, "the move of the hanging partition")
+    assert (len(hanging.tenures), len(hanging.working)) == (2, 1), "the worker has not kept its other partition"
+
+
+@pytest.mark.for_run
+def test_rule30_partition_that_fails_everywhere_backs_off_and_disturbs_no_other(lab):
+    poisoned = f"{lab.name}/0"
+    workers = [join(lab, count=4, steps=False, fail_names=[poisoned]) for _ in range(2)]
+
+    def others():
+        return [tenure for worker in workers for tenure in worker.tenures if tenure.is_working and tenure.names != [poisoned]]
+
+    wait_for(lambda: all(len(attempts([worker], poisoned)) >= 3 for worker in workers), TIMEOUT, "failures on both workers")
+    # Moves after a join wait for 5 s at most.
+    time.sleep(6)
+    running = others()
+    time.sleep(10)
+    assert len(running) == 3 and all(tenure.is_working for tenure in running), "another partition was disturbed"
+    # Ten pauses of a worker take more than 55 s.
+    assert len(attempts(workers, poisoned)) <= 20, "the workers do not back off"
+
+
+@pytest.mark.for_run
+def test_rule30_group_resumes_after_all_work_has_failed_everywhere(lab):
+    names = [f"{lab.name}/{number}" for number in range(4)]
+    workers = [join(lab, count=4, fail_names=names) for _ in range(2)]
+    wait_for(lambda: all(len(attempts([worker], name)) >= 3 for worker in workers for name in names), 45, "failures everywhere")
+    for worker in workers:
+        worker.send("recover")
+    wait_for(
+        lambda: all(any(tenure.is_working and tenure.valid_at > 0 for tenure in attempts(workers, name)) for name in names),
+        40,
+        "work on all partitions",
+    )

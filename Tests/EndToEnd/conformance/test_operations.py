@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from harness.driver import TIMEOUT
-from harness.fault_proxy import DROP, DROP_RESPONSE
+from harness.fault_proxy import DROP_RESPONSE
 from harness.gateway import SecureCluster, followers, start_http
 from harness.network import Names
 from harness.rollback import SnapshottedNode
@@ -32,8 +32,7 @@ def test_rule23_client_accepts_no_grant_between_a_rollback_and_the_restore(lab):
 @pytest.mark.short
 def test_rule23_grant_that_was_overtaken_is_no_rollback(lab):
     driver, proxy = lab.start_behind_proxy(timeout=TIMEOUT)
-    faults = iter([DROP_RESPONSE])
-    proxy.rule = lambda request: next(faults, DROP) if request.mentions(f"{lab.name}/slow") else None
+    proxy.drop_retries(f"{lab.name}/slow", DROP_RESPONSE)
     slow = driver.hold(f"{lab.name}/slow")
     lab.wait_for_claims(1, name=f"{lab.name}/slow")
     proxy.reset()
@@ -43,6 +42,7 @@ def test_rule23_grant_that_was_overtaken_is_no_rollback(lab):
     assert slow.started().token < token
 
 
+@pytest.mark.for_run
 def test_rule24_loss_names_a_pause(lab):
     driver = lab.start()
     call = driver.hold(lab.name, ttl=2)
@@ -54,6 +54,7 @@ def test_rule24_loss_names_a_pause(lab):
 
 
 @pytest.mark.parametrize("fault", ["silence", "refuse"])
+@pytest.mark.for_run
 def test_rule24_loss_names_unreachable_nodes(lab, fault):
     driver, proxy = lab.start_behind_proxy()
     call = driver.hold(lab.name, ttl=4)
@@ -64,6 +65,7 @@ def test_rule24_loss_names_unreachable_nodes(lab, fault):
 
 
 @pytest.mark.parametrize("uses_tls", [False, True], ids=["plain", "tls"])
+@pytest.mark.for_run
 def test_rule24_loss_names_a_cluster_without_a_leader(lab, uses_tls):
     lab.cluster = SecureCluster(lab.stage, nodes=3) if uses_tls else start_http(lab.stage, nodes=3)
     call = lab.start(LEASE_TLS=lab.cluster.identity or "").hold(lab.name, ttl=6)
@@ -77,6 +79,7 @@ def test_rule24_loss_names_a_cluster_without_a_leader(lab, uses_tls):
 
 
 @pytest.mark.parametrize("is_silent", [False, True], ids=["refused", "silent"])
+@pytest.mark.for_run
 def test_rule25_holder_reconnects_during_a_dns_outage(lab, namespace, is_silent):
     lab.cluster = start_http(lab.stage, http_host="node.example")
     proxy = lab.proxy()

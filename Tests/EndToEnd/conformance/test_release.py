@@ -32,6 +32,7 @@ def test_rule11_cancelled_work_keeps_its_lease_until_it_returns(lab):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule11_sigterm_stops_the_work_and_then_releases(lab):
     driver = lab.start()
     call = driver.send("lead", name=lab.name, ttl_ms=600_000, cleanup_ms=300, save_at_end="last")
@@ -50,6 +51,20 @@ def test_rule11_work_that_stops_slowly_after_sigterm_keeps_its_lease(lab):
     check_release_follows_work(call, rival)
 
 
+@pytest.mark.short
+def test_rule11_work_is_signalled_before_the_release_after_a_result_and_after_an_error(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=TIMEOUT)
+    for order in ("finish", "fail"):
+        call = driver.hold(f"{lab.name}/{order}", ttl=600)
+        call.started()
+        with proxy.holding_requests("release") as wait_for_request:
+            call.send(order)
+            wait_for_request()
+            call.check_unusable()
+        call.ended()
+
+
+@pytest.mark.for_run
 def test_rule11_broken_lease_is_released_when_its_work_has_stopped(lab):
     call = lab.start().hold(lab.name, ttl=6, cleanup_ms=1000)
     tenure = call.started()
@@ -61,9 +76,10 @@ def test_rule11_broken_lease_is_released_when_its_work_has_stopped(lab):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule12_lease_is_released_after_a_result_and_after_an_error(lab):
     driver = lab.start()
-    returning, failing = driver.hold(lab.name), driver.send("lead", name=f"{lab.name}/failing", ttl_ms=60_000)
+    returning, failing = driver.hold(lab.name), driver.lead(f"{lab.name}/failing", on_error="stop")
     returning.started()
     failing.started()
     returning.finish()
@@ -74,6 +90,7 @@ def test_rule12_lease_is_released_after_a_result_and_after_an_error(lab):
 
 
 @cancels_one_call
+@pytest.mark.for_run
 def test_rule12_cancelled_waiter_leaves_the_queue(lab):
     lab.caller().post("acquire", name=lab.name, ttl="10m")
     call = lab.start().hold(lab.name, wait="forever")
@@ -84,6 +101,7 @@ def test_rule12_cancelled_waiter_leaves_the_queue(lab):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule12_sigterm_takes_a_waiter_out_of_the_queue(lab):
     lab.caller().post("acquire", name=lab.name, ttl="10m")
     driver = lab.start()
@@ -116,6 +134,7 @@ def test_rule12_acquire_that_arrives_after_its_cancel_has_no_effect(lab):
     assert not lab.lease()["holders"], "the late acquire holds the lease"
 
 
+@pytest.mark.for_run
 def test_rule12_sigterm_cancels_an_acquire_in_flight(lab):
     driver, proxy = lab.start_behind_proxy()
     proxy.once(lab.name, Fault(response_delay=0.4))
@@ -154,6 +173,7 @@ def test_rule12_member_that_ends_in_an_outage_is_not_delayed(lab):
     assert call.done["time"] - began < 2, f"deregistering took {call.done['time'] - began:.1f} s"
 
 
+@pytest.mark.for_run
 def test_rule13_leases_are_acquired_in_the_order_of_their_bytes(lab):
     # In UTF-16, the second name comes first.
     lower, higher = f"{lab.name}/\uff5e", f"{lab.name}/\U0001f600"
@@ -169,12 +189,14 @@ def test_rule13_leases_are_acquired_in_the_order_of_their_bytes(lab):
     lab.wait_for_claims(0, name=higher)
 
 
+@pytest.mark.for_run
 def test_rule13_refusal_of_one_lease_releases_the_others(lab):
     lab.caller().post("acquire", name=f"{lab.name}/b", ttl="10m")
     lab.start().hold(f"{lab.name}/a", f"{lab.name}/b", wait=0.5).error("held")
     lab.wait_for_claims(0, name=f"{lab.name}/a", seconds=10)
 
 
+@pytest.mark.for_run
 def test_rule13_loss_of_one_lease_ends_the_work(lab):
     call = lab.start().hold(f"{lab.name}/a", f"{lab.name}/b", ttl=6, steps=False)
     call.started()
@@ -183,6 +205,7 @@ def test_rule13_loss_of_one_lease_ends_the_work(lab):
     lab.wait_for_claims(0, name=f"{lab.name}/a", seconds=3)
 
 
+@pytest.mark.for_run
 def test_rule13_earlier_lease_that_is_lost_during_the_wait_is_acquired_again(lab):
     first = lab.start().hold(f"{lab.name}/b")
     first.started()

@@ -15,6 +15,7 @@ def gaps(times):
     return [later - earlier for earlier, later in itertools.pairwise(times)]
 
 
+@pytest.mark.for_run
 def test_rule04_lease_is_renewed_at_a_third_of_its_ttl(lab):
     driver, proxy = lab.start_behind_proxy()
     driver.hold(lab.name, ttl=3).started().check_held(6)
@@ -34,6 +35,7 @@ def test_rule04_many_leases_share_their_renewals(lab):
     assert len(proxy.requests) - count < 100, f"{len(proxy.requests) - count} requests have renewed 400 leases"
 
 
+@pytest.mark.for_run
 def test_rule04_failed_renewal_is_no_loss(lab):
     driver, proxy = lab.start_behind_proxy()
     tenure = driver.hold(lab.name, ttl=8).started()
@@ -54,6 +56,7 @@ def test_rule04_renewals_do_not_queue_behind_other_requests(lab):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule05_holder_leaves_a_silent_node(lab):
     driver, proxy = lab.start_behind_proxy()
     tenure = driver.hold(lab.name, ttl=4).started()
@@ -61,6 +64,7 @@ def test_rule05_holder_leaves_a_silent_node(lab):
     tenure.check_held(4.2)
 
 
+@pytest.mark.for_run
 def test_rule05_holder_finds_the_last_node_that_answers(lab):
     driver, proxy = lab.start_behind_proxy()
     tenure = driver.hold(lab.name, ttl=6).started()
@@ -70,6 +74,7 @@ def test_rule05_holder_finds_the_last_node_that_answers(lab):
         tenure.check_held(6.5)
 
 
+@pytest.mark.for_run
 def test_rule05_first_request_passes_a_silent_node(lab):
     proxy = lab.proxy()
     proxy.silence()
@@ -89,6 +94,7 @@ def attempt_times(lab, seconds):
     return [connection.time for connection in proxy.connections]
 
 
+@pytest.mark.for_run
 def test_rule06_attempts_slow_down_in_an_outage(lab):
     times = attempt_times(lab, 5)
     say(f"{len(times)} attempts in 5 s")
@@ -100,6 +106,7 @@ def test_rule06_attempts_slow_down_in_an_outage(lab):
     assert max(rounds[-3:]) > 2 * min(rounds[:3]), "the pauses do not grow"
 
 
+@pytest.mark.for_run
 def test_rule06_two_clients_pause_for_different_times(lab):
     first, second = ([gap for gap in gaps(attempt_times(lab, 5)) if gap > 0.03] for _ in range(2))
     difference = statistics.median(abs(a - b) / max(a, b) for a, b in zip(first, second))

@@ -1,5 +1,6 @@
 """Many leases, and many acquires, in one process."""
 
+import statistics
 import time
 
 import pytest
@@ -38,3 +39,15 @@ def test_rate_of_acquires_and_releases(lab):
     cost = (processor_seconds(driver.process) - used) / pairs
     say(f"{lab.library.name}: {pairs / 10:,.0f} pairs a second, and {cost * 1e6:.0f} µs of the client's processor time for each")
     assert driver.send("list", prefix=f"{lab.name}/").result()["names"] == []
+
+
+def test_rate_of_grants_with_200_waiters_for_one_lease(lab):
+    """The goal is 0.8 of the rate with two. The test only reports the rates, which depend on the machine."""
+    driver, rates = lab.start(), {2: [], 200: []}
+    # Alternating rounds spread the changing load of a machine over both.
+    for workers in [*rates] * 3:
+        call = driver.send("cycle", prefix=lab.name, workers=workers, ms=4000, contended=True)
+        rates[workers].append(int(call.result(seconds=90)["pairs"]) / 4)
+        lab.wait_for_claims(0)
+    few, many = map(statistics.median, rates.values())
+    say(f"{lab.library.name}: {few:,.0f} grants a second with 2 waiters, and {many:,.0f} with 200: {many / few:.2f} of the rate")

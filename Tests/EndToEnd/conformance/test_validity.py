@@ -14,6 +14,7 @@ LOCAL_EXPIRATION = ("expired_locally", "process_paused")
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule01_delayed_renewal_counts_from_its_request(lab):
     driver, proxy = lab.start_behind_proxy()
     call = driver.hold(lab.name, ttl=3)
@@ -24,6 +25,7 @@ def test_rule01_delayed_renewal_counts_from_its_request(lab):
     call.error("lost")
 
 
+@pytest.mark.for_run
 def test_rule01_grant_that_has_expired_on_its_way_starts_no_work(lab):
     driver, proxy = lab.start_behind_proxy(timeout=5)
     proxy.once(lab.name, Fault(response_delay=2), then=DROP)
@@ -33,6 +35,7 @@ def test_rule01_grant_that_has_expired_on_its_way_starts_no_work(lab):
     assert not call.tenures, "the work has started under an expired lease"
 
 
+@pytest.mark.for_run
 def test_rule01_grant_after_a_wait_longer_than_the_ttl_is_usable(lab):
     first = lab.start().hold(lab.name)
     first.started()

@@ -1,10 +1,12 @@
 """Rules 8 to 10: timeouts, the queue, and what a client says about a request without an answer."""
 
+import dataclasses
 import threading
 import time
 
 import pytest
 
+from harness import errors
 from harness.driver import TIMEOUT
 from harness.fault_proxy import DROP, DROP_RESPONSE, RESET_AT_RESPONSE, Fault, response
 from harness.timing import wait_for
@@ -47,6 +49,7 @@ def test_rule08_damaged_response_is_retried(lab, substitute):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule09_wait_ends_with_held(lab):
     lab.caller().post("acquire", name=lab.name, ttl="10m")
     driver = lab.start()
@@ -57,6 +60,31 @@ def test_rule09_wait_ends_with_held(lab):
     lab.wait_for_claims(1, 0)
 
 
+@pytest.mark.for_run
+def test_rule09_wait_that_times_out_names_the_holder(lab):
+    lab.caller().post("acquire", name=lab.name, ttl="10m", holder="the-holder")
+    error = lab.start().hold(lab.name, wait=2).error("held")
+    assert error.get("holder") == "the-holder" and "the-holder" in error["message"], f"the holder is not named: {error}"
+
+
+@pytest.mark.for_run
+@pytest.mark.parametrize("fault", ["refuse", "silence"])
+def test_rule09_wait_covers_an_outage_that_has_already_begun(lab, fault):
+    proxy = lab.proxy()
+    getattr(proxy, fault)()
+    driver = lab.start(proxy.addresses, timeout=1)
+    calls = [driver.hold(f"{lab.name}/{wait}", wait=wait) for wait in (60, "forever")]
+    calls.append(driver.hold(f"{lab.name}/a", f"{lab.name}/b", wait="forever"))
+    calls.append(driver.send("job", name=lab.name, once_for="once", ttl_ms=60_000))
+    short = driver.hold(f"{lab.name}/short", wait=4)
+    short.error(*NO_ANSWER)
+    assert short.duration > 3.9, "the outage has ended the wait"
+    proxy.heal()
+    for call in calls:
+        call.started()
+
+
+@pytest.mark.for_run
 def test_rule09_waiter_keeps_its_place_when_its_node_is_silent(lab):
     first = lab.start().hold(lab.name)
     first.started()
@@ -72,6 +100,7 @@ def test_rule09_waiter_keeps_its_place_when_its_node_is_silent(lab):
     assert call.tenures, "the waiter has lost its place"
 
 
+@pytest.mark.for_run
 def test_rule09_waiter_queues_again_after_an_outage(lab):
     first = lab.start().hold(lab.name)
     first.started()
@@ -103,6 +132,7 @@ def test_rule09_candidate_waits_through_outages_and_campaigns_after_a_loss(lab):
     call.finish()
 
 
+@pytest.mark.for_run
 def test_rule09_dead_standby_delays_a_handover_by_at_most_its_ttl(lab):
     first = lab.start().hold(lab.name)
     first.started()
@@ -117,6 +147,7 @@ def test_rule09_dead_standby_delays_a_handover_by_at_most_its_ttl(lab):
 
 
 @pytest.mark.short
+@pytest.mark.for_run
 def test_rule10_acquire_whose_response_is_lost_gets_its_own_claim(lab):
     driver, proxy = lab.start_behind_proxy()
     proxy.once(lab.name, RESET_AT_RESPONSE)
@@ -159,7 +190,7 @@ def test_rule10_response_of_a_proxy_leaves_the_outcome_unknown(lab, substitute):
 @pytest.mark.parametrize(("status", "code"), [(503, "unreachable"), (403, "denied"), (429, "quota_exceeded")])
 def test_rule10_error_of_a_retry_says_nothing_about_an_earlier_attempt(lab, status, code):
     driver, proxy = lab.start_behind_proxy(timeout=2)
-    refusal = response(status, f'{{"error": "{code}", "message": "refused"}}', "Leasehold-API: 1")
+    refusal = dataclasses.replace(errors.table()[code], http_status=status).http_response()
     proxy.once(lab.name, RESET_AT_RESPONSE, then=Fault(substitute=refusal))
     driver.send("put_record", name=lab.name, content="written", version=None).error("outcome_unknown")
 
@@ -169,6 +200,7 @@ def test_rule10_request_that_was_never_sent_is_unreachable(lab):
     driver.send("put_record", name=lab.name, content="never", version=None).error("unreachable")
 
 
+@pytest.mark.for_run
 def test_rule10_late_attempt_of_a_released_acquire_has_no_effect(lab):
     driver, proxy = lab.start_behind_proxy()
     arrival = threading.Event()

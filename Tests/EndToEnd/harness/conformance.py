@@ -42,6 +42,7 @@ class Lab:
         library = library or self.library
         if addresses := self.addresses(library=library) if addresses is None else addresses:
             variables["LEASE_ENDPOINTS" if library.is_native else "LEASE_HTTP_ENDPOINTS"] = ",".join(addresses)
+        variables["TMPDIR"] = str(self.stage.directory)
         if timeout:
             variables["DRIVER_TIMEOUT_MS"] = str(round(timeout * 1000))
         self.drivers.append(Driver(library, f"{self.stage.directory}/driver-{len(self.drivers) + 1}.log", variables, prefix))
@@ -68,6 +69,10 @@ class Lab:
         """The content of the record in the cluster, or None."""
         records = self.caller().get(f"{API}records?prefix={self.name}&content=true")["records"]
         return records[0]["content"] if records else None
+
+    def end_reasons(self, name=None):
+        """Why the past tenures of a lease have ended, newest first."""
+        return [tenure["reason"] for tenure in self.line.value(None, "history", name or self.name)]
 
     def wait_for_claims(self, holders, waiters=0, name=None, seconds=TIMEOUT):
         def counts():

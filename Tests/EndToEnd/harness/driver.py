@@ -15,6 +15,8 @@ from harness.timing import wait_for
 
 #: Seconds for anything that must happen, but whose delay is not the rule under test.
 TIMEOUT = 30
+#: Longer than any test.
+HANG_MS = 300_000
 
 
 @dataclasses.dataclass
@@ -28,6 +30,8 @@ class Tenure:
     started_at: float
     #: The latest time at which the library has said that the leases are held.
     valid_at: float = -math.inf
+    #: When work with `finish_ms` was asked to finish.
+    stopping_at: float | None = None
     interruption: dict | None = None
     stopped_at: float | None = None
 
@@ -55,7 +59,7 @@ class Call:
     def __init__(self, driver, command):
         self.driver, self.command = driver, command
         self.sent_at = time.monotonic()
-        self.tenures, self.changes = [], []
+        self.tenures, self.changes, self.observations, self.handled_losses = [], [], [], []
         self.done = None
         self._latest = {}
 
@@ -69,12 +73,18 @@ class Call:
                 self.tenures.append(self._latest[names[0]])
             case "valid":
                 self._latest[event["name"]].valid_at = event["time"]
+            case "stopping":
+                self._latest[event["name"]].stopping_at = event["time"]
             case "interrupted":
                 self._latest[event["name"]].interruption = event
             case "stopped" if self.command["op"] != "register":
                 self._latest[event["name"]].stopped_at = event["time"]
             case "change":
                 self.changes.append(event)
+            case "holders":
+                self.observations.append(event["holders"])
+            case "loss_handled":
+                self.handled_losses.append(event)
             case "done":
                 self.done = event
 
@@ -108,6 +118,12 @@ class Call:
         """Lets the work return. The call must succeed."""
         self.send("finish")
         self.result()
+
+    def check_unusable(self):
+        """Checks that both signals of the latest lease have fired, and that the library no longer confirms it."""
+        state = self.send("inspect").result()
+        assert state["stopping"] and state.get("interrupted") is not False, f"the work was not signalled: {state}"
+        assert not state["is_valid"] and state["valid_for_ms"] == 0, f"the lease is still usable: {state}"
 
     @property
     def duration(self):
@@ -168,6 +184,12 @@ class Driver:
         """Sends `hold`. The times are in seconds, and `wait` can be "forever"."""
         wait_ms = wait if wait == "forever" else round(wait * 1000)
         return self.send("hold", names=list(names), ttl_ms=round(ttl * 1000), wait_ms=wait_ms, **keys)
+
+    def lead(self, name, ttl=60, **keys):
+        return self.send("lead", name=name, ttl_ms=round(ttl * 1000), **keys)
+
+    def wait_for_warning(self, words):
+        wait_for(lambda: any(words in message for message in self.messages), TIMEOUT, f"a warning with {words!r}")
 
     def terminate(self):
         """Sends SIGTERM, and returns the seconds until the driver has exited with 0."""

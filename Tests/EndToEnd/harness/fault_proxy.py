@@ -12,6 +12,7 @@ import threading
 import time
 
 from harness import wire
+from harness.timing import wait_for
 
 
 @dataclasses.dataclass(frozen=True)
@@ -24,6 +25,13 @@ class Request:
 
     def mentions(self, text):
         return text.encode() in self.data
+
+    def is_command(self, name):
+        """Whether it is a command of `wire.COMMAND_KINDS`."""
+        if self.data.startswith(b"POST "):
+            return self.data.split()[1].partition(b"?")[0].endswith(f"/{name}".encode())
+        # The operation follows the correlation ID and the timeout. A command begins with its format and its kind.
+        return self.data[wire.HEADER_BYTES + 12 :].startswith(bytes([wire.COMMAND, 1, wire.COMMAND_KINDS[name]]))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -126,6 +134,19 @@ class FaultProxy:
 
         self.rule = rule
         return applied
+
+    def drop_retries(self, text, fault):
+        """Applies a fault to the next request that contains the text, and drops all later ones that do."""
+        faults = iter([fault])
+        self.rule = lambda request: next(faults, DROP) if request.mentions(text) else None
+
+    @contextlib.contextmanager
+    def holding_requests(self, command):
+        """Delays a kind of command until the end of the block. Yields a function that waits until the client has sent one."""
+        count, end = len(self.requests), threading.Event()
+        self.rule = lambda request: Fault(delay=end) if request.is_command(command) else None
+        yield lambda: wait_for(lambda: any(sent.is_command(command) for sent in self.requests[count:]), 30, f"the {command}")
+        end.set()
 
     def node_in_use(self, text):
         """The node that got the latest request with the text."""

@@ -26,7 +26,7 @@ class Library:
     @property
     def is_native(self):
         """Whether it speaks the native protocol, and not HTTP."""
-        return self.name == "swift"
+        return self.name in ("swift", "run")
 
 
 def tool_environment():
@@ -64,12 +64,14 @@ def _built(name, build):
 
 @functools.cache
 def library(name):
-    """Returns a library of `NAMES`, or with `other` the one whose driver is the command in CONFORMANCE_DRIVER."""
+    """Returns a library of `NAMES`, or `run`, or with `other` the one whose driver is the command in CONFORMANCE_DRIVER."""
     match name:
         case "swift":
             return Library(name, (os.path.join(os.path.dirname(os.environ["LEASEHOLD"]), "leasehold-driver"),))
         case "threads" | "asyncio":
             return Library(name, (sys.executable, DRIVERS / f"python_{name}.py"), {"PYTHONPATH": str(PYTHON_CLIENT)})
+        case "run":
+            return Library(name, (sys.executable, DRIVERS / "run.py", os.environ["LEASEHOLD"]))
         case "golang":
             return Library(name, (_built(name, _build_golang) / "driver",))
         case "typescript":

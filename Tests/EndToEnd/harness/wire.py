@@ -17,6 +17,7 @@ CHANNEL_OPEN, CHANNEL_DATA, CHANNEL_CLOSE = 1, 2, 3
 
 COMMAND, GET, LIST, STATUS, SETTINGS, MEMBERS, TOKEN, WATCH, QUEUE = 1, 2, 3, 4, 5, 8, 10, 12, 14
 OUTCOME, LEASE, PAGE, STATUS_ANSWER, SETTINGS_ANSWER, NOT_LEADER, REFUSED, UNKNOWN, DECLINED = range(1, 10)
+COMMAND_KINDS = {"acquire": 1, "renew": 2, "release": 3, "update": 5, "transfer": 8}
 #: The kinds of disruption budgets that count members.
 MAX_UNAVAILABLE, MIN_AVAILABLE = 1, 3
 
@@ -75,8 +76,18 @@ ERRORS = {
     12: "overloaded",
     13: "malformed",
     14: "setting_invalid",
+    15: "quarantined",
+    16: "not_waiting",
+    17: "quota_exceeded",
+    18: "budget_exceeded",
+    19: "budget_invalid",
     21: "denied",
+    22: "record_too_long",
     23: "version_mismatch",
+    24: "version_required",
+    26: "name_reserved",
+    27: "partition_count_mismatch",
+    28: "transfer_blocked",
     29: "state_full",
 }
 ROLES = {1: "leader", 2: "follower", 3: "candidate", 4: "learner"}

@@ -1,0 +1,120 @@
+"""Rule 31: a scheduled run belongs to an occurrence."""
+
+import datetime
+import time
+import zoneinfo
+
+import pytest
+
+from harness.driver import TIMEOUT
+from harness.timing import wait_for
+
+pytestmark = pytest.mark.for_run
+
+
+def job(lab, driver, ttl_ms=60_000, **keys):
+    occurrence = {} if "once_per" in keys else {"once_for": "2026-Q4"}
+    return driver.send("job", name=lab.name, ttl_ms=ttl_ms, **(occurrence | keys))
+
+
+def check_runs(call):
+    """Lets a job succeed, and returns its occurrence."""
+    call.started()
+    call.finish()
+    assert (call.result()["ran"], call.result()["value"]) == (True, "result")
+    return call.result()["occurrence"]
+
+
+def check_skipped(call, cause):
+    wait_for(lambda: call.done or call.tenures, TIMEOUT, "the end of the job")
+    assert not call.tenures, "the occurrence has run twice"
+    result = call.result()
+    assert (result["ran"], result["occurrence"], result["token"]) == (
+        False,
+        cause.result()["occurrence"],
+        str(cause.started().token),
+    )
+
+
+@pytest.mark.short
+@pytest.mark.for_run(is_short=True)
+def test_rule31_success_skips_only_its_own_occurrence(lab):
+    driver = lab.start()
+    first = job(lab, driver)
+    first.started()
+    same, other = job(lab, driver), job(lab, driver, once_for="2027-Q1")
+    lab.wait_for_claims(1, 2)
+    assert check_runs(first) == "2026-Q4"
+    check_skipped(same, first)
+    assert check_runs(other) == "2027-Q1"
+    check_skipped(job(lab, driver), first)
+
+
+def test_rule31_attempts_can_be_limited(lab):
+    driver = lab.start()
+    job(lab, driver, max_attempts=2, fail_names=[lab.name]).error("work_failed")
+    second = job(lab, driver, max_attempts=2)
+    second.started()
+    waiter = job(lab, driver, max_attempts=2)
+    lab.wait_for_claims(1, 1)
+    second.send("fail")
+    waiter.error("attempts_exhausted")
+    job(lab, driver, max_attempts=2).error("attempts_exhausted")
+    check_runs(job(lab, driver, max_attempts=2, once_for="2027-Q1"))
+
+
+def test_rule31_forced_run_neither_causes_a_skip_nor_is_skipped(lab):
+    driver = lab.start()
+    for is_forced in (True, False, True):
+        check_runs(job(lab, driver, force=is_forced))
+
+
+@pytest.mark.parametrize("keys", [{}, {"finish_ms": 0}], ids=["interrupted", "stopped"])
+def test_rule31_job_that_was_stopped_is_no_success(lab, keys):
+    driver = lab.start()
+    call = job(lab, driver, **keys)
+    call.started()
+    driver.terminate()
+    check_runs(job(lab, lab.start()))
+    # `run` exits with the status of its command.
+    if lab.library.name != "run":
+        call.error("cancelled")
+
+
+def test_rule31_job_that_was_lost_is_no_success(lab):
+    driver = lab.start()
+    call = job(lab, driver, ttl_ms=6000)
+    call.started()
+    lab.line.value(None, "break", lab.name, "--grace", "10m")
+    call.error("lost")
+    check_runs(job(lab, driver))
+
+
+def test_rule31_occurrence_follows_the_calendar_of_its_zone(lab):
+    driver = lab.start(TZ="Asia/Tokyo")
+    # The dates of the first two zones always differ.
+    for period, zone, pattern in [
+        ("day", "Pacific/Kiritimati", "%Y-%m-%d"),
+        ("day", "Pacific/Pago_Pago", "%Y-%m-%d"),
+        ("week", None, "%G-W%V"),
+        ("month", None, "%Y-%m"),
+        (3_600_000, None, "%Y-%m-%dT%H:00Z"),
+        (3_600_000, "Asia/Kolkata", "%Y-%m-%dT%H:00+05:30"),
+    ]:
+        before = datetime.datetime.now(zoneinfo.ZoneInfo(zone or "UTC"))
+        occurrence = check_runs(job(lab, driver, once_per=period, force=True, **({"zone": zone} if zone else {})))
+        assert occurrence in [moment.strftime(pattern) for moment in (before, datetime.datetime.now(before.tzinfo))]
+    job(lab, driver, once_per=7 * 3_600_000).error("usage")
+    job(lab, driver, once_per="day", zone="Europe/Atlantis").error("usage")
+
+
+@pytest.mark.timeout(150)
+def test_rule31_wait_through_an_outage_does_not_change_the_occurrence(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    proxy.refuse()
+    wait_for(lambda: time.time() % 60 < 50, TIMEOUT, "a minute with time left")
+    began = time.time()
+    call = job(lab, driver, once_per=60_000, wait_ms="forever")
+    time.sleep(65 - began % 60)
+    proxy.heal()
+    assert check_runs(call) == time.strftime("%Y-%m-%dT%H:%MZ", time.gmtime(began)), "waiting has changed the occurrence"

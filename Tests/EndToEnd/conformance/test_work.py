@@ -1,0 +1,192 @@
+"""Rules 27 to 29: work that stops, fails or hangs."""
+
+import itertools
+import time
+
+import pytest
+
+from harness.driver import HANG_MS, TIMEOUT
+from harness.timing import wait_for
+
+
+@pytest.mark.short
+@pytest.mark.for_run(is_short=True)
+def test_rule27_work_that_looks_at_stopping_finishes_without_an_interruption(lab):
+    driver = lab.start()
+    call = driver.lead(lab.name, finish_ms=300, save_at_end="finished")
+    tenure = call.started()
+    driver.terminate()
+    assert tenure.stopping_at and not tenure.interruption, f"the work was interrupted: {tenure.interruption}"
+    assert lab.record() == "finished", "the work could not save at its end"
+
+
+def test_rule27_lease_is_renewed_during_the_grace(lab):
+    driver = lab.start()
+    tenure = driver.hold(lab.name, ttl=3, finish_ms=5000).started()
+    close = driver.send("close")
+    close.result()
+    assert tenure.stopped_at and tenure.stopped_at < close.done["time"], "close has not waited for the work"
+    assert not tenure.interruption and tenure.valid_at > tenure.stopping_at + 3, "the lease was not kept during the grace"
+    lab.wait_for_claims(0)
+
+
+def test_rule27_work_that_never_looks_at_stopping_is_interrupted_at_once(lab):
+    driver = lab.start()
+    call = driver.lead(lab.name, grace_ms=HANG_MS, steps=False)
+    tenure = call.started()
+    driver.send("close")
+    assert tenure.wait_for_interruption()["reason"] is None, "an orderly stop is no loss"
+    call.result()
+    assert not driver.messages, "warnings without a fault"
+
+
+def test_rule27_loss_gets_no_grace(lab):
+    call = lab.start().hold(lab.name, ttl=6, grace_ms=HANG_MS, finish_ms=HANG_MS, steps=False, fail_at_end=True)
+    tenure = call.started()
+    lab.line.value(None, "revoke", lab.name)
+    assert tenure.wait_for_interruption()["reason"] == "revoked"
+    assert call.error("lost")["reason"] == "revoked"
+    assert call.send("inspect").result()["stopping"], "a loss has not set stopping"
+
+
+def test_rule27_grace_ends_with_the_validity(lab):
+    driver, proxy = lab.start_behind_proxy()
+    call = driver.hold(lab.name, ttl=3, grace_ms=HANG_MS, finish_ms=HANG_MS)
+    tenure = call.started()
+    rival = lab.queue_rival()
+    driver.send("close")
+    wait_for(lambda: tenure.stopping_at, TIMEOUT, "the request to finish")
+    proxy.silence()
+    rival.started()
+    call.error("lost")
+
+
+def test_rule27_error_in_an_orderly_stop_is_a_warning_for_a_leader_and_the_result_of_a_block(lab):
+    driver = lab.start()
+    leader = driver.lead(f"{lab.name}/leader", on_error="stop", finish_ms=0, fail_at_end=True)
+    block = driver.hold(f"{lab.name}/block", finish_ms=0, fail_at_end=True)
+    leader.started()
+    block.started()
+    driver.send("close")
+    leader.result()
+    block.error("work_failed")
+    driver.wait_for_warning(f"{lab.name}/leader")
+
+
+@pytest.mark.short
+def test_rule28_failed_leader_lets_a_standby_go_first_and_returns_with_the_committed_record(lab):
+    driver = lab.start()
+    call = driver.lead(lab.name)
+    call.started()
+    call.send("save", content="first").result()
+    standby = driver.hold(lab.name, wait="forever")
+    lab.wait_for_claims(1, 1)
+    call.send("fail")
+    assert standby.started().records == ["first"]
+    assert len(call.tenures) == 1, "the failed leader has gone first"
+    standby.send("save", content="second").result()
+    standby.finish()
+    assert call.started(2).records == ["second"], "the work has not restarted from the committed record"
+    driver.wait_for_warning(lab.name)
+
+
+def test_rule28_pauses_between_failures_grow(lab):
+    call = lab.start().lead(lab.name, fail_names=[lab.name])
+    call.started(6)
+    pauses = [later.started_at - earlier.stopped_at for earlier, later in itertools.pairwise(call.tenures[:6])]
+    # A busy machine can only lengthen a pause.
+    assert all(pause > 0.095 * 2**index for index, pause in enumerate(pauses)), f"the pauses do not grow: {pauses}"
+    call.send("recover").result()
+    call.started(len(call.tenures) + 1).check_held()
+
+
+@pytest.mark.for_run
+@pytest.mark.parametrize("op", ["hold", "job"])
+def test_rule28_block_or_job_is_not_run_again(lab, op):
+    keys = {"names": [lab.name]} if op == "hold" else {"name": lab.name, "once_for": "once"}
+    call = lab.start().send(op, ttl_ms=600_000, wait_ms="forever", fail_names=[lab.name], **keys)
+    call.error("work_failed")
+    assert len(call.tenures) == 1
+    lab.wait_for_claims(0)
+
+
+def test_rule28_work_restarts_only_after_the_last_attempt_has_returned(lab):
+    call = lab.start().lead(lab.name, ttl=2, cleanup_ms=5000, on_error="stop")
+    first = call.started()
+    lab.line.value(None, "revoke", lab.name)
+    second = call.started(2)
+    assert first.stopped_at and first.stopped_at < second.started_at, "two attempts have overlapped"
+
+
+def test_rule29_check_and_save_count_as_progress(lab):
+    driver = lab.start()
+    checking = driver.hold(f"{lab.name}/checking", progress_timeout_ms=3000)
+    saving = driver.hold(f"{lab.name}/saving", progress_timeout_ms=3000, steps=False)
+    end = max(checking.started().started_at, saving.started().started_at) + 5
+    while time.monotonic() < end:
+        saving.send("save", content="progress").result()
+        time.sleep(0.2)
+    checking.started().check_held()
+    checking.send("stall")
+    assert [call.error("lost")["reason"] for call in (checking, saving)] == ["hung", "hung"]
+
+
+@pytest.mark.short
+def test_rule29_work_without_progress_is_interrupted_and_then_released(lab):
+    driver = lab.start()
+    call = driver.hold(lab.name, ttl=600, progress_timeout_ms=300, steps=False)
+    assert call.error("lost")["reason"] == "hung"
+    lab.wait_for_claims(0)
+    driver.wait_for_warning("hung")
+
+
+def check_expiration(lab, call):
+    """Checks that the lease of hanging work has expired, and that its process lives."""
+    assert call.started().wait_for_interruption()["reason"] == "hung"
+    lab.wait_for_claims(0)
+    assert lab.end_reasons() == ["expired"], "the lease of hanging work was released"
+    assert call.driver.process.poll() is None and not call.done
+
+
+def test_rule29_lease_of_work_without_progress_expires(lab):
+    check_expiration(lab, lab.start().lead(lab.name, ttl=4, progress_timeout_ms=500, steps=False, cleanup_ms=HANG_MS))
+
+
+def test_rule29_lease_of_work_that_outlasts_its_grace_expires(lab):
+    driver = lab.start()
+    call = driver.hold(lab.name, ttl=6, grace_ms=1000, finish_ms=HANG_MS, cleanup_ms=HANG_MS)
+    tenure = call.started()
+    close = driver.send("close")
+    close.result()
+    check_expiration(lab, call)
+    assert tenure.interruption["time"] - close.sent_at > 0.95, "the work has not had its grace"
+
+
+@pytest.mark.parametrize("on_error", ["retry", "stop"])
+def test_rule29_hang_of_a_leader_counts_as_a_failure(lab, on_error):
+    keys = {"on_error": "stop"} if on_error == "stop" else {}
+    call = lab.start().lead(lab.name, progress_timeout_ms=300, steps=False, **keys)
+    if keys:
+        assert call.error("lost")["reason"] == "hung"
+    else:
+        assert call.started(4).started_at - call.tenures[2].stopped_at > 0.38, "the leader has not backed off"
+
+
+def test_rule29_loss_policy_calls_its_function_only_for_work_that_has_not_returned(lab):
+    driver, keys = lab.start(), {"progress_timeout_ms": 300, "steps": False, "on_loss": "call", "loss_after_ms": 2000}
+    returning = driver.hold(f"{lab.name}/returning", **keys)
+    returning.error("lost")
+    hanging = driver.hold(lab.name, cleanup_ms=6000, **keys)
+    hanging.error("lost")
+    assert [event["reason"] for event in hanging.handled_losses] == ["hung"], "the function was not called once"
+    assert hanging.handled_losses[0]["time"] - hanging.sent_at > 2.2, "the function was called early"
+    assert not returning.handled_losses, "the function was called after the work had returned"
+
+
+def test_rule29_only_the_loss_policy_ends_the_process(lab):
+    waiting, exiting = lab.start(), lab.start()
+    for number, (driver, keys) in enumerate([(waiting, {}), (exiting, {"on_loss": "exit", "loss_after_ms": 500})]):
+        driver.hold(f"{lab.name}/{number}", ttl=3, cleanup_ms=12_000, **keys).started()
+        lab.line.value(None, "revoke", f"{lab.name}/{number}")
+    waiting.calls[1].error("lost")
+    assert (waiting.process.poll(), exiting.process.poll()) == (None, 79)

@@ -1,0 +1,64 @@
+"""The table of errors, and the bytes with which a node reports each one."""
+
+import dataclasses
+import functools
+import json
+import struct
+
+from harness import wire
+from harness.fault_proxy import response
+from harness.paths import TESTS
+
+
+@dataclasses.dataclass(frozen=True)
+class Error:
+    code: str
+    error_class: str | None
+    #: None if no node sends it over HTTP.
+    http_status: int | None
+    exit_status: int | None = None
+
+    def http_response(self):
+        body = {"error": self.code, "message": f"the suite sends {self.code}"}
+        body |= {"class": self.error_class} if self.error_class else {}
+        return response(self.http_status, json.dumps(body), "Leasehold-API: 1", connection="keep-alive")
+
+    @property
+    def native_body(self):
+        """The kind and the body of a response of the native protocol, or None if that has no such error."""
+        numbers = {code: number for number, code in wire.ERRORS.items()}
+        if self.code in numbers:
+            return bytes([wire.DECLINED, numbers[self.code]]) + _DETAILS.get(self.code, b"")
+        numbers = {code: number for number, code in wire.REFUSALS.items()}
+        if self.code in numbers:
+            return struct.pack("<BHIHBH", wire.REFUSED, numbers[self.code], 0, 0, 0, 0)
+        return None
+
+    def native_response(self, request):
+        correlation = request.data[wire.HEADER_BYTES :][:8]
+        return wire.frame(wire.ANSWER, correlation + bytes(12) + self.native_body)
+
+
+_TEXT = b"\x01\x00x"
+_DETAILS = {
+    "ttl_out_of_range": struct.pack("<QQ", 10**9, 10**10),
+    "held": struct.pack("<QQ", 1, 10**9) + _TEXT * 2,
+    "ended": struct.pack("<BH", 2, 0),
+    "quarantined": struct.pack("<Q", 10**8),
+    "quota_exceeded": struct.pack("<Q", 1) + _TEXT,
+    "budget_exceeded": struct.pack("<II", 1, 2) + _TEXT,
+    "denied": b"\x02" + _TEXT * 2 + b"\x00",
+    "version_mismatch": struct.pack("<Q", 1),
+    "partition_count_mismatch": struct.pack("<H", 1),
+}
+
+
+@functools.cache
+def table():
+    rows = json.loads((TESTS / "conformance/errors.json").read_text())
+    return {row["code"]: Error(row["code"], row["class"], row["http_status"], row["exit_status"]) for row in rows}
+
+
+def from_the_future(error_class):
+    """An error that no library knows. Its status would mislead a library that ignores the class."""
+    return Error(f"future_{error_class}", error_class, 501 if error_class == "final" else 400)

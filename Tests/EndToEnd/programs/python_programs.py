@@ -34,7 +34,7 @@ def error_of(function, *arguments):
 
 def uninterruptible(client, name, work):
     """Works until `exit_process` ends it."""
-    with client.lease(name, ttl=SHORT_TTL, lock_delay=LOCK_DELAY, on_lost=leasehold.exit_process):
+    with client.lease(name, ttl=SHORT_TTL, lock_delay=LOCK_DELAY, on_loss=leasehold.exit_process, on_loss_after=0):
         report("holds")
         if work == "native":
             # PyDLL keeps the GIL.
@@ -55,7 +55,7 @@ def sleeper(client, name):
 
 def outlive(client):
     """Holds a lease with `exit_process` for longer than its TTL, and goes on for longer than that afterwards."""
-    with client.lease("python/outlive", ttl=SHORT_TTL, on_lost=leasehold.exit_process):
+    with client.lease("python/outlive", ttl=SHORT_TTL, on_loss=leasehold.exit_process, on_loss_after=0):
         time.sleep(SHORT_TTL + 0.2)
     ctypes.PyDLL(None).usleep(int((SHORT_TTL + 0.2) * 1e6))
 
@@ -100,7 +100,7 @@ def interrupts(client):
         try:
             signal.setitimer(signal.ITIMER_REAL, random.uniform(0.00001, 0.005))
             while True:
-                with client.lease(f"python/interrupts/{number}", ttl=600, wait=None):
+                with client.lease(f"python/interrupts/{number}", ttl=600, wait=leasehold.FOREVER):
                     pass
         except KeyboardInterrupt:
             pass
@@ -147,11 +147,11 @@ def records(client):
         assert error_of(two.save, "stale").code == "version_mismatch"
         assert two.reload() == b"second"
         two.save("third")
-        assert error_of(client.lease("python/shared", capacity=2, wait=None)(print)).code == "deadlock"
+        assert error_of(client.lease("python/shared", capacity=2, wait=leasehold.FOREVER)(print)).code == "deadlock"
     with client.lease("python/read", shared=True), client.lease("python/read", shared=True):
         assert [holder["capacity"] for holder in client.call("GET", "leases/python/read")["holders"]] == [2**32 - 2] * 2
         assert error_of(client.lease("python/read")(print)).code == "held"
-        assert error_of(client.lease("python/read", wait=None)(print)).code == "deadlock"
+        assert error_of(client.lease("python/read", wait=leasehold.FOREVER)(print)).code == "deadlock"
 
     @client.lease("python/ended")
     def end_own_lease():
@@ -198,7 +198,7 @@ def greenlets(client, when, threads):
     holders = []
 
     def work(number):
-        with client.lease(f"python/greenlets/{when}/{threads}", ttl=SHORT_TTL, wait=None) as lease:
+        with client.lease(f"python/greenlets/{when}/{threads}", ttl=SHORT_TTL, wait=leasehold.FOREVER) as lease:
             holders.append(number)
             assert not lease.lost.wait(SHORT_TTL + 1 if number == 0 else 0.01) and holders == [number]
             holders.pop()

@@ -20,7 +20,7 @@ def report(event):
 endpoints, name, ttl = sys.argv[1:]
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
 report("ready")
-with leasehold.Client(endpoints, tls=os.environ.get("LEASE_TLS")).lease(name, ttl=float(ttl), wait=None) as lease:
+with leasehold.Client(endpoints, tls=os.environ.get("LEASE_TLS")).lease(name, ttl=float(ttl), wait=leasehold.FOREVER) as lease:
     try:
         report("started")
         lease.lost.wait()

@@ -7,24 +7,32 @@ with client.lease("jobs/nightly") as lease:
 """
 
 from ._async_client import AsyncClient
-from ._blocks import LeaseBlock, LeasesBlock, RegistrationBlock
+from ._blocks import AcquiredLease, AsyncAcquiredLease, LeaseBlock, LeasesBlock, RegistrationBlock
 from ._client import Client
-from ._core.errors import FailedAttempt, HeldError, LeaseholdError, LeaseLostError
-from ._core.results import Change, Holder, LeaseStatus, Record
+from ._core.errors import ErrorClass, FailedAttempt, HeldError, LeaseholdError, LeaseLostError
+from ._core.results import Change, Holder, JobResult, JobRun, LeaseStatus, Record
 from ._exit import exit_process
-from ._lease import AsyncLease, AsyncPartition, AsyncRegistration, Lease, Partition, Registration
+from ._lease import AsyncLease, AsyncPartition, AsyncRegistration, AsyncStateEvent, Lease, Partition, Registration
+from ._options import FOREVER
 from ._watch import Watch
 
 __all__ = [
+    "AcquiredLease",
+    "AsyncAcquiredLease",
     "AsyncClient",
     "AsyncLease",
     "AsyncPartition",
     "AsyncRegistration",
+    "AsyncStateEvent",
     "Change",
     "Client",
+    "ErrorClass",
+    "FOREVER",
     "FailedAttempt",
     "HeldError",
     "Holder",
+    "JobResult",
+    "JobRun",
     "Lease",
     "LeaseBlock",
     "LeaseLostError",

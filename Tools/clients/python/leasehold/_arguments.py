@@ -23,6 +23,10 @@ _GENERATOR_CONTEXTS = (contextlib._GeneratorContextManager, contextlib._AsyncGen
 _LAZY_TYPES = (collections.abc.Generator, collections.abc.AsyncGenerator, map, filter, zip, enumerate)
 
 
+class WrongFunctionError(TypeError):
+    """The work is the wrong kind of function. No retry changes that."""
+
+
 def check_text(text: Any, what: str) -> str:
     """Returns text that can be sent as UTF-8."""
     if not isinstance(text, str):
@@ -105,7 +109,7 @@ def check_async_callback(function: Any, what: str, argument: str) -> None:
 def check_awaitable(result: Value, what: str) -> Value:
     """Refuses the result of a plain function, which has blocked the event loop."""
     if not inspect.isawaitable(result):
-        raise TypeError(f"{what} must be defined with `async def`; Client takes plain functions")
+        raise WrongFunctionError(f"{what} must be defined with `async def`; Client takes plain functions")
     return result
 
 
@@ -140,12 +144,14 @@ def refuse_unfinished_result(result: Value, what: str) -> Value:
         if future.done():
             return result
         future.cancel()
-        raise TypeError(f"{what} returns a future, whose work would go on after the release; wait for its result")
+        raise WrongFunctionError(
+            f"{what} returns a future, whose work would go on after the release; wait for its result"
+        )
     return refuse_deferred_result(result, what)
 
 
 def _deferred_error(what: str, kind: str) -> TypeError:
-    return TypeError(
+    return WrongFunctionError(
         f"{what} returns {kind}, whose code would not run during the call; "
         "use a function that does all the work before it returns. AsyncClient awaits coroutines"
     )

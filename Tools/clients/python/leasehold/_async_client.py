@@ -6,13 +6,16 @@ import asyncio
 import builtins
 from typing import Any, Awaitable, Callable, TypeVar
 
-from ._arguments import check_async_callback, check_awaitable, check_integer, check_text, refuse_unfinished_result
-from ._base_client import BaseClient, LossHandler, any_call, put_record_call
+from ._arguments import check_async_callback, check_integer, check_text
+from ._base_client import BaseClient, any_call, put_record_call
+from ._blocks import AsyncAcquiredLease
 from ._core import calls
-from ._core.errors import LeaseholdError
-from ._core.results import Holder, LeaseStatus, Record
+from ._core.occurrence import Period
+from ._core.results import Holder, JobResult, LeaseStatus, Record
 from ._lease import AsyncLease, AsyncPartition
+from ._options import ErrorPolicy, LossHandler, capacity_of, job_options, lease_options, work_options
 from ._partitions import WHAT
+from ._work import JOB, LEAD
 
 Result = TypeVar("Result")
 
@@ -34,9 +37,26 @@ class AsyncClient(BaseClient):
         await self.close()
 
     async def close(self) -> None:
-        """Like `Client.close`. It cancels the tasks that are inside a block, which then raises `stopped`."""
-        session, command = self._begin_close()
+        """Like `Client.close`. It cancels work that has never used `stopping`, whose block then raises `stopped`."""
+        session, command = self._begin_close(asyncio.current_task())
         await session.clean_up_async(command)
+
+    async def acquire(
+        self,
+        name: str,
+        *,
+        ttl: float = 15.0,
+        wait: float = 0.0,
+        value: str | bytes | None = None,
+        capacity: int = 1,
+        shared: bool = False,
+        lock_delay: float = 0.0,
+    ) -> AsyncAcquiredLease:
+        """Like `Client.acquire`."""
+        options = lease_options(
+            name, ttl, wait, value=value, capacity=capacity_of(capacity, shared), lock_delay=lock_delay
+        )
+        return await self._detached_block(options).acquire_async()
 
     async def lead(
         self,
@@ -45,47 +65,40 @@ class AsyncClient(BaseClient):
         *,
         ttl: float = 15.0,
         value: str | bytes | None = None,
-        on_lost: LossHandler = None,
+        lock_delay: float = 0.0,
+        on_error: ErrorPolicy = "retry",
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
     ) -> Result | None:
-        """Like `Client.lead`. A loss and `close` cancel the function. Returns None after `close`."""
-        what = "the function for lead()"
-        check_async_callback(body, what, "the lease")
-        while True:
-            block = self._lead_block(name, ttl, value, on_lost)
-            try:
-                async with block as lease:
-                    return refuse_unfinished_result(await check_awaitable(body(lease), what), what)
-            except Exception as error:
-                if not self._campaigns_again(name, block, error):
-                    return None
-                if block.was_cancelled:
-                    # The function has caught the cancellation, which must still end the campaign.
-                    raise asyncio.CancelledError from error
+        """Like `Client.lead`. The function has a task of its own. Cancelling the call stops it in order."""
+        check_async_callback(body, LEAD, "the lease")
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after, on_error)
+        return await self._campaign(name, ttl, value, lock_delay, work).run_async(body)
 
-    async def once_per(
+    async def run_job(
         self,
         name: str,
-        period: float,
         body: Callable[[AsyncLease], Awaitable[Result]],
         *,
+        once_per: Period | None = None,
+        once_for: str | None = None,
+        zone: str | None = None,
+        max_attempts: int | None = None,
         force: bool = False,
         ttl: float = 15.0,
         wait: float | None = None,
-        on_lost: LossHandler = None,
-    ) -> Result | None:
-        """Like `Client.once_per`."""
-        what = "the function for once_per()"
-        check_async_callback(body, what, "the lease")
-        lease = None
-        try:
-            async with self._job_block(name, period, force, ttl, wait, on_lost) as lease:
-                result = refuse_unfinished_result(await check_awaitable(body(lease), what), what)
-                lease._record_success()
-                return result
-        except LeaseholdError as error:
-            if lease is not None or error.code != "already_done":
-                raise
-            return None
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
+    ) -> JobResult[Result]:
+        """Like `Client.run_job`. The function has a task of its own. Cancelling the call stops it in order."""
+        check_async_callback(body, JOB, "the lease")
+        job = job_options(once_per, once_for, zone, max_attempts, force)
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after)
+        return await self._job_call(name, ttl, wait, job, work).run_async(body)
 
     async def run_partitions(
         self,
@@ -94,14 +107,20 @@ class AsyncClient(BaseClient):
         body: Callable[[AsyncPartition], Awaitable[object]],
         *,
         ttl: float = 15.0,
-        on_lost: LossHandler = None,
+        on_error: ErrorPolicy = "retry",
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
     ) -> None:
-        """Like `Client.run_partitions`, with a task for each partition.
-
-        A task is cancelled when its partition moves, and can still save its record then.
-        """
+        """Like `Client.run_partitions`, with a task for each partition. Cancelling the call stops them in order."""
         check_async_callback(body, WHAT, "the partition")
-        await self._group_run(group, count, ttl, on_lost).run_async(body)
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after, on_error)
+        await self._group_run(group, count, ttl, work).run_async(body)
+
+    async def check(self, name: str, token: int) -> bool:
+        """Like `Client.check`."""
+        return await self._call(calls.check(check_text(name, "name"), check_integer(token, "token")))
 
     async def get(self, name: str) -> LeaseStatus:
         """Like `Client.get`."""

@@ -2,35 +2,34 @@
 
 from __future__ import annotations
 
-import logging
-import math
+import asyncio
 import os
 import socket
-from typing import Any, Callable, Optional, Sequence
+from typing import Any, Callable, Mapping, Sequence
 
-from ._arguments import check_bytes, check_callback, check_integer, check_seconds, check_text, check_value
-from ._blocks import LeaseBlock, LeasesBlock, RegistrationBlock
+from ._arguments import check_bytes, check_integer, check_seconds, check_text
+from ._blocks import DetachedBlock, LeaseBlock, LeasesBlock, RegistrationBlock
+from ._callers import identify
 from ._core import calls
-from ._core.claim import Options
-from ._core.core import Core
-from ._core.errors import LeaseholdError, LeaseLostError
+from ._core.claim import JobOptions, Options, WorkOptions
+from ._core.errors import LeaseholdError
 from ._core.group import Group
-from ._core.hold import Hold
+from ._core.hold import DetachedHold, Hold
 from ._core.http import quote_path
 from ._core.membership import Membership
 from ._core.messages import encode_json
+from ._core.observation import Observation
+from ._core.occurrence import DAY
+from ._core.results import Change, Holder
 from ._core.subscription import Subscription
-from ._exit import exit_process
+from ._options import FOREVER, LossHandler, capacity_of, lease_options, work_options
 from ._partitions import GroupRun
 from ._runtime import Runtime, current_runtime
-from ._session import Session, random_id
+from ._session import Command, Session, random_id
 from ._settings import find_credentials, find_endpoints
 from ._watch import Watch
+from ._work import Campaign, JobCall
 
-LossHandler = Optional[Callable[[LeaseLostError], object]]
-
-#: The capacity of a reader.
-_SHARED = 2**32 - 2
 _MAX_NAMES = 100
 _MAX_PARTITIONS = 4096
 
@@ -38,6 +37,8 @@ _MAX_PARTITIONS = 4096
 class BaseClient:
     """Threads, tasks, signal handlers and forked processes can all use the same client."""
 
+    #: Seconds for each request with all its retries.
+    timeout = 10.0
     _allows_blocking: bool
 
     def __init__(
@@ -60,9 +61,8 @@ class BaseClient:
         holder: The label that others see as the holder. The default is the name of the machine and the process ID.
         timeout: Seconds for each request with all its retries, without the time in the queue.
         """
-        self._credentials = find_credentials(tls, bearer_token_file, os.environ)
-        self._endpoints = find_endpoints(endpoints, self._credentials.tls_folder is not None, os.environ)
-        #: Seconds for each request with all its retries.
+        self._credentials = find_credentials(tls, bearer_token_file, self._variables())
+        self._endpoints = find_endpoints(endpoints, self._credentials.tls_folder is not None, self._variables())
         self.timeout = check_seconds(timeout, "timeout")
         self._holder = holder and check_text(holder, "holder")
         self._sessions: dict[Runtime, Session] = {}
@@ -84,41 +84,51 @@ class BaseClient:
         name: str,
         *,
         ttl: float = 15.0,
-        wait: float | None = 0.0,
+        wait: float = 0.0,
         value: str | bytes | None = None,
         capacity: int = 1,
         shared: bool = False,
         lock_delay: float = 0.0,
-        on_lost: LossHandler = None,
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
     ) -> LeaseBlock:
         """Holds a lease during a `with` or `async with` block, or during each call of a decorated function.
 
         ttl: How long others wait if this process dies, in seconds.
-        wait: How long to wait in the queue, in seconds. None waits as long as it takes.
+        wait: How long to wait in the queue and through outages, in seconds, or `FOREVER`.
         value: Data that others can read, such as an address. At most 4 KiB.
         capacity: How many holders this one allows at once, including itself: the size of a semaphore.
         shared: Holds the lease as a reader: beside other readers, but never beside a holder with capacity 1.
         lock_delay: How long the lease stays unavailable after a loss, in seconds.
-        on_lost: Called on another thread when the lease is lost, for example `exit_process`.
+        grace: How long the work may take to finish once `stopping` is set, in seconds. Then it hangs: a loss.
+        progress_timeout: The work also hangs if it calls neither `check` nor `save` for this many seconds.
+        on_loss: Called on another thread if the work has not returned `on_loss_after` seconds after a loss, for
+            example `exit_process`. The default logs a warning.
 
         Raises `HeldError` if another client holds the lease, and `LeaseLostError` at the end of the block if the lease
         was lost before. In `async with`, a loss also cancels the task. Raises an error with the code `deadlock` if the
         thread or task would wait for a lease that it holds.
         """
-        options = _options(name, ttl, wait, value, on_lost, _capacity(capacity, shared), lock_delay)
-        return LeaseBlock(self._hold([name], options, on_lost), self._allows_blocking)
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after)
+        options = lease_options(name, ttl, wait, work, value, capacity_of(capacity, shared), lock_delay)
+        return LeaseBlock(self._hold([name], options), self._allows_blocking)
 
     def leases(
         self,
         names: Sequence[str],
         *,
         ttl: float = 15.0,
-        wait: float | None = 0.0,
+        wait: float = 0.0,
         value: str | bytes | None = None,
         capacity: int = 1,
         shared: bool = False,
         lock_delay: float = 0.0,
-        on_lost: LossHandler = None,
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
     ) -> LeasesBlock:
         """Holds up to 100 leases during a block, which gets them as a tuple in the order of `names`.
 
@@ -132,8 +142,9 @@ class BaseClient:
             raise ValueError("names must not be empty")
         if len(set(listed)) > _MAX_NAMES:
             raise LeaseholdError("too_many_names", f"one call holds at most {_MAX_NAMES} leases")
-        options = _options(listed[0], ttl, wait, value, on_lost, _capacity(capacity, shared), lock_delay)
-        return LeasesBlock(self._hold(listed, options, on_lost), self._allows_blocking, listed)
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after)
+        options = lease_options(listed[0], ttl, wait, work, value, capacity_of(capacity, shared), lock_delay)
+        return LeasesBlock(self._hold(listed, options), self._allows_blocking, listed)
 
     def register(
         self, service: str, value: str | bytes = b"", *, ttl: float = 15.0, replacement_timeout: float = 600.0
@@ -148,10 +159,10 @@ class BaseClient:
         replacement_timeout: For how many seconds a disruption budget counts a lost member as unavailable.
         """
         delay = check_seconds(replacement_timeout, "replacement_timeout", may_be_zero=True)
-        options = _options(service, ttl, 0.0, value, None, "unlimited", delay)
+        options = lease_options(service, ttl, 0.0, value=value, capacity="unlimited", lock_delay=delay)
         return RegistrationBlock(lambda: (self._session(), Membership(self._complete(options))), self._allows_blocking)
 
-    def watch(self, prefix: str = "", *, name: str | None = None, after: str | None = None) -> Watch:
+    def watch(self, prefix: str = "", *, name: str | None = None, after: str | None = None) -> Watch[Change]:
         """Follows the events of the leases with a prefix, or of one `name`, with `for` or `async for`.
 
         after: The `position` of a `Change` or a `LeaseStatus`. The default is the present.
@@ -168,6 +179,15 @@ class BaseClient:
             lambda: (self._session(), Subscription(start, name, position, self._timeout())), self._allows_blocking
         )
 
+    def observe(self, name: str) -> Watch[tuple[Holder, ...]]:
+        """Follows the holders of a lease or the members of a service, with `for` or `async for`.
+
+        The first element has the present holders, in the order of their tokens. Another follows when they or their
+        values have changed. Quick changes can be merged. It starts and continues as `watch` does.
+        """
+        check_text(name, "name")
+        return Watch(lambda: (self._session(), Observation(name, self._timeout())), self._allows_blocking)
+
     # The parts of the calls that wait
 
     def _session(self) -> Session:
@@ -182,48 +202,34 @@ class BaseClient:
     def _complete(self, options: Options) -> Options:
         return options._replace(holder=self.holder, timeout=self._timeout())
 
-    def _hold(self, names: list[str], options: Options, on_lost: LossHandler) -> Callable[[], tuple[Session, Hold]]:
-        def prepare() -> tuple[Session, Hold]:
-            hold = Hold(names, self._complete(options))
-            hold.on_lost = on_lost
-            return self._session(), hold
+    def _variables(self) -> Mapping[str, str]:
+        return os.environ
 
-        return prepare
+    def _hold(self, names: list[str], options: Options, kind: type[Hold] = Hold) -> Callable[[], tuple[Session, Hold]]:
+        return lambda: (self._session(), kind(names, self._complete(options)))
 
-    def _lead_block(self, name: str, ttl: float, value: str | bytes | None, on_lost: LossHandler) -> LeaseBlock:
-        options = _options(name, ttl, None, value, on_lost)._replace(is_standby=True)
-        return LeaseBlock(self._hold([name], options, on_lost), self._allows_blocking)
+    def _detached_block(self, options: Options) -> DetachedBlock:
+        return DetachedBlock(self._hold([options.name], options, DetachedHold), self._allows_blocking)
 
-    def _campaigns_again(self, name: str, block: LeaseBlock, error: Exception) -> bool:
-        """Returns whether `lead` goes on after an error, or ends because the client was closed. Raises other errors."""
-        is_closed = self._session().is_closed
-        if is_closed and isinstance(error, LeaseholdError) and error.code == "stopped":
-            return False
-        # Only the parent process waits for the lease again.
-        if block.loss is None or block.loss.reason == "forked":
-            raise error
-        if not isinstance(error, LeaseLostError):
-            current_runtime().log.add(logging.WARNING, f"the leader of {name} failed after the loss: {error!r}")
-        return not is_closed
+    def _campaign(
+        self, name: str, ttl: float, value: str | bytes | None, lock_delay: float, work: WorkOptions
+    ) -> Campaign:
+        return Campaign(self._session(), self._complete(lease_options(name, ttl, FOREVER, work, value, 1, lock_delay)))
 
-    def _job_block(
-        self, name: str, period: float, force: bool, ttl: float, wait: float | None, on_lost: LossHandler
-    ) -> LeaseBlock:
-        period = check_seconds(period, "period")
-        options = _options(name, ttl, period if wait is None else wait, None, on_lost)
-        options = options._replace(once_per=period, is_forced=bool(force))
-        return LeaseBlock(self._hold([name], options, on_lost), self._allows_blocking)
+    def _job_call(self, name: str, ttl: float, wait: float | None, job: JobOptions, work: WorkOptions) -> JobCall:
+        options = lease_options(name, ttl, (job.period or DAY) if wait is None else wait, work)
+        return JobCall(self._session(), self._complete(options._replace(job=job)), job.occurrence)
 
-    def _group_run(self, name: str, count: int, ttl: float, on_lost: LossHandler) -> GroupRun:
-        options = _options(name, ttl, None, None, on_lost)._replace(is_standby=True)
-        group = Group(self._complete(options), check_integer(count, "count", _MAX_PARTITIONS), random_id())
-        group.on_lost = on_lost
+    def _group_run(self, name: str, count: int, ttl: float, work: WorkOptions) -> GroupRun:
+        options = self._complete(lease_options(name, ttl, FOREVER, work))
+        group = Group(options, check_integer(count, "count", _MAX_PARTITIONS), random_id())
         return GroupRun(lambda: (self._session(), group), self._allows_blocking)
 
-    def _begin_close(self) -> tuple[Session, Callable[[Core, Any, float], None]]:
+    def _begin_close(self, task: asyncio.Task[Any] | None) -> tuple[Session, Command]:
         session = self._session()
         session.is_closed = True
-        return session, Core.close
+        caller = identify(session.runtime.owner(), task)
+        return session, lambda core, ticket, now: core.close(caller, ticket, now)
 
 
 def put_record_call(name: str, content: str | bytes, version: int | None, ttl: float | None) -> calls.Call[int]:
@@ -244,36 +250,3 @@ def any_call(method: str, path: str, body: dict[str, Any] | None) -> calls.Call[
     if body is not None and not isinstance(body, dict):
         raise TypeError(f"body must be a dict, not {type(body).__name__}")
     return calls.any_request(method, quote_path(check_text(path, "path")), None if body is None else encode_json(body))
-
-
-def _capacity(capacity: int, shared: bool) -> int:
-    if not isinstance(shared, bool):
-        raise TypeError(f"shared must be bool, not {type(shared).__name__}")
-    if shared and capacity != 1:
-        raise ValueError("shared cannot be combined with a capacity")
-    return _SHARED if shared else check_integer(capacity, "capacity", _SHARED)
-
-
-def _options(
-    name: str,
-    ttl: float,
-    wait: float | None,
-    value: str | bytes | None,
-    on_lost: LossHandler,
-    capacity: int | str = 1,
-    lock_delay: float = 0.0,
-) -> Options:
-    """Checks the arguments of an acquire. The holder and the timeout are added at each use."""
-    if on_lost is not None:
-        check_callback(on_lost, "on_lost", "the error")
-    return Options(
-        name=check_text(name, "name"),
-        holder="",
-        ttl=check_seconds(ttl, "ttl"),
-        timeout=0.0,
-        wait=math.inf if wait is None or wait == math.inf else check_seconds(wait, "wait", may_be_zero=True),
-        value=None if value is None else check_value(value),
-        capacity=capacity,
-        lock_delay=check_seconds(lock_delay, "lock_delay", may_be_zero=True),
-        exits_process=on_lost is exit_process,
-    )

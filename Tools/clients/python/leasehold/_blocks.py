@@ -8,15 +8,16 @@ from typing import Any, Callable, Generic, Sequence, TypeVar, cast
 
 from . import _system
 from ._arguments import check_plain_function, is_coroutine_function, refuse_unfinished_result
+from ._callers import current_task
 from ._core import cleanups
 from ._core.activity import Activity
 from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.group import PartitionHold
 from ._core.hold import Hold
 from ._core.membership import Membership
-from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, Lease, Partition, Registration
+from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, BaseLease, Lease, Partition, Registration
 from ._runtime import wake_listeners
-from ._scope import Scope, Subject, TaskCanceller, current_task
+from ._scope import Scope, Subject, TaskCanceller
 from ._session import Command, Session
 
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -44,7 +45,7 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     def _for_task(self) -> ForTask:
         raise NotImplementedError
 
-    def _finish_work(self, is_shutdown: bool) -> float:
+    def _finish_work(self, error: BaseException | None, is_shutdown: bool) -> float:
         """Records that the work has ended. Returns how many seconds to wait for the cluster."""
         return cleanups.PATIENCE
 
@@ -54,7 +55,7 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     @property
     def was_interrupted(self) -> bool:
         """Whether the work was asked to end, apart from a loss."""
-        return self._activity.interruption is not None
+        return self._activity.interruption is not None or self._session.is_closed
 
     def __enter__(self) -> ForThread:
         self._start()
@@ -72,11 +73,7 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
 
     async def __aenter__(self) -> ForTask:
         await self._start_async()
-        activity = self._activity
-        self._canceller = TaskCanceller(self._session.runtime, current_task(), functools.partial(_urgency, activity))
-        activity.listeners.add(self._canceller)
-        if _urgency(activity):
-            self._canceller.wake()
+        self._canceller = cancel_when_signalled(self._session, self._activity)
         self.has_begun = True
         return self._for_task()
 
@@ -90,33 +87,73 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
 
     def _finish(self, error: BaseException | None) -> Command:
         is_shutdown = self.was_cancelled or self.was_interrupted or not (error is None or isinstance(error, Exception))
-        return self._end_command(self._finish_work(is_shutdown))
+        return self._end_command(self._finish_work(error, is_shutdown))
 
     def _raise_outcome(self, error: BaseException | None, is_own_cancellation: bool) -> None:
         self._record_loss()
         failure: LeaseholdError | None = self.loss or self._activity.interruption
-        if failure is None:
-            return
         if is_own_cancellation:
-            raise failure from error
+            raise failure or LeaseholdError("stopped", "the lease was transferred") from error
         # Work that has followed a request to end has not failed.
-        if failure.code == "stopped":
+        if failure is None or failure.code == "stopped":
             return
-        if error is None:
-            raise failure
-        if not isinstance(error, LeaseLostError) and hasattr(error, "add_note"):
-            error.add_note(str(failure))
+        if isinstance(error, LeaseLostError) and self.loss and error.name == self.loss.name:
+            return
+        if error is None or isinstance(error, Exception):
+            raise failure from error
 
 
-def _urgency(activity: Activity) -> int:
-    now = _system.now()
-    if isinstance(activity, Hold) and any(tenure.ending(now) for tenure in activity.tenures):
-        return 2
+def cancel_when_signalled(session: Session, activity: Activity) -> TaskCanceller:
+    """Cancels the calling task whenever the work of the activity must be interrupted."""
+    task = current_task()
+    canceller = TaskCanceller(session.runtime, task, functools.partial(_urgency, activity, task))
+    activity.listeners.add(canceller)
+    if _urgency(activity, task):
+        canceller.wake()
+    return canceller
+
+
+def _urgency(activity: Activity, task: asyncio.Task[Any]) -> int:
+    if isinstance(activity, Hold):
+        endings = filter(None, (tenure.ending(_system.now()) for tenure in activity.tenures))
+        if any(ending.is_loss or activity.transferring_task is not task for ending in endings):
+            return 2
+        if activity.watches_stopping:
+            return 0
     return int(activity.interruption is not None)
 
 
 class HoldBlock(Block[Held, ForThread, ForTask]):
     """Holds leases."""
+
+    #: For how many seconds the work has run, after the block has ended.
+    duration = 0.0
+    _started_at: float | None = None
+    _was_stopped = False
+
+    @property
+    def was_interrupted(self) -> bool:
+        return super().was_interrupted or self._was_stopped
+
+    @property
+    def is_transferred(self) -> bool:
+        """Whether the work has begun to transfer a lease."""
+        return self._activity.is_transferred
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the work has hung, or has failed without a stop or a loss."""
+        return self._activity.has_failed or (self.loss is not None and self.loss.reason == "hung")
+
+    def stop_work(self) -> bool:
+        """Begins an orderly stop. Returns false if no work runs."""
+        if self._started_at is None:
+            return False
+        hold, self._was_stopped = self._activity, True
+        self._session.notify(
+            lambda _, __, now: hold.interrupt(LeaseholdError("stopped", "the call was cancelled"), now)
+        )
+        return True
 
     def _verify_start(self) -> None:
         # A signal handler or a busy event loop may have kept the caller from running since the grant.
@@ -125,11 +162,17 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
             raise self.loss
         if self._activity.interruption is not None:
             raise self._activity.interruption
+        self._started_at = self._activity.progress_at = _system.now()
 
-    def _finish_work(self, is_shutdown: bool) -> float:
+    def _finish_work(self, error: BaseException | None, is_shutdown: bool) -> float:
         hold, now = self._activity, _system.now()
         self._record_ending(lambda tenure: tenure.finish(now))
         wake_listeners(hold)
+        self.duration, self._started_at = now - (self._started_at or now), None
+        # Work that was asked to end may have returned halfway.
+        if not (self.loss or self.was_interrupted or self.was_cancelled or hold.is_transferred):
+            hold.has_returned, hold.has_failed = error is None, error is not None
+        hold.claims[0].has_succeeded = hold.has_returned and hold.options.job is not None
         seconds = min(hold.options.timeout, min(tenure.valid_until for tenure in hold.tenures) - now)
         return max(_MIN_RELEASE_SECONDS, min(seconds, cleanups.PATIENCE) if is_shutdown or self.loss else seconds)
 
@@ -199,6 +242,61 @@ class LeasesBlock(HoldBlock[Hold, tuple[Lease, ...], tuple[AsyncLease, ...]]):
 
     def _for_task(self) -> tuple[AsyncLease, ...]:
         return self._in_order(AsyncLease)
+
+
+class DetachedBlock(HoldBlock[Hold, None, None]):
+    """The time between `acquire` and `release`."""
+
+    def acquire(self) -> AcquiredLease:
+        """Returns the lease when it is held."""
+        self._start()
+        return self._detach(AcquiredLease(self._session, self._activity, self))
+
+    async def acquire_async(self) -> AsyncAcquiredLease:
+        """Like `acquire`."""
+        await self._start_async()
+        return self._detach(AsyncAcquiredLease(self._session, self._activity, self))
+
+    def release_command(self) -> Command:
+        """Ends the tenure, and returns the command that releases the lease."""
+        return self._finish(None)
+
+    def _begin(self, task: asyncio.Task[Any] | None) -> Command:
+        command = super()._begin(task)
+        # Any thread or task can release this lease, so a wait for it is no deadlock.
+        self._activity.caller = self._activity.caller._replace(needs=frozenset())
+        return command
+
+    def _detach(self, lease: ForTask) -> ForTask:
+        # A caller that keeps only the token still relies on the lease.
+        self._activity.reference = None
+        return lease
+
+
+class _Acquired(BaseLease):
+    def __init__(self, session: Session, hold: Hold, block: DetachedBlock) -> None:
+        super().__init__(session, hold)
+        self._block = block
+
+
+class AcquiredLease(_Acquired, Lease):
+    """What `Client.acquire` returns."""
+
+    __module__ = "leasehold"
+
+    def release(self) -> None:
+        """Releases the lease. It can be repeated, and raises nothing: call `check` before it to learn of a loss."""
+        self._session.clean_up(self._block.release_command())
+
+
+class AsyncAcquiredLease(_Acquired, AsyncLease):
+    """What `AsyncClient.acquire` returns. A loss cancels no task."""
+
+    __module__ = "leasehold"
+
+    async def release(self) -> None:
+        """Like `AcquiredLease.release`. A cancellation does not end the request."""
+        await self._session.clean_up_async(self._block.release_command())
 
 
 class PartitionBlock(HoldBlock[PartitionHold, Partition, AsyncPartition]):

@@ -5,13 +5,16 @@ from __future__ import annotations
 import builtins
 from typing import Any, Callable, TypeVar
 
-from ._arguments import check_callback, check_integer, check_text, refuse_unfinished_result
-from ._base_client import BaseClient, LossHandler, any_call, put_record_call
+from ._arguments import check_callback, check_integer, check_text
+from ._base_client import BaseClient, any_call, put_record_call
+from ._blocks import AcquiredLease
 from ._core import calls
-from ._core.errors import LeaseholdError
-from ._core.results import Holder, LeaseStatus, Record
+from ._core.occurrence import Period
+from ._core.results import Holder, JobResult, LeaseStatus, Record
 from ._lease import Lease, Partition
+from ._options import ErrorPolicy, LossHandler, capacity_of, job_options, lease_options, work_options
 from ._partitions import WHAT
+from ._work import JOB, LEAD
 
 Result = TypeVar("Result")
 
@@ -19,7 +22,7 @@ Result = TypeVar("Result")
 class Client(BaseClient):
     """Connects to a cluster, and blocks the calling thread. `with Client() as client` closes it at the end.
 
-    The results of `lease`, `leases`, `register` and `watch` also work with `async with`, and then do not block.
+    The results of `lease`, `leases`, `register`, `watch` and `observe` do not block in `async with`.
     """
 
     __module__ = "leasehold"
@@ -33,13 +36,34 @@ class Client(BaseClient):
         self.close()
 
     def close(self) -> None:
-        """Stops everything that this client does in this process. Waits at most 1 s for the cluster.
+        """Stops everything that this client does in this process. A signal handler can call this.
 
         Waits and later calls fail with `stopped`. Watches and registrations end, and `stopping` is set for all work.
-        A lease is renewed, and can save its record, until its block ends. A signal handler can call this.
+        A lease is renewed, and can save its record, until its block or its grace ends. The call waits for that, except
+        for the work of its own thread, and then at most 1 s for the cluster.
         """
-        session, command = self._begin_close()
+        session, command = self._begin_close(None)
         session.clean_up(command)
+
+    def acquire(
+        self,
+        name: str,
+        *,
+        ttl: float = 15.0,
+        wait: float = 0.0,
+        value: str | bytes | None = None,
+        capacity: int = 1,
+        shared: bool = False,
+        lock_delay: float = 0.0,
+    ) -> AcquiredLease:
+        """Acquires a lease without a block. It is renewed until its `release`, or until `close` releases it.
+
+        Stop the work before either. The arguments and errors are those of `lease`.
+        """
+        options = lease_options(
+            name, ttl, wait, value=value, capacity=capacity_of(capacity, shared), lock_delay=lock_delay
+        )
+        return self._detached_block(options).acquire()
 
     def lead(
         self,
@@ -48,61 +72,58 @@ class Client(BaseClient):
         *,
         ttl: float = 15.0,
         value: str | bytes | None = None,
-        on_lost: LossHandler = None,
+        lock_delay: float = 0.0,
+        on_error: ErrorPolicy = "retry",
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
     ) -> Result | None:
         """Calls a function whenever this process gets the lease, one process at a time. Waits through every outage.
 
-        Returns what the function returns while it holds the lease, and raises what it raises then. After a loss, its
-        result does not count, and this process waits for the lease again. The function must return soon after
-        `lease.stopping` is set. Returns None if `close` ends the wait.
-        """
-        what = "the function for lead()"
-        check_callback(body, what, "the lease")
-        while True:
-            block = self._lead_block(name, ttl, value, on_lost)
-            try:
-                with block as lease:
-                    return refuse_unfinished_result(body(lease), what)
-            except Exception as error:
-                if not self._campaigns_again(name, block, error):
-                    return None
-            finally:
-                # A traceback keeps this frame, and must not keep a block whose end was interrupted.
-                del block
+        Returns what the function returns while it holds the lease, or None if `close` ends the wait. After a loss, its
+        result does not count, and this process waits for the lease again. `lease` explains the other arguments.
 
-    def once_per(
+        on_error: What follows an exception or a hang. `retry` logs it, releases the lease, and waits for it again after
+            a pause of up to 30 s. `stop` raises it.
+        """
+        check_callback(body, LEAD, "the lease")
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after, on_error)
+        return self._campaign(name, ttl, value, lock_delay, work).run(body)
+
+    def run_job(
         self,
         name: str,
-        period: float,
         body: Callable[[Lease], Result],
         *,
+        once_per: Period | None = None,
+        once_for: str | None = None,
+        zone: str | None = None,
+        max_attempts: int | None = None,
         force: bool = False,
         ttl: float = 15.0,
         wait: float | None = None,
-        on_lost: LossHandler = None,
-    ) -> Result | None:
-        """Calls a function under a lease, unless any process has done so with success in this period.
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
+    ) -> JobResult[Result]:
+        """Calls a function under a lease, unless any process has done so with success for this occurrence.
 
-        Returns what the function returns, or None if the run was skipped. If the function raises an exception, the
-        lease is lost or the client is closed, the next process runs it. So does a success that cannot be recorded.
+        If the function raises an exception, is stopped or loses the lease, the call raises, and the next process runs
+        it. If a success cannot be recorded, the client logs a warning. `lease` explains the other arguments.
 
-        period: The time between two runs in seconds, from one minute to 31 days.
+        once_per: Derives the occurrence from the calendar: "week", "month", or seconds that divide a day.
+        once_for: Names the occurrence instead, such as "2026-Q4".
+        zone: The time zone for `once_per`, such as "Europe/Berlin". The default is UTC.
+        max_attempts: After this many failed runs of the occurrence, the error is `attempts_exhausted`.
         force: Runs the function even after a success, and makes no other process skip its run.
-        wait: How long to wait while another process runs the function, in seconds. The default is one period.
+        wait: How long to wait for the lease, in seconds. The default is one period, or one day with `once_for`.
         """
-        what = "the function for once_per()"
-        check_callback(body, what, "the lease")
-        lease = None
-        try:
-            # No variable keeps the block: a traceback keeps this frame, and must not keep an interrupted block.
-            with self._job_block(name, period, force, ttl, wait, on_lost) as lease:
-                result = refuse_unfinished_result(body(lease), what)
-                lease._record_success()
-                return result
-        except LeaseholdError as error:
-            if lease is not None or error.code != "already_done":
-                raise
-            return None
+        check_callback(body, JOB, "the lease")
+        job = job_options(once_per, once_for, zone, max_attempts, force)
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after)
+        return self._job_call(name, ttl, wait, job, work).run(body)
 
     def run_partitions(
         self,
@@ -111,18 +132,29 @@ class Client(BaseClient):
         body: Callable[[Partition], object],
         *,
         ttl: float = 15.0,
-        on_lost: LossHandler = None,
+        on_error: ErrorPolicy = "retry",
+        grace: float = 10.0,
+        progress_timeout: float | None = None,
+        on_loss: LossHandler = None,
+        on_loss_after: float = 10.0,
     ) -> None:
         """Joins a partition group, and calls a function on a thread of its own for each partition of this worker.
 
-        The function must return soon after `partition.stopping` is set, and can save its record before. If it returns
-        earlier, it runs again after a pause. The call waits through every outage, and returns after `close`. It raises
-        the first error of the function, or the refusal of the worker, when all threads have ended.
+        The function must return within `grace` after `partition.stopping` is set, and can save its record before. If it
+        returns earlier, it runs again after a pause. The call waits through every outage, and returns after `close`,
+        when all threads have ended. It raises if the cluster refuses the worker. `lease` explains the other arguments.
 
         count: How many partitions the group has, from 1 to 4,096. All workers must name the same number.
+        on_error: What follows an exception or a hang. `retry` logs it, and runs that partition again after a pause, or
+            leaves it to another worker. `stop` stops all partitions, and raises it.
         """
         check_callback(body, WHAT, "the partition")
-        self._group_run(group, count, ttl, on_lost).run(body)
+        work = work_options(grace, progress_timeout, on_loss, on_loss_after, on_error)
+        self._group_run(group, count, ttl, work).run(body)
+
+    def check(self, name: str, token: int) -> bool:
+        """Asks the cluster whether a token belongs to a current holder. The answer can be outdated on arrival."""
+        return self._call(calls.check(check_text(name, "name"), check_integer(token, "token")))
 
     def get(self, name: str) -> LeaseStatus:
         """Reads who holds a lease."""

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import math
 import threading
 from typing import Callable, NoReturn
 
 from . import _system
-from ._arguments import check_bytes, check_value
+from ._arguments import check_bytes, check_text, check_value
 from ._core.activity import Activity
 from ._core.group import PartitionHold
 from ._core.hold import Hold
@@ -64,6 +65,28 @@ class StateEvent(threading.Event):
                 self._activity.listeners.discard(sleeper)
 
 
+class AsyncStateEvent:
+    """A signal for tasks, which any event loop can await."""
+
+    __module__ = "leasehold"
+
+    def __init__(self, session: Session, activity: Activity, condition: Callable[[], bool]) -> None:
+        self._session, self._activity, self._condition = session, activity, condition
+
+    def is_set(self) -> bool:
+        """Whether the signal has fired. It stays set."""
+        return self._condition()
+
+    async def wait(self, timeout: float | None = None) -> bool:
+        """Sleeps until the event is set, at most `timeout` seconds. Returns whether it is set."""
+        clock = asyncio.get_running_loop().time
+        end = None if timeout is None else clock() + timeout
+        while True:
+            await self._session.sleep_async(self._activity, self._condition, None if end is None else end - clock())
+            if self.is_set() or (end is not None and clock() >= end):
+                return self.is_set()
+
+
 def _ending(session: Session, tenure: Tenure) -> Ending | None:
     return tenure.ending(_system.now()) if session.runtime.is_current else FORKED
 
@@ -76,22 +99,47 @@ class BaseLease:
     """What `Lease` and `AsyncLease` share. Any thread and any signal handler can use these members."""
 
     def __init__(self, session: Session, hold: Hold, index: int = 0) -> None:
-        claim, tenure = hold.claims[index], hold.tenures[index]
-        #: The name of the lease.
-        self.name = tenure.name
-        #: The fencing token. Send it with every write, and let the resource refuse lower ones.
-        self.token = tenure.token
-        #: Identifies this claim among those that hold the lease or wait for it.
-        self.claim = tenure.claim_id
-        #: How long the lease lives without renewal, in seconds.
-        self.ttl = claim.options.ttl
-        self._session, self._hold, self._claim, self._tenure = session, hold, claim, tenure
+        tenures, own = hold.tenures, hold.tenures[index]
+        self._session, self._hold, self._claim, self._tenure = session, hold, hold.claims[index], own
+        self._stopping = StateEvent(
+            own.name,
+            hold,
+            lambda: _should_stop(session, hold) or any(_ending(session, one) for one in tenures),
+            tenures,
+        )
+        self._lost = StateEvent(own.name, hold, lambda: _ending(session, own) is not None, [own])
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name!r} token={self.token} {self.reason or 'held'}>"
 
     def __reduce__(self) -> NoReturn:
         raise TypeError("a lease cannot be copied or sent to another process; pass lease.token instead")
+
+    @property
+    def name(self) -> str:
+        """The name of the lease."""
+        return self._tenure.name
+
+    @property
+    def token(self) -> int:
+        """The fencing token. Send it with every write, and let the resource refuse lower ones."""
+        return self._tenure.token
+
+    @property
+    def claim(self) -> str:
+        """Identifies this claim among those that hold the lease or wait for it."""
+        return self._tenure.claim_id
+
+    @property
+    def ttl(self) -> float:
+        """How long the lease lives without renewal, in seconds."""
+        return self._claim.options.ttl
+
+    @property
+    def occurrence(self) -> str | None:
+        """The occurrence of a job, such as `2026-12-29`. None outside `run_job`."""
+        job = self._claim.options.job
+        return None if job is None else job.occurrence
 
     @property
     def reason(self) -> str | None:
@@ -105,9 +153,9 @@ class BaseLease:
         return self.reason is None
 
     @property
-    def time_left(self) -> float:
+    def valid_for(self) -> float:
         """For how many seconds no other client gets the lease. Can be positive after `leasehold break`."""
-        return self._tenure.time_left(_system.now()) if self._session.runtime.is_current else 0.0
+        return self._tenure.valid_for(_system.now()) if self._session.runtime.is_current else 0.0
 
     @property
     def record(self) -> bytes | None:
@@ -115,17 +163,22 @@ class BaseLease:
         return self._tenure.record
 
     def check(self) -> None:
-        """Raises `LeaseLostError` if the lease is lost. Costs no request."""
+        """Raises `LeaseLostError` if the lease is lost. Costs no request, and counts as progress."""
+        self._hold.progress_at = _system.now()
+        self._ensure_held()
+
+    def _ensure_held(self) -> None:
         if ending := _ending(self._session, self._tenure):
             raise ending.error(self.name)
 
-    def _record_success(self) -> None:
-        # Work that was asked to end may have returned halfway.
-        self._claim.has_succeeded = self.is_valid and self._hold.interruption is None
+    def _transfer(self, claim: str) -> Command:
+        successor = check_text(claim, "claim")
+        self._ensure_held()
+        return lambda _, ticket, now: self._hold.transfer(self._claim, self._tenure, successor, ticket, now)
 
     def _update(self, value: str | bytes) -> Command:
         data = check_value(value)
-        self.check()
+        self._ensure_held()
         return lambda core, ticket, now: core.holder.update(self._claim, self._tenure, data, ticket, now)
 
     def _save(self, content: str | bytes) -> Command:
@@ -134,8 +187,7 @@ class BaseLease:
         return lambda core, ticket, now: core.holder.save(self._claim, self._tenure, data, ticket, now)
 
     def _reload(self) -> Command:
-        if not self._session.runtime.is_current:
-            self.check()
+        self._ensure_held()
         return lambda core, ticket, now: core.holder.reload(self._claim, self._tenure, ticket, now)
 
 
@@ -144,19 +196,18 @@ class Lease(BaseLease):
 
     __module__ = "leasehold"
 
-    def __init__(self, session: Session, hold: Hold, index: int = 0) -> None:
-        super().__init__(session, hold, index)
-        tenures, own = hold.tenures, self._tenure
-        #: Set when the work should end: a lease of its block is lost, its partition moves, or the client is closed.
-        #: `stopping.wait(5)` is a sleep that ends early in these cases.
-        self.stopping: threading.Event = StateEvent(
-            self.name,
-            hold,
-            lambda: _should_stop(session, hold) or any(_ending(session, one) for one in tenures),
-            tenures,
-        )
-        #: Set only when this lease is no longer held.
-        self.lost: threading.Event = StateEvent(self.name, hold, lambda: _ending(session, own) is not None, [own])
+    @property
+    def stopping(self) -> threading.Event:
+        """Set when the work should finish: a lease of its block has ended, its partition moves, or the client closes.
+
+        `stopping.wait(5)` is a sleep that ends early in these cases.
+        """
+        return self._stopping
+
+    @property
+    def lost(self) -> threading.Event:
+        """Set only when this lease is no longer held."""
+        return self._lost
 
     def update(self, value: str | bytes) -> None:
         """Changes the value that others can read, at most 4 KiB. Raises `LeaseLostError` if the lease is lost."""
@@ -165,8 +216,9 @@ class Lease(BaseLease):
     def save(self, content: str | bytes) -> None:
         """Saves the record for the next holder, at most 16 KiB. The cluster refuses it if the lease is no longer held.
 
-        Raises `LeaseLostError` if the lease is lost. If another holder of a shared lease has saved meanwhile, the error
-        has the code `version_mismatch`: call `reload`, and save again.
+        In an outage, it retries while the lease is valid, for one TTL at most. Raises `LeaseLostError` if the lease is
+        lost; the next holder may then find either record. If another holder of a shared lease has saved meanwhile, the
+        error has the code `version_mismatch`: call `reload`, and save again.
         """
         self._session.perform(self._save(content))
 
@@ -175,11 +227,26 @@ class Lease(BaseLease):
         content: bytes | None = self._session.perform(self._reload())
         return content
 
+    def transfer(self, claim: str) -> None:
+        """Passes the lease to a waiting claim. The lease is unusable from this call on, even if the call fails."""
+        self._session.perform(self._transfer(claim))
+
 
 class AsyncLease(BaseLease):
-    """A lease that a task holds. The task is cancelled when its work should end."""
+    """A lease that a task holds. A loss cancels the task inside its block."""
 
     __module__ = "leasehold"
+
+    @property
+    def stopping(self) -> AsyncStateEvent:
+        """Like `Lease.stopping`. Work that has used it gets its grace. A stop cancels other work at once."""
+        self._hold.watches_stopping = True
+        return AsyncStateEvent(self._session, self._hold, self._stopping.is_set)
+
+    @property
+    def lost(self) -> AsyncStateEvent:
+        """Like `Lease.lost`."""
+        return AsyncStateEvent(self._session, self._hold, self._lost.is_set)
 
     async def update(self, value: str | bytes) -> None:
         """Like `Lease.update`. After a cancellation, it may still take effect."""
@@ -194,6 +261,12 @@ class AsyncLease(BaseLease):
         content: bytes | None = await self._session.perform_async(self._reload())
         return content
 
+    async def transfer(self, claim: str) -> None:
+        """Like `Lease.transfer`. A call from another task cancels the work. A cancellation does not end the request."""
+        command = self._transfer(claim)
+        self._hold.transferring_task = asyncio.current_task()
+        await self._session.perform_async(command)
+
 
 class Partition(Lease):
     """The lease of a partition that a thread owns."""
@@ -202,8 +275,12 @@ class Partition(Lease):
 
     def __init__(self, session: Session, hold: PartitionHold) -> None:
         super().__init__(session, hold)
-        #: From 0 to the count of the group minus 1.
-        self.number = hold.number
+        self._number = hold.number
+
+    @property
+    def number(self) -> int:
+        """From 0 to the count of the group minus 1."""
+        return self._number
 
 
 class AsyncPartition(AsyncLease):
@@ -213,17 +290,24 @@ class AsyncPartition(AsyncLease):
 
     def __init__(self, session: Session, hold: PartitionHold) -> None:
         super().__init__(session, hold)
-        #: From 0 to the count of the group minus 1.
-        self.number = hold.number
+        self._number = hold.number
+
+    @property
+    def number(self) -> int:
+        """From 0 to the count of the group minus 1."""
+        return self._number
 
 
 class BaseRegistration:
     """What `Registration` and `AsyncRegistration` share."""
 
     def __init__(self, session: Session, membership: Membership) -> None:
-        #: The name of the service.
-        self.name = membership.options.name
         self._session, self._membership = session, membership
+
+    @property
+    def name(self) -> str:
+        """The name of the service."""
+        return self._membership.options.name
 
     @property
     def is_registered(self) -> bool:
@@ -243,8 +327,12 @@ class Registration(BaseRegistration):
 
     def __init__(self, session: Session, membership: Membership) -> None:
         super().__init__(session, membership)
-        #: Set when the cluster refuses the first registration for good, and when the client is closed.
-        self.stopping: threading.Event = StateEvent(self.name, membership, lambda: _should_stop(session, membership))
+        self._stopping = StateEvent(self.name, membership, lambda: _should_stop(session, membership))
+
+    @property
+    def stopping(self) -> threading.Event:
+        """Set when the cluster refuses the first registration for good, and when the client is closed."""
+        return self._stopping
 
     def update(self, value: str | bytes) -> None:
         """Changes the value, at most 4 KiB. In an outage, it returns within the timeout, and the client retries."""

@@ -3,17 +3,17 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import threading
 from typing import Any, Awaitable, Callable
 
-from ._arguments import check_awaitable, refuse_unfinished_result
+from ._arguments import refuse_unfinished_result
 from ._blocks import PartitionBlock
-from ._core.errors import LeaseholdError, LeaseLostError
+from ._callers import start_child
 from ._core.group import Group, PartitionHold
 from ._lease import AsyncPartition, Partition
 from ._runtime import wake_listeners
 from ._scope import Scope
+from ._work import await_tasks, await_work, ends_call
 
 WHAT = "the function for run_partitions()"
 
@@ -21,7 +21,7 @@ WHAT = "the function for run_partitions()"
 class GroupRun(Scope[Group]):
     """One call of `run_partitions`."""
 
-    #: The first error of the work. It ends the call.
+    #: The first error that ends the call.
     _failure: BaseException | None = None
 
     def run(self, body: Callable[[Partition], object]) -> None:
@@ -60,8 +60,8 @@ class GroupRun(Scope[Group]):
             block = self._block(hold)
             try:
                 async with block as partition:
-                    refuse_unfinished_result(await check_awaitable(body(partition), WHAT), WHAT)
-            except Exception as error:
+                    await await_work(body, partition, WHAT)
+            except (Exception, asyncio.CancelledError) as error:
                 self._handle_error(block, hold, error)
 
         await self._start_async()
@@ -70,7 +70,7 @@ class GroupRun(Scope[Group]):
             while self._is_running:
                 while self._activity.grants:
                     hold = self._activity.grants.popleft()
-                    task = asyncio.create_task(work(hold), name=hold.options.name)
+                    task = start_child(work(hold), hold.options.name)
                     tasks.add(task)
                     task.add_done_callback(tasks.discard)
                 await self._session.wait_until_async(self._activity, self._has_news)
@@ -85,14 +85,7 @@ class GroupRun(Scope[Group]):
 
     async def _stop_async(self, tasks: set[asyncio.Task[None]]) -> None:
         self._session.notify(self._end_command(0.0))
-        cancellation = None
-        while tasks:
-            try:
-                await asyncio.wait(tasks)
-            except asyncio.CancelledError as error:
-                # As in a task group, no work outlives the call.
-                cancellation = error
-        if cancellation is not None:
+        if cancellation := await await_tasks(tasks, lambda: None):
             raise cancellation
         await self._session.clean_up_async(_flush)
 
@@ -108,26 +101,14 @@ class GroupRun(Scope[Group]):
         return PartitionBlock(lambda: (session, hold), self._allows_blocking)
 
     def _handle_error(self, block: PartitionBlock, hold: PartitionHold, error: BaseException) -> None:
-        if isinstance(error, LeaseLostError) and block.loss:
-            return
-        if (
-            isinstance(error, LeaseholdError)
-            and error.code == "stopped"
-            and (block.was_interrupted or not block.has_begun)
-        ):
-            return
-        if isinstance(error, Exception) and (block.loss or block.was_interrupted):
-            self._session.runtime.log.add(
-                logging.WARNING, f"the work of {hold.options.name} failed at its end: {error!r}"
-            )
-        else:
+        if ends_call(block, hold.options, error):
             self._failure = self._failure or error
             wake_listeners(self._activity)
 
     def _raise_failure(self) -> None:
         refusal = self._activity.interruption
-        if self._failure is not None:
-            raise self._failure
+        if failure := self._failure or self._activity.hang:
+            raise failure
         if refusal is not None and refusal.code != "stopped":
             raise refusal
 

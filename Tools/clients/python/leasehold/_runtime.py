@@ -18,25 +18,40 @@ import socket
 import sys
 import threading
 import weakref
-from typing import TYPE_CHECKING, Any, Callable
+from typing import Any, Callable, Protocol
 
 from . import _exit, _system
 from ._arguments import refuse_deferred_result
 from ._core.activity import Activity
 from ._core.claims import ClaimsByOwner
+from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
-from ._core.messages import Abort, Attempt, Changed, Completed, Effect, Lost, Notice, Response
+from ._core.http import Endpoint
+from ._core.messages import Abort, Attempt, Changed, Completed, Effect, Lost, Notice, Overdue, Response
 from ._core.requests import Instance
 from ._log import BackgroundLog
-from ._transport import Transport
-
-if TYPE_CHECKING:
-    from ._session import Session, Ticket
+from ._transport import Credentials, Transport
 
 #: For how many seconds the end of the process waits for releases, cancels and log messages.
 _EXIT_SECONDS = 1.1
 #: The most commands of one turn. Renewals and losses have their turn in between.
 _COMMANDS_PER_TURN = 500
+
+
+class CoreHost(Protocol):
+    """What the thread needs from a `Session`, which describes these members."""
+
+    core: Core
+    endpoints: list[Endpoint]
+    credentials: Credentials
+    instance: Instance
+    tickets: set[Any]
+
+    def create_core(self) -> Core: ...
+
+    def handle_end(self, attempt: Attempt, outcome: Response | LeaseholdError) -> None: ...
+
+    def complete(self, result: Completed) -> None: ...
 
 
 class BlockReference(weakref.ref):  # type: ignore[type-arg]
@@ -45,7 +60,7 @@ class BlockReference(weakref.ref):  # type: ignore[type-arg]
     An exception from a signal handler can prevent the call of `__exit__`. The activity then ends with that object.
     """
 
-    session: Session
+    session: CoreHost
     activity: Activity
 
 
@@ -57,7 +72,7 @@ class Runtime:
         #: One for each set of endpoints and credentials.
         self.instances: dict[Any, Instance] = {}
         self.log = BackgroundLog()
-        self.outcomes: collections.deque[tuple[Session, Attempt, Response | LeaseholdError]] = collections.deque()
+        self.outcomes: collections.deque[tuple[CoreHost, Attempt, Response | LeaseholdError]] = collections.deque()
         #: Its `append` is the callback of the references. A callback in Python would swallow a KeyboardInterrupt.
         self.dropped_blocks: collections.deque[BlockReference] = collections.deque()
         self.is_inherited = False
@@ -65,9 +80,9 @@ class Runtime:
         self.exiting_owner: Any = None
         self._pid = os.getpid()
         #: An entry without a session announces the end of the process.
-        self._commands: collections.deque[tuple[Session | None, Any, Any]] = collections.deque()
+        self._commands: collections.deque[tuple[CoreHost | None, Any, Any]] = collections.deque()
         #: The sessions that have something to do.
-        self._sessions: dict[Session, None] = {}
+        self._sessions: dict[CoreHost, None] = {}
         self._transport = Transport(self._wake)
         self._exit_timers: _exit.ExitTimers | None = None
         self._spare_thread: _system.SpareThread | None = None
@@ -126,7 +141,7 @@ class Runtime:
         elif self.is_current:
             _send_to_loop(loop, [function])
 
-    def submit(self, session: Session | None, command: Any, ticket: Ticket | _system.Wakeup | None) -> None:
+    def submit(self, session: CoreHost | None, command: Any, ticket: Any) -> None:
         """Queues a command. Each caller waits for its own, which limits the queue."""
         self._commands.append((session, command, ticket))
         if not self._is_awake:
@@ -163,11 +178,11 @@ class Runtime:
             self._exit_timers = _exit.ExitTimers()
 
     def prepare_handler_thread(self) -> None:
-        """Makes sure that a call of `on_lost` gets a thread. Raises if that fails."""
+        """Makes sure that a call of `on_loss` gets a thread. Raises if that fails."""
         thread = self._spare_thread or _system.SpareThread()
         if not thread.has_started:
             raise LeaseholdError(
-                "client_limit_reached", "on_lost needs a thread, but the process has too many, or is ending"
+                "client_limit_reached", "on_loss needs a thread, but the process has too many, or is ending"
             )
         self._spare_thread = thread
 
@@ -225,9 +240,15 @@ class Runtime:
         if self._exit_timers:
             times = [(math.inf, math.inf), *(session.core.claims.exit_times for session in self._sessions)]
             self._exit_timers.set(min(exit_at for exit_at, _ in times), min(kill_at for _, kill_at in times))
+        # The work is signalled before any request is sent. Work that wakes could take the GIL from `exit_process`.
+        for session, effect in effects:
+            if isinstance(effect, Overdue):
+                self._apply_loss_policy(effect.activity, effect.error)
         for session, effect in effects:
             if isinstance(effect, Lost):
                 self._report_loss(effect.context, effect.error)
+            elif isinstance(effect, Changed):
+                wake_listeners(effect.activity)
         self._flush_loop_calls()
         for session, effect in effects:
             self._perform(session, effect)
@@ -238,7 +259,7 @@ class Runtime:
         while self._loop_calls:
             _send_to_loop(*self._loop_calls.popitem())
 
-    def _run_command(self, session: Session | None, command: Any, ticket: Any) -> None:
+    def _run_command(self, session: CoreHost | None, command: Any, ticket: Any) -> None:
         if session is None:
             return self._prepare_exit(ticket)
         self._sessions[session] = None
@@ -266,11 +287,15 @@ class Runtime:
         core, now = block.session.core, _system.now()
         if not block.activity.has_ended:
             self._sessions[block.session] = None
-            for claim in block.activity.claims:
+            held = [claim for claim in block.activity.claims if claim.tenure and not claim.tenure.ending(now)]
+            for claim in held:
                 core.claims.lose(claim, "dropped", now)
+            if held and held[0].loss_ticket and block.activity.on_loss:
+                # Nothing will report the end of this work.
+                core.effects.append(Overdue(block.activity, LeaseLostError(held[0].options.name, "dropped")))
             core.end(block.activity, 0.0, None, now)
 
-    def _perform(self, session: Session, effect: Effect) -> None:
+    def _perform(self, session: CoreHost, effect: Effect) -> None:
         if isinstance(effect, Attempt):
             if self.is_current and not effect.is_aborted:
                 endpoint = session.endpoints[effect.endpoint]
@@ -279,30 +304,31 @@ class Runtime:
             self._transport.abort(effect.attempt)
         elif isinstance(effect, Completed):
             session.complete(effect)
-        elif isinstance(effect, Changed):
-            wake_listeners(effect.activity)
         elif isinstance(effect, Notice):
             self.log.add(logging.WARNING, effect.text)
 
     def _report_loss(self, activity: Activity, error: LeaseLostError) -> None:
-        on_lost = activity.on_lost
-        if on_lost is _exit.exit_process:
-            _exit.exit_process(error)
         wake_listeners(activity)
+        self.log.add(logging.ERROR, str(error))
+
+    def _apply_loss_policy(self, activity: Activity, error: LeaseLostError) -> None:
+        on_loss = activity.on_loss
+        if on_loss is _exit.exit_process:
+            _exit.exit_process(error)
+        if on_loss is None:
+            return self.log.add(logging.WARNING, f"the work is still running, although {error.message}")
 
         def call_handler() -> None:
             try:
-                if on_lost is not None:
-                    refuse_deferred_result(on_lost(error), "on_lost")
+                refuse_deferred_result(on_loss(error), "on_loss")
             except SystemExit:
                 # It would end only this thread, and the work would go on.
                 _exit.exit_process(error)
             except BaseException as failure:
-                self.log.add(logging.ERROR, f"on_lost of {error.name} has failed, and the work may go on", failure)
+                self.log.add(logging.ERROR, f"on_loss of {error.name} has failed, and the work may go on", failure)
 
-        if on_lost is not None and not _system.start_thread(call_handler) and self._spare_thread:
+        if not _system.start_thread(call_handler) and self._spare_thread:
             self._spare_thread.call(call_handler)
-        self.log.add(logging.ERROR, str(error))
 
     def _fail_closed(self, error: Exception) -> None:
         """After an unexpected exception, no state can be trusted: all leases are lost, and all callers get an error."""
@@ -317,10 +343,13 @@ class Runtime:
             core, session.core = session.core, session.create_core()
             code, message = "internal", "the client has failed; its log has the cause"
             lost, changes = core.abandon(LeaseholdError(code, message), _system.now())
-            for claim in lost:
-                self._report_loss(claim.context, LeaseLostError(claim.options.name, code))
+            for activity, name in {claim.context: claim.options.name for claim in lost}.items():
+                if activity.on_loss:
+                    # No timer is left to do this later.
+                    self._apply_loss_policy(activity, LeaseLostError(name, code))
+                self._report_loss(activity, LeaseLostError(name, code))
             for change in changes:
-                self._perform(session, change)
+                wake_listeners(change.activity)
             for ticket in list(session.tickets):
                 session.complete(Completed(ticket, error=LeaseholdError(code, message)))
         self._flush_loop_calls()

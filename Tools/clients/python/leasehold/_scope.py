@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any, Callable, Generic, NoReturn, TypeVar
 
+from ._callers import current_task, identify
 from ._core import cleanups
 from ._core.activity import Activity
 from ._core.errors import LeaseholdError
@@ -56,14 +57,6 @@ def cancel_requests(task: asyncio.Task[Any]) -> int:
     return int(task.cancelling()) if hasattr(task, "cancelling") else 0
 
 
-def current_task() -> asyncio.Task[Any]:
-    """Returns the calling task."""
-    task = asyncio.current_task()
-    if task is None:
-        raise RuntimeError("the client needs an asyncio task")
-    return task
-
-
 class Scope(Generic[Subject]):
     """One use of an activity. The activity ends with the block, and at the latest when this object is discarded."""
 
@@ -90,7 +83,7 @@ class Scope(Generic[Subject]):
             raise RuntimeError("this object works for one block; call the client again") from None
         session, activity = self._session, self._activity = self._prepare()
         runtime = session.runtime
-        activity.owner, activity.thread = (runtime.owner(), None) if task is None else (task, runtime.owner())
+        activity.caller = identify(runtime.owner(), task)
         reference = BlockReference(self, runtime.dropped_blocks.append)
         reference.session, reference.activity = session, activity
         activity.reference = reference
@@ -108,12 +101,7 @@ class Scope(Generic[Subject]):
 
     def _leave_command(self, error: BaseException) -> Command:
         # After a failure of the cluster, the caller has waited long enough.
-        has_failed = isinstance(error, LeaseholdError) and error.code not in (
-            "held",
-            "deadlock",
-            "already_done",
-            "stopped",
-        )
+        has_failed = isinstance(error, LeaseholdError) and error.error_class not in ("final", "busy")
         return self._end_command(0.0 if has_failed else cleanups.PATIENCE)
 
     def _start(self) -> None:

@@ -93,16 +93,17 @@ class Session:
     # Commands
 
     def start_command(self, activity: Activity) -> Command:
-        """Returns the command that begins an activity."""
+        """Returns the command that begins an activity for the calling thread."""
+        thread = self.runtime.owner()
 
         def start(core: Core, ticket: Any, now: float) -> None:
             self._ensure_open()
-            if self.runtime.exiting_owner not in (None, activity.thread or activity.owner):
+            if self.runtime.exiting_owner not in (None, thread):
                 # This ends a daemon thread without a traceback.
                 return self.complete(Completed(ticket, error=SystemExit()))
-            if activity.on_lost is _exit.exit_process:
+            if activity.on_loss is _exit.exit_process:
                 self.runtime.prepare_exit_timers()
-            elif activity.on_lost is not None:
+            elif activity.on_loss is not None:
                 self.runtime.prepare_handler_thread()
             core.start(activity, ticket, now)
 
@@ -206,13 +207,19 @@ class Session:
         """Like `wait_until`."""
         while not condition():
             self.runtime.ensure_can_wait()
-            sleeper = TaskTicket(self.runtime)
-            try:
-                activity.listeners.add(sleeper)
-                if not condition():
-                    await sleeper.future
-            finally:
-                activity.listeners.discard(sleeper)
+            await self.sleep_async(activity, condition)
+
+    async def sleep_async(
+        self, activity: Activity, condition: Callable[[], object], seconds: float | None = None
+    ) -> None:
+        """Sleeps until the next change of an activity, unless the condition holds."""
+        sleeper = TaskTicket(self.runtime)
+        try:
+            activity.listeners.add(sleeper)
+            if not condition():
+                await asyncio.wait([sleeper.future], timeout=seconds)
+        finally:
+            activity.listeners.discard(sleeper)
 
 
 def random_id() -> int:

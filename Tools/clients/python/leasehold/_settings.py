@@ -45,7 +45,11 @@ def find_endpoints(
     urls = dict.fromkeys((text if "://" in text else scheme + text).rstrip("/") for text in texts)
     if not urls:
         raise ValueError("no endpoint: give an address such as http://127.0.0.1:7601")
-    return [Endpoint(url) for url in urls]
+    found = [Endpoint(url) for url in urls]
+    for endpoint in found:
+        if has_tls and not endpoint.is_encrypted:
+            raise ValueError(f"{endpoint} is not encrypted, although `tls` or LEASE_TLS names a folder; use https://")
+    return found
 
 
 def _http_addresses(client_addresses: str) -> list[str]:

@@ -1,18 +1,20 @@
-"""The iterator over the events of leases."""
+"""The iterator over the events of leases, or over their holders."""
 
 from __future__ import annotations
 
 import asyncio
+from typing import Generic, TypeVar, cast
 
 from ._core.core import Core
 from ._core.messages import Completed
-from ._core.results import Change
 from ._core.subscription import Subscription
 from ._scope import Scope
 
+Element = TypeVar("Element")
 
-class Watch(Scope[Subscription]):
-    """The events of leases, each once and in order, for one consumer. It is an iterator and an async iterator.
+
+class Watch(Scope[Subscription], Generic[Element]):
+    """What `watch` and `observe` return, for one consumer. It is an iterator and an async iterator.
 
     `with` or `async with` fixes the starting position: every change after the beginning of the block is reported.
     Without a block, the first step does that. The iteration ends after `close`, and when the client is closed.
@@ -28,40 +30,40 @@ class Watch(Scope[Subscription]):
         if hasattr(self, "_activity"):
             self._session.notify(self._end_command(0.0))
 
-    def __enter__(self) -> Watch:
+    def __enter__(self) -> Watch[Element]:
         self._start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
 
-    def __iter__(self) -> Watch:
+    def __iter__(self) -> Watch[Element]:
         return self
 
-    def __next__(self) -> Change:
+    def __next__(self) -> Element:
         if self._unused and not self._is_closed:
             self._start()
         if not self._allows_blocking:
             raise TypeError("AsyncClient never blocks the event loop: use `async for`")
         while not self._has_ended():
             if self._activity.events:
-                return self._activity.events.popleft()
+                return cast(Element, self._activity.events.popleft())
             if self._activity.is_paused:
                 self._session.perform(self._resume)
             self._session.wait_until(self._activity, self._has_news)
         raise StopIteration
 
-    async def __aenter__(self) -> Watch:
+    async def __aenter__(self) -> Watch[Element]:
         await self._start_async()
         return self
 
     async def __aexit__(self, *_: object) -> None:
         self.close()
 
-    def __aiter__(self) -> Watch:
+    def __aiter__(self) -> Watch[Element]:
         return self
 
-    async def __anext__(self) -> Change:
+    async def __anext__(self) -> Element:
         # An event is taken only after the last await, so a cancellation loses none.
         if self._unused and not self._is_closed:
             try:
@@ -72,7 +74,7 @@ class Watch(Scope[Subscription]):
                 raise
         while not self._has_ended():
             if self._activity.events:
-                return self._activity.events.popleft()
+                return cast(Element, self._activity.events.popleft())
             if self._activity.is_paused:
                 await self._session.perform_async(self._resume)
             await self._session.wait_until_async(self._activity, self._has_news)

@@ -10,17 +10,25 @@ import unittest
 import urllib.parse
 
 from leasehold._core import calls
-from leasehold._core.claim import Claim, Options
+from leasehold._core.claim import Caller, Claim, Options, WorkOptions
 from leasehold._core.core import Core
 from leasehold._core.errors import LeaseholdError
 from leasehold._core.messages import Attempt, Completed, Lost, Response
 from leasehold._core.requests import Instance
 
 RETENTION = 600
+EXITS = WorkOptions(exits_process=True, loss_delay=0)
+CLASSES = {
+    "access": ("unauthenticated", "denied", "host_unknown"),
+    "busy": ("held", "request_expired", "quota_exceeded"),
+    "unavailable": ("unreachable", "not_ready", "overloaded", "wrong_cluster"),
+    "ended": ("ended", "claim_unknown"),
+}
 
 
 def error(status, code, **details):
-    return status, {"error": code, "message": f"the node says {code}", **details}
+    error_class = next((name for name, codes in CLASSES.items() if code in codes), None)
+    return status, {"error": code, "class": error_class, "message": f"the node says {code}", **details}
 
 
 def seconds(text):
@@ -163,10 +171,17 @@ class Cluster:
         found.deadline = self.now + found.ttl
         return self.status_of(found, has_record=wait is not None)
 
-    def release(self, name, claim):
+    def release(self, name, claim, succeeded=False):
+        self.claims[claim].has_succeeded = succeeded
         reason = self.claims[claim].reason
         self.claims[claim].reason = reason or "released"
         return 200, {"released": reason is None, "reason": reason}
+
+    def transfer(self, name, claim, to):
+        if self.claims[claim].reason or to not in self.claims:
+            return error(409, "not_waiting")
+        self.claims[claim].reason, self.claims[to].token = "transferred", next(self._numbers)
+        return 200, {}
 
     def revoke(self, name, claim):
         self.claims[claim].reason = "revoked"
@@ -318,7 +333,8 @@ class WorldTest(unittest.TestCase):
     def start(self, name="a", core=None, owner=None, **options):
         """Begins an acquire. The ticket also has the claim."""
         ticket = Ticket()
-        ticket.claim, ticket.core = Claim(options_for(name, **options), owner or object()), core or self.world.core
+        owners = frozenset([owner or object()])
+        ticket.claim, ticket.core = Claim(options_for(name, **options), Caller(owners, owners)), core or self.world.core
         ticket.core.claims.acquire(ticket.claim, ticket, self.world.now)
         return ticket
 

@@ -5,12 +5,13 @@ import math
 
 from leasehold import LeaseholdError
 from leasehold._core import calls
+from leasehold._core.claim import Caller
 from leasehold._core.group import Group
 from leasehold._core.hold import Hold
 from leasehold._core.membership import Membership
 from leasehold._core.subscription import MAX_UNREAD_EVENTS, Subscription
 
-from model import Cluster, Response, Ticket, WorldTest, error, options_for
+from model import EXITS, Cluster, Response, Ticket, WorldTest, error, options_for
 
 
 class HoldTests(WorldTest):
@@ -23,13 +24,14 @@ class HoldTests(WorldTest):
         ticket, began = self.begin(Hold(["a", "b"], options_for("", wait=5))), self.world.now
         self.world.run(3)
         self.close(first)
-        self.assertEqual((self.finish(ticket).error.code, ticket.time), ("held", began + 5))
+        self.assertEqual((self.finish(ticket).error.code, ticket.error.details["holder"]), ("held", "me"))
+        self.assertAlmostEqual(ticket.time, began + 5.01)
         self.world.run(1)
         self.assertEqual(len(self.world.cluster.live()), 1)
 
     def test_loss_during_the_wait_starts_again_and_neither_is_reported_nor_ends_the_process(self):
         other = self.hold("b")
-        ticket = self.begin(Hold(["a", "b"], options_for("", wait=math.inf, exits_process=True)))
+        ticket = self.begin(Hold(["a", "b"], options_for("", wait=math.inf, work=EXITS)))
         self.world.run(1)
         self.world.cluster.live("a")[0].reason = "revoked"
         self.world.run(6)
@@ -44,7 +46,7 @@ class HoldTests(WorldTest):
         self.world.set_all(self.world.silent)
         began = self.world.now
         self.end(hold)
-        self.world.core.close(closed, self.world.now)
+        self.world.core.close(Caller(), closed, self.world.now)
         self.finish(closed)
         self.world.core.handle_exit(exited, self.world.now)
         self.assertEqual(self.finish(exited).time, began + 1)
@@ -91,7 +93,7 @@ class MembershipTests(WorldTest):
 
 class GroupTests(WorldTest):
     def join(self, worker):
-        group = Group(options_for("g", wait=math.inf, is_standby=True), 4, worker)
+        group = Group(options_for("g", wait=math.inf), 4, worker)
         self.begin(group, self.world.add_core())
         return group
 

@@ -6,7 +6,7 @@ import itertools
 import sys
 import unittest
 
-from leasehold import AsyncClient, LeaseholdError, LeaseLostError
+from leasehold import FOREVER, AsyncClient, LeaseholdError, LeaseLostError
 
 from test_client import ClientTest
 
@@ -85,7 +85,7 @@ class AsyncTests(ClientTest):
     @in_loop
     async def test_cancellations_at_any_await_leave_no_claim(self):
         async def work():
-            async with self.client.leases([f"a{steps}", f"b{steps}"], wait=None) as (first, _):
+            async with self.client.leases([f"a{steps}", f"b{steps}"], wait=FOREVER) as (first, _):
                 await first.save("x")
 
         for steps in itertools.count():

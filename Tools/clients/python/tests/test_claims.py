@@ -6,7 +6,7 @@ import math
 import random
 from unittest import mock
 
-from model import Ticket, World, WorldTest, error
+from model import EXITS, Ticket, World, WorldTest, error
 
 
 class HolderTests(WorldTest):
@@ -31,6 +31,12 @@ class HolderTests(WorldTest):
                     world.nodes[node] = world.silent
                     world.run(20)
                     self.assert_held(held)
+
+    def test_validity_is_at_most_the_ttl_whatever_a_node_reports(self):
+        acquire = self.world.cluster.acquire
+        self.world.cluster.acquire = lambda **keys: acquire(**{**keys, "ttl": "3600000ms"})
+        held = self.hold(ttl=5)
+        self.assertFalse(self.world.run(20, lambda: not 0 < held.value.valid_for(self.world.now) <= 5))
 
     def test_loss_is_reported_once_at_the_deadline(self):
         held = self.hold()
@@ -59,7 +65,7 @@ class HolderTests(WorldTest):
         claim.reason, claim.details = "broken", {"remaining_ms": 8000}
         self.world.run(6, lambda: self.world.losses)
         self.assertEqual(self.world.losses, [("a", "broken")])
-        self.assertAlmostEqual(held.value.time_left(self.world.now), 7.99)
+        self.assertAlmostEqual(held.value.valid_for(self.world.now), 7.99)
 
     def test_no_acquire_follows_a_token_that_is_not_above_an_earlier_one(self):
         held = self.hold()
@@ -84,7 +90,7 @@ class HolderTests(WorldTest):
         self.assertEqual((self.world.losses, self.world.cluster.executed), ([], ["acquire", "release"]))
 
     def test_finished_block_is_released_even_if_nobody_closes_it(self):
-        self.hold(exits_process=True).value.finish(self.world.now)
+        self.hold(work=EXITS).value.finish(self.world.now)
         self.world.run(6)
         self.assert_no_claims()
         self.assertEqual(self.world.core.claims.exit_times, (math.inf, math.inf))
@@ -93,7 +99,7 @@ class HolderTests(WorldTest):
         leases = [self.start(f"{number:0255}") for number in range(250)]
         self.world.run(6)
         self.assertEqual(len(self.sent("renew")), 2)
-        self.assertGreater(min(held.value.time_left(self.world.now) for held in leases), 13)
+        self.assertGreater(min(held.value.valid_for(self.world.now) for held in leases), 13)
 
     def test_denied_lease_does_not_take_others_with_it(self):
         def deny(attempt, end):
@@ -111,7 +117,7 @@ class HolderTests(WorldTest):
         claims = self.world.core.claims
         self.hold("plain", ttl=3)
         self.assertEqual(claims.exit_times, (math.inf, math.inf))
-        held = self.hold(exits_process=True)
+        held = self.hold(work=EXITS)
         for _ in range(3):
             exit_at, kill_at = claims.exit_times
             self.assertTrue(self.world.now + 9 < held.value.valid_until < exit_at < kill_at)
@@ -124,7 +130,7 @@ class HolderTests(WorldTest):
         self.call("GET", "cluster")
         self.world.set_all(self.world.deaf)
         self.world.later(4, lambda: self.world.set_all(self.world.healthy))
-        self.assertGreater(self.hold(ttl=5).value.time_left(self.world.now), 4.8)
+        self.assertGreater(self.hold(ttl=5).value.valid_for(self.world.now), 4.8)
         self.assertEqual(self.world.cluster.executed, ["acquire"])
 
     def test_cluster_that_is_too_slow_for_the_ttl_grants_nothing(self):
@@ -137,12 +143,12 @@ class WaiterTests(WorldTest):
         super().setUp()
         self.holder = self.hold(core=self.world.add_core(), ttl=3600)
 
-    def test_waiter_keeps_its_place_with_few_requests_and_gets_a_whole_ttl(self):
+    def test_waiter_keeps_its_place_with_few_requests_and_gets_most_of_a_ttl(self):
         waiter = self.start(wait=math.inf)
         self.world.run(600)
         self.assertLessEqual(len(self.sent("renew")), 201)
         self.close(self.holder)
-        self.assertGreater(self.finish(waiter, 0.1).value.time_left(self.world.now), 14.5)
+        self.assertGreater(self.finish(waiter, 0.1).value.valid_for(self.world.now), 11.5)
         self.assertEqual(self.world.cluster.executed, ["acquire", "acquire", "release"])
 
     @mock.patch("leasehold._core.claims.MAX_POLLING_WAITERS", 4)
@@ -202,30 +208,39 @@ class WaiterTests(WorldTest):
         self.assertIsNone(self.finish(waiter, 1).error)
 
     def test_wait_ends_on_time_and_tells_why(self):
-        for node, code in ((self.world.healthy, "held"), (self.world.silent, "unreachable")):
+        for node, words in ((self.world.healthy, "wait longer"), (self.world.silent, "did not answer")):
             waiter, began = self.start(wait=7), self.world.now
             self.world.run(1)
             self.world.set_all(node)
-            self.assertEqual((self.finish(waiter).error.code, waiter.time), (code, began + 7))
+            self.assertEqual((self.finish(waiter).error.code, waiter.time), ("held", began + 7))
+            self.assertIn(words, waiter.error.message)
 
-    def test_only_a_standby_outlasts_an_outage_at_its_start(self):
+    def test_wait_covers_an_outage_at_its_start(self):
         self.world.set_all(self.world.refusing)
-        standby = self.start("b", wait=math.inf, is_standby=True)
-        self.assertEqual(self.finish(self.start("c", wait=math.inf), 10.1).error.code, "unreachable")
+        standby = self.start("b", wait=math.inf)
+        self.assertEqual(self.finish(self.start("c", wait=30), 31).error.code, "unreachable")
+        self.assertGreater(self.world.now, 1030)
         self.world.run(1000)
         self.world.set_all(self.world.healthy)
         self.assertIsNone(self.finish(standby, 3).error)
 
-    def test_waiter_outlasts_a_change_of_its_token_but_not_a_revocation(self):
+    def test_refused_identity_ends_only_a_waiter_that_was_never_accepted(self):
         waiter = self.start(wait=math.inf)
         self.world.run(1)
         self.world.set_all(self.world.failing(401, "unauthenticated"))
-        self.world.run(10, lambda: waiter.claim.failures == 2)
+        self.assertEqual(self.finish(self.start(wait=math.inf), 1).error.error_class, "access")
+        self.world.run(100)
         self.world.set_all(self.world.healthy)
-        self.world.run(10)
-        self.assertIsNone(waiter.time)
-        self.world.set_all(self.world.failing(401, "unauthenticated"))
-        self.assertEqual(self.finish(waiter, 10).error.code, "unauthenticated")
+        self.close(self.holder)
+        self.assertIsNone(self.finish(waiter, 5).error)
+
+    def test_busy_cluster_ends_only_a_call_without_a_wait(self):
+        self.world.set_all(self.world.failing(429, "quota_exceeded"))
+        waiter = self.start("b", wait=100)
+        self.assertEqual(self.finish(self.start("b"), 1).error.error_class, "busy")
+        self.world.run(90)
+        self.world.set_all(self.world.healthy)
+        self.assertIsNone(self.finish(waiter, 3).error)
 
     def test_interrupted_caller_leaves_no_claim_whenever_it_gives_up(self):
         for name in ("a", "free"):
@@ -322,13 +337,38 @@ class RecordTests(WorldTest):
         for delay in (0, 30):
             with self.subTest(delay):
                 self.setUp()
-                world, held = self.world, self.hold(ttl=600)
-                world.set_all(lambda attempt, end: world.later(delay, lambda: world.deaf(attempt, end)))
-                self.assertEqual(self.finish(self.save(held, b"old")).error.code, "outcome_unknown")
+                world, held = self.world, self.hold(ttl=20)
+
+                def lose_saves(attempt, end):
+                    if attempt.method != "PUT":
+                        return world.healthy(attempt, end)
+                    world.later(delay, lambda: world.deaf(attempt, end))
+
+                world.set_all(lose_saves)
+                self.assertEqual(self.finish(self.save(held, b"old"), 20.1).error.code, "outcome_unknown")
                 world.set_all(world.healthy)
                 self.assertIsNone(self.finish(self.save(held, b"new")).error)
                 world.run(60)
                 self.assertEqual(world.cluster.records["a"][0], b"new")
+
+    def test_save_retries_while_the_lease_is_valid(self):
+        held = self.hold()
+        self.world.set_all(self.world.refusing)
+        self.world.later(12, lambda: self.world.set_all(self.world.healthy))
+        self.assertIsNone(self.finish(self.save(held, b"kept")).error)
+        self.world.set_all(self.world.silent)
+        self.world.run(1)
+        ticket = self.finish(self.save(held, b"lost"))
+        self.assertEqual((ticket.error.code, ticket.time), ("lost", held.value.valid_until))
+
+    def test_update_is_not_sent_before_the_earlier_one_has_ended(self):
+        held, tickets = self.hold(ttl=600), [Ticket(), Ticket()]
+        self.world.set_all(self.world.silent)
+        for value, ticket in zip((b"old", b"new"), tickets):
+            held.core.holder.update(held.claim, held.value, value, ticket, self.world.now)
+        self.finish(tickets[1])
+        values = [json.loads(attempt.body)["value"] for attempt in self.sent("update")]
+        self.assertEqual([value for value, _ in itertools.groupby(values)], ["old", "new"])
 
     def test_holder_of_a_shared_lease_does_not_overwrite_another(self):
         one, two = self.hold(capacity=2), self.hold(capacity=2)
@@ -384,7 +424,7 @@ class RandomFaultTests(WorldTest):
             core = choices.choice(cores)
             if core not in uses:
                 wait = choices.choice([0, 3, math.inf])
-                uses[core] = self.start(core=core, ttl=3, wait=wait, is_standby=wait == math.inf)
+                uses[core] = self.start(core=core, ttl=3, wait=wait)
             elif choices.random() < 0.4:
                 closes.append(Ticket())
                 core.claims.close(uses.pop(core).claim, closes[-1], world.now)

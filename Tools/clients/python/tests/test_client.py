@@ -26,7 +26,17 @@ import unittest
 from unittest import mock
 
 import leasehold
-from leasehold import Client, HeldError, LeaseholdError, LeaseLostError, _arguments, _runtime, _session, _system
+from leasehold import (
+    FOREVER,
+    Client,
+    HeldError,
+    LeaseholdError,
+    LeaseLostError,
+    _arguments,
+    _runtime,
+    _session,
+    _system,
+)
 
 from model import Cluster
 
@@ -104,8 +114,8 @@ class BlockTests(ClientTest):
             self.assertEqual(
                 [(one.claim, one.value) for one in self.client.get("a//b").holders], [(lease.claim, b"here")]
             )
-            self.assertEqual((lease.reload(), lease.lost.wait(0), lease.time_left > 14), ("é".encode(), False, True))
-        self.assertEqual((lease.reason, lease.time_left, lease.lost.wait()), ("released", 0, True))
+            self.assertEqual((lease.reload(), lease.lost.wait(0), lease.valid_for > 14), ("é".encode(), False, True))
+        self.assertEqual((lease.reason, lease.valid_for, lease.lost.wait()), ("released", 0, True))
         self.assertEqual(self.cluster.live(), [])
         self.assertEqual(len({request.client_address for request in self.requests}), 1)
         self.assertEqual({request.headers["Accept-Encoding"] for request in self.requests}, {"identity"})
@@ -120,8 +130,8 @@ class BlockTests(ClientTest):
         gate, losses, logger = threading.Event(), queue.Queue(), logging.getLogger("leasehold")
         self.addCleanup(gate.set)
         self.patch(logger, "filters", [lambda _: gate.wait()])
-        with self.assertRaises(LeaseLostError), self.client.lease("a", on_lost=lambda _: gate.wait()):
-            with self.client.lease("b", on_lost=losses.put) as lease:
+        with self.assertRaises(LeaseLostError), self.client.lease("a", on_loss_after=0, on_loss=lambda _: gate.wait()):
+            with self.client.lease("b", on_loss_after=0, on_loss=losses.put) as lease:
                 self.advance(15)
                 self.assertTrue(lease.lost.wait())
                 self.assertEqual(losses.get(timeout=HANG).reason, "process_paused")
@@ -131,16 +141,15 @@ class BlockTests(ClientTest):
     def test_exit_in_a_handler_ends_the_process_not_its_thread(self):
         exits = queue.Queue()
         self.patch(leasehold._exit, "exit_process", exits.put)
-        with self.assertRaises(LeaseLostError), self.client.lease("a", on_lost=lambda _: sys.exit(1)):
+        with self.assertRaises(LeaseLostError), self.client.lease("a", on_loss_after=0, on_loss=lambda _: sys.exit(1)):
             self.advance(15)
             self.assertEqual(exits.get(timeout=HANG).name, "a")
 
-    def test_error_of_the_block_continues_with_a_note(self):
-        with self.assertRaises(ZeroDivisionError) as caught, self.client.lease("a"):
+    def test_error_of_the_block_does_not_replace_the_loss(self):
+        with self.assertRaises(LeaseLostError) as caught, self.client.lease("a"):
             self.advance(15)
             _ = 1 / 0
-        if sys.version_info >= (3, 11):
-            self.assertIn("the lease a was lost", caught.exception.__notes__[0])
+        self.assertIsInstance(caught.exception.__cause__, ZeroDivisionError)
 
     def test_interrupted_waiter_has_left_the_queue_when_the_exception_arrives(self):
         def interrupt(*_):
@@ -218,7 +227,7 @@ class BlockTests(ClientTest):
         self.patch(leasehold._exit, "HAS_KERNEL_TIMERS", True)
         self.patch(leasehold._exit, "ctypes", None)
         with self.assertRaisesRegex(LeaseholdError, "not_supported"):
-            self.client.lead("a", self.fail, on_lost=leasehold.exit_process)
+            self.client.lead("a", self.fail, on_loss_after=0, on_loss=leasehold.exit_process)
         self.assertEqual(self.cluster.executed, [])
 
     def test_fault_in_the_client_loses_its_leases_and_fails_its_callers(self):
@@ -245,9 +254,9 @@ class BlockTests(ClientTest):
         tokens = []
         self.assertEqual(self.client.lead("a", body), 3)
 
-    def test_lead_passes_on_errors_of_the_work_even_the_loss_of_another_lease(self):
+    def test_lead_can_pass_on_errors_of_the_work_even_the_loss_of_another_lease(self):
         with self.assertRaises(LeaseLostError):
-            self.client.lead("a", mock.Mock(side_effect=[LeaseLostError("b", "revoked"), None]))
+            self.client.lead("a", mock.Mock(side_effect=[LeaseLostError("b", "revoked"), None]), on_error="stop")
         self.assertEqual(self.cluster.live(), [])
 
     def test_close_signals_the_work_which_can_still_save_and_refuses_new_calls(self):
@@ -265,7 +274,7 @@ class BlockTests(ClientTest):
     def test_close_ends_the_wait_of_another_thread(self):
         self.cluster.acquire("a")
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            waiter = pool.submit(self.client.lease("a", wait=None)(self.fail))
+            waiter = pool.submit(self.client.lease("a", wait=FOREVER)(self.fail))
             self.wait_for_claims(2)
             self.client.close()
             self.assertEqual((waiter.exception().code, len(self.cluster.live())), ("stopped", 1))
@@ -278,7 +287,7 @@ class BlockTests(ClientTest):
             self.assertEqual((b.stopping.wait(), b.is_valid), (True, True))
         self.assertEqual(self.cluster.live(), [])
 
-    def test_error_of_one_partition_ends_the_worker_after_the_other_threads(self):
+    def test_error_of_one_partition_can_end_the_worker_after_the_other_threads(self):
         def body(partition):
             barrier.wait(HANG)
             if partition.number == 1:
@@ -287,13 +296,13 @@ class BlockTests(ClientTest):
             partition.save("last")
 
         barrier = threading.Barrier(2)
-        self.assertRaises(ZeroDivisionError, self.client.run_partitions, "g", 2, body)
+        self.assertRaises(ZeroDivisionError, self.client.run_partitions, "g", 2, body, on_error="stop")
         self.assertEqual((self.cluster.records["g/0"][0], self.cluster.live()), (b"last", []))
 
     def test_new_process_id_means_lost_leases_and_a_new_instance(self):
         with self.client.lease("a") as lease:
             with mock.patch("os.getpid", return_value=-1):
-                self.assertEqual((lease.reason, lease.lost.wait(), lease.time_left), ("forked", True, 0))
+                self.assertEqual((lease.reason, lease.lost.wait(), lease.valid_for), ("forked", True, 0))
                 self.assertRaises(LeaseLostError, lease.save, "child")
                 with self.client.lease("b"):
                     self.assertTrue(self.cluster.live("b")[0].holder.endswith(":-1"))
@@ -326,7 +335,7 @@ class DeferredWorkTests(ClientTest):
                 if not _arguments.is_coroutine_function(function):
                     self.assertRaises(TypeError, self.client.lease("a"), function)
                 self.assertRaises(TypeError, self.client.lead, "a", function)
-                self.assertRaises(TypeError, self.client.lease, "a", on_lost=function)
+                self.assertRaises(TypeError, self.client.lease, "a", on_loss_after=0, on_loss=function)
         self.assertEqual(self.requests, [])
 
     def test_hidden_deferred_functions_are_refused_at_the_call(self):
@@ -370,7 +379,9 @@ class DeferredWorkTests(ClientTest):
             async def stop():
                 stopped.set()
 
-            with self.client.lease("a", on_lost=lambda _: asyncio.run_coroutine_threadsafe(stop(), loop)):
+            with self.client.lease(
+                "a", on_loss_after=0, on_loss=lambda _: asyncio.run_coroutine_threadsafe(stop(), loop)
+            ):
                 self.advance(15)
                 await stopped.wait()
 
@@ -378,11 +389,13 @@ class DeferredWorkTests(ClientTest):
 
     def test_function_that_cannot_take_its_argument_is_refused_before_it_is_needed(self):
         for function in (threading.Event().set, lambda: None, lambda one, two: None):
-            self.assertRaisesRegex(TypeError, "^on_lost must take", self.client.lease, "a", on_lost=function)
+            self.assertRaisesRegex(
+                TypeError, "^on_loss must take", self.client.lease, "a", on_loss_after=0, on_loss=function
+            )
             self.assertRaisesRegex(TypeError, "must take one argument", self.client.lead, "a", function)
         self.assertEqual(self.requests, [])
         for function in (print, [].append, sys.exit, functools.wraps(lambda: None)(lambda _: None)):
-            self.client.lease("a", on_lost=function)
+            self.client.lease("a", on_loss_after=0, on_loss=function)
 
     def test_decorator_holds_the_lease_during_each_call(self):
         async def count():
@@ -415,10 +428,13 @@ class ErrorTests(ClientTest):
             {"wait": -1},
             {"wait": float("nan")},
             {"wait": True},
+            {"wait": None},
+            {"grace": -1},
+            {"progress_timeout": 0},
             {"value": 1},
             {"value": "\ud800"},
             {"capacity": 1.5},
-            {"on_lost": "exit"},
+            {"on_loss": "exit"},
             {"shared": "yes"},
             {"shared": True, "capacity": 2},
         ):

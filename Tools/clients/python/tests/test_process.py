@@ -90,7 +90,7 @@ class ThreadLimitTests(ClientTest):
     def test_slow_handler_delays_no_other_lease_when_no_further_thread_can_start(self):
         gate, losses = threading.Event(), queue.Queue()
         with self.client.lease("b", ttl=60) as bystander, self.assertRaises(LeaseLostError):
-            block = self.client.lease("a", on_lost=lambda error: (losses.put(error), gate.wait()))
+            block = self.client.lease("a", on_loss_after=0, on_loss=lambda error: (losses.put(error), gate.wait()))
             with block, contextlib.ExitStack() as cleanups:
                 cleanups.callback(gate.set)
                 self.patch(_system, "start_thread", lambda _: False)
@@ -102,7 +102,9 @@ class ThreadLimitTests(ClientTest):
         self.client.get("a")
         self.patch(_runtime.current_runtime(), "_spare_thread", None)
         self.patch(_system, "start_thread", lambda _: False)
-        self.assertRaisesRegex(LeaseholdError, "client_limit_reached", self.client.lease("a", on_lost=print)(print))
+        self.assertRaisesRegex(
+            LeaseholdError, "client_limit_reached", self.client.lease("a", on_loss_after=0, on_loss=print)(print)
+        )
         with self.client.lease("a"):
             self.assertEqual(self.cluster.executed, ["acquire"])
 

@@ -209,14 +209,14 @@ class RetryTests(WorldTest):
 
     def test_lasting_error_of_all_endpoints_ends_even_a_standby_at_once(self):
         self.world.set_all(self.world.failing(421, "host_unknown"))
-        error = self.finish(self.start(wait=math.inf, is_standby=True), 0.1).error
+        error = self.finish(self.start(wait=math.inf), 0.1).error
         self.assertEqual((error.code, len(self.world.attempts)), ("host_unknown", 3))
 
     def test_standby_waits_through_lasting_errors_of_the_servers(self):
         for code in ("internal", "tls_unavailable", "of_a_later_version"):
             self.setUp()
             self.world.set_all(self.world.failing(500, code))
-            standby = self.start(wait=math.inf, is_standby=True)
+            standby = self.start(wait=math.inf)
             self.world.run(60)
             self.world.set_all(self.world.healthy)
             self.assertIsNone(self.finish(standby, 5).error)
@@ -237,7 +237,7 @@ class OtherClusterTests(WorldTest):
     def test_single_node_of_another_cluster_never_attracts_the_client(self):
         for own in (self.world.refusing, self.world.silent):
             self.world.nodes = [own, self.world.of_cluster(self.other), own]
-            standby = self.start(wait=math.inf, is_standby=True)
+            standby = self.start(wait=math.inf)
             self.world.run(300)
             self.assertEqual(self.other.executed, [])
             self.world.nodes[0] = self.world.healthy
@@ -245,7 +245,7 @@ class OtherClusterTests(WorldTest):
 
     def test_one_node_of_the_own_cluster_keeps_the_client(self):
         self.world.nodes = [self.world.of_cluster(self.other)] * 2 + [self.world.failing(503, "unreachable")]
-        self.start(wait=math.inf, is_standby=True)
+        self.start(wait=math.inf)
         self.world.run(300)
         self.assertEqual(self.other.executed, [])
 

@@ -18,8 +18,8 @@ from leasehold._settings import find_credentials, find_endpoints
         (
             None,
             True,
-            {"LEASE_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "http://b/locks/,c:1"},
-            "http://b/locks https://c:1",
+            {"LEASE_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "https://b/locks/,c:1"},
+            "https://b/locks https://c:1",
         ),
         (None, False, {"LEASE_ENDPOINTS": "a,[::1]"}, "http://a:7601 http://[::1]:7601"),
         (["d:1", "http://d:1/"], False, {"LEASE_HTTP_ENDPOINTS": "b:1"}, "http://d:1"),
@@ -33,6 +33,11 @@ def test_endpoints(argument, has_tls, variables, expected):
 def test_wrong_addresses_are_refused(addresses):
     with pytest.raises(ValueError):
         find_endpoints(None, False, {"LEASE_ENDPOINTS": addresses})
+
+
+def test_tls_folder_excludes_an_endpoint_without_tls():
+    with pytest.raises(ValueError, match="not encrypted"):
+        find_endpoints("https://a:1,HTTP://b:1", True, {})
 
 
 def test_argument_takes_precedence_and_an_empty_variable_is_missing():

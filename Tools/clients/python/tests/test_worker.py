@@ -56,6 +56,36 @@ def test_work_that_returns_runs_again_after_a_pause():
     assert (worker.next_actions(1), worker.next_actions(1.1)) == ([], [(Action.ACQUIRE, 0)])
 
 
+def fail(worker, now):
+    """Lets partition 5 fail, and returns when it is acquired again."""
+    worker.handle_end(5, now, has_failed=True)
+    while not worker.next_actions(now):
+        now = worker.deadline
+    assert worker.handle_grant(5, now)
+    return now
+
+
+def test_failing_partition_backs_off_and_is_declined_until_it_works():
+    worker, now = owner_of(0, 5), 0
+    for failures in range(1, 12):
+        before, now, limit = now, fail(worker, now), min(0.1 * 2**failures, 30)
+        assert limit / 2 <= now - before <= limit
+        assert worker.declined == (b"20" if failures >= 3 else b"")
+    assert (worker.deadline, worker.next_actions(now + 30), worker.declined) == (now + 30, [], b"")
+    assert (fail(worker, now + 31) <= now + 31.2, worker.declined) == (True, b"")
+
+
+def test_hanging_partition_is_declined_until_a_minute_after_its_return():
+    worker = owner_of(0)
+    for _ in range(2):
+        worker.handle_hang(0, 1)
+    worker.handle_assignment([], "2", 2)
+    worker.next_actions(1000)
+    worker.handle_end(0, 1000)
+    assert (worker.next_actions(1059), worker.declined) == ([], b"1")
+    assert (worker.next_actions(1060), worker.declined) == ([], b"")
+
+
 def test_stop_ignores_the_quiet_period():
     worker = owner_of(0, 1)
     worker.stop(0)

@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
-from .claim import Claim
+from .claim import Caller, Claim
 from .errors import LeaseholdError
 from .messages import Changed
-
-if TYPE_CHECKING:
-    from .core import Core
+from .tables import Tables
 
 
 class Activity:
     """The base of holds, registrations, partition groups and watches. `Core.start` begins one, `Core.end` ends it."""
 
     #: Set by `Core.start`.
-    core: Core
+    core: Tables
 
     def __init__(self) -> None:
         #: Why the caller's work should stop, apart from a loss. Any thread can read it.
@@ -27,17 +25,30 @@ class Activity:
         self.claims: list[Claim] = []
         #: The driver wakes these objects after a loss, and after the effect `Changed`. Any thread can add some.
         self.listeners: set[Any] = set()
-        #: The driver's handler for a loss.
-        self.on_lost: Any = None
+        #: The driver's function for the effect `Overdue`.
+        self.on_loss: Any = None
         #: The driver's own object, which lives until the end.
         self.reference: Any = None
-        #: Identify the calling task or thread, and the thread of a task.
-        self.owner: Any = None
-        self.thread: Any = None
+        self.caller = Caller()
+        #: Whether its own work has called `close`.
+        self.has_called_close = False
+
+    @property
+    def is_running(self) -> bool:
+        """Whether it has neither ended nor been asked to stop."""
+        return self.interruption is None and not self.has_ended
+
+    @property
+    def delays_close(self) -> bool:
+        """Whether it has work that runs, and is within its grace."""
+        return False
 
     def start(self, ticket: Any, now: float) -> None:
         """Begins. The ticket is completed when the caller can go on, and at the latest by `end`."""
         raise NotImplementedError
+
+    def adopt(self, now: float) -> None:
+        """Passes an activity that another one has started to its `caller`."""
 
     def end(self, now: float) -> None:
         """Ends all requests and timers. The core closes the claims afterwards."""
@@ -47,7 +58,7 @@ class Activity:
         """Asks the caller's work to stop, and ends whatever that work does not need."""
         if self.interruption is None:
             # Each caller raises an object of its own, because a traceback belongs to it.
-            self.interruption = LeaseholdError(error.code, error.message, error.details)
+            self.interruption = LeaseholdError(error.code, error.message, error.details, error.error_class)
             self.core.effects.append(Changed(self))
 
     def handle_exit(self, now: float) -> None:

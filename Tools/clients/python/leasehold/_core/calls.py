@@ -60,6 +60,12 @@ def members(service: str) -> Call[list[Holder]]:
     return _read_list(path_with_query("services", name=service), "members", parse_holder)
 
 
+def check(name: str, token: int) -> Call[bool]:
+    """Asks whether a token belongs to a current holder."""
+    body = encode_json({"name": name, "token": str(token)})
+    return Call("POST", "check", lambda response: response.json()["current"] is True, _only, body)
+
+
 def list_records(prefix: str) -> Call[list[Record]]:
     """Reads records with their content."""
     return _read_list(path_with_query("records", prefix=prefix, content="true"), "records", parse_listed_record)

@@ -17,6 +17,39 @@ from .tenure import Tenure
 MAX_HOLD = 3.0
 
 
+class WorkOptions(NamedTuple):
+    """How the work under a lease is supervised. Times are in seconds."""
+
+    grace: float = math.inf
+    progress_timeout: float = math.inf
+    #: The driver's function for work that has not returned `loss_delay` after a loss.
+    on_loss: Any = None
+    loss_delay: float = math.inf
+    #: Whether the process must have ended `loss_delay` after the end of the validity.
+    exits_process: bool = False
+    #: Whether an error or a hang ends `lead` or a partition worker.
+    stops_on_error: bool = False
+
+
+class JobOptions(NamedTuple):
+    """One occurrence of a scheduled job."""
+
+    occurrence: str
+    #: In seconds. None if the caller has named the occurrence.
+    period: int | None = None
+    max_attempts: int | None = None
+    is_forced: bool = False
+
+
+class Caller(NamedTuple):
+    """Identifies a thread or task, to detect that it would wait for itself."""
+
+    #: Its work cannot go on while one of these waits.
+    needs: frozenset[Any] = frozenset()
+    #: These cannot go on while it waits.
+    blocks: frozenset[Any] = frozenset()
+
+
 class Options(NamedTuple):
     """What a caller asks for. Times are in seconds."""
 
@@ -29,14 +62,10 @@ class Options(NamedTuple):
     value: bytes | None = None
     capacity: int | str = 1
     lock_delay: float = 0.0
-    #: Whether the caller also waits through errors that can pass, as a standby does.
-    is_standby: bool = False
-    #: Whether the process must have ended when the validity ends.
-    exits_process: bool = False
-    #: The period in which the work needs to succeed once, or 0.
-    once_per: float = 0.0
-    #: Whether the work runs regardless of its period.
-    is_forced: bool = False
+    #: Whether the cluster has accepted an earlier claim of the same call.
+    was_accepted: bool = False
+    work: WorkOptions = WorkOptions()
+    job: JobOptions | None = None
     #: The ID of a worker, and the number of partitions in its group.
     worker: tuple[int, int] | None = None
 
@@ -52,6 +81,7 @@ class Phase(enum.Enum):
     #: The lease is held, and the caller gets it when its record has been read.
     READING = enum.auto()
     HELD = enum.auto()
+    #: The lease is lost or being transferred. It is no longer renewed, and not yet released.
     LOST = enum.auto()
     CLOSED = enum.auto()
 
@@ -61,14 +91,13 @@ class Claim:
     """One use of a lease, from its acquire to its release. It gets a new claim ID whenever it queues again."""
 
     options: Options
-    #: Identifies the calling thread or task.
-    owner: Any = None
+    caller: Caller = Caller()
     #: What the report of a loss refers to.
     context: Any = None
-    #: Identifies the thread, if the owner is a task. A blocking wait on that thread stops the task.
-    thread: Any = None
     #: Until the work begins, a loss completes this ticket, and is not reported.
     early_loss_ticket: Any = None
+    #: Afterwards, a loss completes this one.
+    loss_ticket: Any = None
 
     phase: Phase = Phase.NEW
     #: The caller that waits for the grant.
@@ -89,10 +118,15 @@ class Claim:
     failures: int = 0
     #: Whether the cluster has ever accepted an acquire of this use.
     was_accepted: bool = False
+    #: Whether the last status of this claim was a place in the queue.
+    is_queued: bool = False
     #: Whether the cluster has refused a renewal that named this claim and others.
     renews_alone: bool = False
-    #: Saves and reads of the record. The first one is in flight.
-    record_operations: collections.deque[Callable[[float], None]] = field(default_factory=collections.deque)
+    #: Updates, saves and reads of the record. The first one is in flight.
+    operations: collections.deque[Callable[[float], None]] = field(default_factory=collections.deque)
+    operation_request: Request | None = None
+    #: Whether a transfer is in flight. A release could overtake it.
+    is_transferring: bool = False
     #: The callers that wait for the release or cancel in flight.
     close_tickets: list[Any] = field(default_factory=list)
     cleanup: Request | None = None
@@ -104,7 +138,7 @@ class Claim:
     @property
     def owner_keys(self) -> list[tuple[Any, str]]:
         """The callers that must not wait for this claim, each with the name of the lease."""
-        return [(owner, self.options.name) for owner in (self.owner, self.thread) if owner is not None]
+        return [(owner, self.options.name) for owner in self.caller.needs]
 
     @property
     def silence(self) -> float:
@@ -119,7 +153,7 @@ class Claim:
     @property
     def exit_margin(self) -> float:
         """How many seconds before the end of its validity the lease counts as lost, so that the process can end."""
-        return min(0.2, self.options.ttl / 20) if self.options.exits_process else 0.0
+        return min(0.2, self.options.ttl / 20) if self.options.work.exits_process else 0.0
 
 
 class RecordState(NamedTuple):
@@ -153,6 +187,11 @@ def parse_status(answer: dict[str, Any], name: str, claim_id: str | None = None)
     return Status(str(answer["claim"]), int(answer["token"]), int(answer["valid_ms_from_request"]) / 1000, record)
 
 
+def validity_end(claim: Claim, status: Status, started_at: float) -> float:
+    """Returns until when a grant or a renewal is valid. Whatever a node reports, that is at most one TTL."""
+    return started_at + min(status.valid_for, claim.options.ttl) - claim.exit_margin
+
+
 def _parse_record(record: dict[str, Any] | None) -> RecordState:
     if record is None:
         return RecordState()
@@ -161,7 +200,7 @@ def _parse_record(record: dict[str, Any] | None) -> RecordState:
 
 def end_reason(error: LeaseholdError) -> str | None:
     """Returns why a claim has ended, or None if the error says nothing about that."""
-    return str(error.details.get("reason", error.code)) if error.code in ("ended", "claim_unknown") else None
+    return str(error.details.get("reason", error.code)) if error.error_class == "ended" else None
 
 
 def grace_end(error: LeaseholdError, started_at: float) -> float | None:

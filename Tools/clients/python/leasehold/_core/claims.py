@@ -6,13 +6,13 @@ import collections
 import math
 from typing import Any
 
-from .claim import Claim, Phase, RecordState, Status, end_reason, grace_end, parse_status
+from .claim import Caller, Claim, Phase, RecordState, Status, end_reason, grace_end, parse_status, validity_end
 from .cleanups import Cleanups
-from .errors import HeldError, LeaseholdError
+from .errors import HeldError, LeaseholdError, ends_wait
 from .messages import Completed, Effect, Lost, Notice, encode_json, encode_value, format_duration
 from .records import read_record
 from .renewals import RENEWAL_TIMEOUT, renew_together
-from .requests import MAX_SILENCE, TRANSIENT_CODES, Request, RequestTable, Result
+from .requests import MAX_SILENCE, Request, RequestTable, Result
 from .tenure import Tenure
 from .timers import Timers
 
@@ -20,10 +20,6 @@ from .timers import Timers
 MAX_POLLING_WAITERS = 64
 #: The longest pause in seconds before a waiter queues again.
 _MAX_PAUSE = 2.0
-#: How often a waiter tries again when its credentials stop working.
-_CREDENTIAL_RETRIES = 5
-#: Errors that do not end the wait of a standby, or of a caller that has been in the queue.
-_PASSING_CODES = TRANSIENT_CODES | {"wrong_cluster", "quarantined", "disk_low", "state_full", "request_expired"}
 
 #: The claims of all clients of a process, by owner and lease name, oldest first.
 ClaimsByOwner = dict[tuple[Any, str], dict[Claim, None]]
@@ -44,7 +40,7 @@ class ClaimTable:
         self._polling: set[Claim] = set()
         #: The waiters beyond `MAX_POLLING_WAITERS`, oldest first.
         self._overflow: collections.OrderedDict[Claim, None] = collections.OrderedDict()
-        #: The claims whose loss must end the process. A lost one stays, because the process has to end.
+        #: The claims whose loss must end the process. A lost one stays until its work has returned.
         self._exit_timers: Timers[Claim] = Timers()
         self._kill_timers: Timers[Claim] = Timers()
 
@@ -75,13 +71,22 @@ class ClaimTable:
         claim.wait_until = now + options.wait
         claim.give_up_at = now + (options.wait or options.timeout)
         self._claims[claim] = None
-        for key in claim.owner_keys:
-            self._by_owner.setdefault(key, {})[claim] = None
+        self._add_owners(claim)
         self._send_acquire(claim, now + options.timeout, now)
 
-    def begin_work(self, claim: Claim) -> None:
+    def adopt(self, claim: Claim, caller: Caller) -> None:
+        """Names the caller of a claim that was acquired without one."""
+        if claim in self._claims:
+            claim.caller = caller
+            self._add_owners(claim)
+
+    def _add_owners(self, claim: Claim) -> None:
+        for key in claim.owner_keys:
+            self._by_owner.setdefault(key, {})[claim] = None
+
+    def begin_work(self, claim: Claim, loss_ticket: Any) -> None:
         """Reports a loss from now on, for a held claim with an `early_loss_ticket`."""
-        claim.early_loss_ticket = None
+        claim.early_loss_ticket, claim.loss_ticket = None, loss_ticket
         self._update_exit_time(claim)
 
     def close(self, claim: Claim, ticket: Any, now: float) -> None:
@@ -95,7 +100,7 @@ class ClaimTable:
             self._fail(claim, LeaseholdError("stopped", f"the wait for {claim.options.name} was given up"), now)
         elif claim.phase is not Phase.CLOSED:
             self._remove(claim, now)
-        if ticket is not None and claim.cleanup:
+        if ticket is not None and (claim.cleanup or claim.is_transferring):
             claim.close_tickets.append(ticket)
         elif ticket is not None:
             self._effects.append(Completed(ticket, claim.revealed_loss))
@@ -109,10 +114,35 @@ class ClaimTable:
             self.cleanups.release(claim, now)
             self._queue_again(claim, LeaseholdError("unreachable", f"{claim.options.name} ended unused"), now)
         elif claim.phase is Phase.HELD and ending.is_loss:
-            claim.phase = Phase.LOST
-            self._joinable.discard(claim)
+            self._stop_renewing(claim, now)
             error, ticket = ending.error(claim.options.name), claim.early_loss_ticket
             self._effects.append(Lost(claim.context, error) if ticket is None else Completed(ticket, error=error))
+            if claim.loss_ticket is not None:
+                self._effects.append(Completed(claim.loss_ticket, error=error))
+
+    def begin_transfer(self, claim: Claim, tenure: Tenure, now: float) -> None:
+        """Ends a tenure without a loss and without a release. Raises if it has ended before."""
+        if ending := tenure.ending(now):
+            raise ending.error(tenure.name)
+        tenure.finish(now, "transferred")
+        self._stop_renewing(claim, now)
+        self._discard_exit_time(claim)
+        claim.is_transferring = True
+
+    def end_transfer(self, claim: Claim, now: float) -> None:
+        """Sends the release that has waited for the result of a transfer."""
+        claim.is_transferring = False
+        if claim.phase is Phase.CLOSED:
+            self.cleanups.release(claim, now)
+
+    def _stop_renewing(self, claim: Claim, now: float) -> None:
+        claim.phase = Phase.LOST
+        self._joinable.discard(claim)
+        self._stop_operation(claim, now)
+
+    def _stop_operation(self, claim: Claim, now: float) -> None:
+        if claim.operation_request is not None:
+            self._requests.fail(claim.operation_request, LeaseholdError("unreachable", "the lease has ended"), now)
 
     def abandon(self, reason: str, now: float) -> list[Claim]:
         """Closes all claims without a request or an effect, to discard the core. Returns the lost ones."""
@@ -197,8 +227,12 @@ class ClaimTable:
             body.update(worker=str(options.worker[0]), partition_count=options.worker[1])
         if options.lock_delay:
             body["lock_delay"] = format_duration(options.lock_delay)
-        if options.once_per:
-            body.update(once_per=format_duration(options.once_per), force=options.is_forced)
+        if job := options.job:
+            body.update(occurrence=job.occurrence, force=job.is_forced)
+            if job.period:
+                body["period"] = format_duration(job.period)
+            if job.max_attempts:
+                body["max_attempts"] = job.max_attempts
 
         def handle_result(result: Result, now: float) -> None:
             claim.request, claim.cluster = None, request.cluster
@@ -264,8 +298,8 @@ class ClaimTable:
             if self._requests.cluster.rollback:
                 return self._handle_rollback(claim, self._requests.cluster.rollback, now)
         is_new = claim.phase is Phase.ACQUIRING
-        claim.phase, claim.last_error = Phase.WAITING, None
-        valid_until = started_at + status.valid_for - claim.exit_margin
+        claim.phase, claim.last_error, claim.is_queued = Phase.WAITING, None, status.token is None
+        valid_until = validity_end(claim, status, started_at)
         if status.token is None and self._waits_for_itself(claim):
             message = f"this caller already holds {options.name}, and would wait for itself; pass the lease on instead"
             return self._fail(claim, LeaseholdError("deadlock", message, {"name": options.name}), now)
@@ -290,7 +324,7 @@ class ClaimTable:
 
     def _handle_rollback(self, claim: Claim, proof: str, now: float) -> None:
         error = LeaseholdError("cluster_rolled_back", proof)
-        if not claim.options.is_standby:
+        if not claim.options.wait:
             return self._fail(claim, error, now)
         self.cleanups.release(claim, now)
         self._queue_again(claim, error, now)
@@ -306,26 +340,28 @@ class ClaimTable:
     def _waits_for_itself(self, claim: Claim) -> bool:
         # Capacities do not matter: even a reader can wait for its own read, behind a writer.
         # An earlier claim that still waits counts too: a signal handler has interrupted its caller.
-        for other in self._by_owner.get((claim.owner, claim.options.name), ()):
-            if other is claim:
-                break
-            if other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST:
-                return True
+        for owner in claim.caller.blocks:
+            for other in self._by_owner.get((owner, claim.options.name), ()):
+                if other is claim:
+                    break
+                if other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST:
+                    return True
         return False
 
     def _handle_wait_error(self, claim: Claim, error: LeaseholdError, now: float) -> None:
         options, reason = claim.options, end_reason(error)
-        if reason is not None and grace_end(error, now) is None:
+        # The refusal of a job's occurrence also ends the claim.
+        if (reason is not None and grace_end(error, now) is None) or "occurrence" in error.details:
             claim.id = None
-        if reason == "cancelled" and options.wait < math.inf:
-            claim.last_error = None
-            self._fail(claim, self._timeout_error(claim), now)
+        if reason == "cancelled" and 0 < options.wait < math.inf:
+            # The wait has passed on the clock of the cluster, and may have a rest on this one.
+            self._queue_again(claim, self._held_error(claim), now)
         elif reason in ("expired", "claim_unknown", "restored"):
             self._queue_again(claim, LeaseholdError("unreachable", "the place in the queue was lost in an outage"), now)
         elif error.details.get("cause") == "request_expired":
             # The log time came from a node that has been cut off for long. The cluster has now reported a fresh one.
             self._queue_again(claim, error, now)
-        elif reason is not None and options.is_standby:
+        elif reason is not None and options.wait:
             self.cleanups.release(claim, now)
             self._queue_again(claim, error, now)
         elif not self._can_pass(claim, error):
@@ -337,30 +373,34 @@ class ClaimTable:
 
     @staticmethod
     def _can_pass(claim: Claim, error: LeaseholdError) -> bool:
-        if claim.was_accepted and error.code in ("unauthenticated", "certificate_invalid"):
-            # The credentials were valid, and their files may have new ones in a moment.
-            return claim.failures < _CREDENTIAL_RETRIES
-        return (claim.was_accepted or claim.options.is_standby) and error.code in _PASSING_CODES
+        if not claim.options.wait:
+            return claim.was_accepted and error.error_class in ("unavailable", "unknown")
+        return not ends_wait(error, claim.was_accepted or claim.options.was_accepted)
 
     def _record_failure(self, claim: Claim, error: LeaseholdError) -> float:
         """Returns the pause before the next request of a waiter."""
-        self._effects.append(Notice(f"waiting for {claim.options.name}: {error}"))
+        if error.code != "held":
+            self._effects.append(Notice(f"waiting for {claim.options.name}: {error}"))
         claim.last_error = error
         claim.failures += 1
         return self._requests.random.uniform(0.5, 1.0) * min(_MAX_PAUSE, 0.1 * claim.failures)
 
     def _queue_again(self, claim: Claim, error: LeaseholdError, now: float) -> None:
         self._withdraw(claim, now)
-        claim.phase, claim.id, claim.tenure = Phase.ACQUIRING, None, None
+        claim.phase, claim.id, claim.tenure, claim.is_queued = Phase.ACQUIRING, None, None, False
         self._schedule(claim, now + self._record_failure(claim, error), now)
 
-    @staticmethod
-    def _timeout_error(claim: Claim) -> LeaseholdError:
-        name = claim.options.name
+    def _timeout_error(self, claim: Claim) -> LeaseholdError:
         error = (claim.request and claim.request.last_error) or claim.last_error
-        return error or HeldError(
+        return error if error and not claim.is_queued else self._held_error(claim, error)
+
+    @staticmethod
+    def _held_error(claim: Claim, last_error: LeaseholdError | None = None) -> LeaseholdError:
+        name = claim.options.name
+        advice = f"the last attempt has failed: {last_error}" if last_error else "try again later, or wait longer"
+        return HeldError(
             "held",
-            f"{name} was not granted within {claim.options.wait:g} s; try again later, or wait longer",
+            f"{name} was not granted within {claim.options.wait:g} s; {advice}",
             {"name": name, "holder": None, "token": None, "remaining_ms": None},
         )
 
@@ -371,7 +411,7 @@ class ClaimTable:
 
         def handle_record(result: Result, now: float) -> None:
             claim.request = None
-            if result.error is not None and result.error.code in _PASSING_CODES and now < claim.give_up_at:
+            if result.error is not None and self._can_pass(claim, result.error) and now < claim.give_up_at:
                 self.cleanups.release(claim, now)
                 self._queue_again(claim, result.error, now)
             elif result.error is not None:
@@ -385,7 +425,7 @@ class ClaimTable:
                 self._effects.append(Completed(ticket, tenure))
 
         if record is None:
-            claim.request = read_record(self._requests, claim, now, handle_record)
+            claim.request = read_record(self._requests, claim, now + claim.options.timeout, handle_record)
         else:
             handle_record(Result(record, None, now), now)
 
@@ -399,8 +439,13 @@ class ClaimTable:
 
     def _update_exit_time(self, claim: Claim) -> None:
         if claim.exit_margin and claim.tenure and claim.phase is Phase.HELD and claim.early_loss_ticket is None:
-            self._exit_timers.set(claim, claim.tenure.valid_until + claim.exit_margin / 2)
-            self._kill_timers.set(claim, claim.tenure.valid_until + claim.exit_margin)
+            due_at = claim.tenure.valid_until + claim.options.work.loss_delay
+            self._exit_timers.set(claim, due_at + claim.exit_margin / 2)
+            self._kill_timers.set(claim, due_at + claim.exit_margin)
+
+    def _discard_exit_time(self, claim: Claim) -> None:
+        self._exit_timers.discard(claim)
+        self._kill_timers.discard(claim)
 
     def _renew(self, claims: list[Claim], now: float) -> None:
         for claim in claims:
@@ -429,7 +474,7 @@ class ClaimTable:
     def _handle_renewal(self, claim: Claim, tenure: Tenure, status: Status, started_at: float, now: float) -> None:
         reason = status.error and end_reason(status.error)
         if status.token is not None:
-            tenure.extend(started_at + status.valid_for - claim.exit_margin, now)
+            tenure.extend(validity_end(claim, status, started_at), now)
             self._update_exit_time(claim)
             self._schedule_renewal(claim, tenure, now)
         elif status.error and reason:
@@ -454,16 +499,15 @@ class ClaimTable:
                 del self._by_owner[key][claim]
                 if not self._by_owner[key]:
                     del self._by_owner[key]
-        if claim.exit_margin and claim.phase is not Phase.LOST:
-            self._exit_timers.discard(claim)
-            self._kill_timers.discard(claim)
+        self._discard_exit_time(claim)
+        self._stop_operation(claim, now)
         self._timers.discard(claim)
         self._joinable.discard(claim)
         self._withdraw(claim, now)
         self.cleanups.release(claim, now)
         claim.phase, claim.ticket, claim.early_loss_ticket = Phase.CLOSED, None, None
         # The context refers to the claim. Without such cycles, the garbage collector has less to do.
-        claim.context = None
+        claim.context = claim.loss_ticket = None
 
     def _withdraw(self, claim: Claim, now: float) -> None:
         self._stop_polling(claim, now)

@@ -33,7 +33,7 @@ class Cleanups:
 
     def release(self, claim: Claim, now: float) -> None:
         """Releases a claim or leaves its queue, if the cluster has accepted it."""
-        if claim.id is not None:
+        if claim.id is not None and not claim.is_transferring:
             body: dict[str, Any] = {"name": claim.options.name, "claim": claim.id}
             if claim.has_succeeded:
                 body["succeeded"] = True
@@ -54,12 +54,17 @@ class Cleanups:
             if acquire is not None:
                 # With an earlier release of the number, the cluster could forget the acquire before the cancel.
                 self._requests.release_number(acquire)
-            if result.error is not None and end_reason(result.error) is None:
+            if "succeeded" in body and not self._is_released(request, result):
+                cause = result.error or "its lease had ended"
+                self._effects.append(
+                    Notice(f"the job {body['name']} may run again: its success is not confirmed: {cause}")
+                )
+            elif result.error is not None and end_reason(result.error) is None:
                 self._effects.append(
                     Notice(f"the claim on {body['name']} may stay until its TTL has passed: {result.error}")
                 )
             if claim is not None and claim.cleanup is request:
-                if claim.phase is Phase.CLOSED:
+                if claim.phase is Phase.CLOSED and not claim.has_succeeded:
                     claim.revealed_loss = self._revealed_loss(claim, request, result, now)
                 self._effects.extend(Completed(ticket, claim.revealed_loss) for ticket in claim.close_tickets)
                 claim.cleanup, claim.close_tickets = None, []
@@ -85,15 +90,19 @@ class Cleanups:
             claim.cleanup = request
 
     @staticmethod
-    def _revealed_loss(claim: Claim, release: Request, result: Result, now: float) -> str | None:
-        if claim.tenure is None:
+    def _reason(result: Result) -> str | None:
+        return result.value.get("reason") if result.error is None else end_reason(result.error)
+
+    def _is_released(self, release: Request, result: Result) -> bool:
+        """Whether an attempt of this request has ended the claim."""
+        if result.error is None and result.value.get("released"):
+            return True
+        return self._reason(result) == "released" and release.has_unresolved_attempt
+
+    def _revealed_loss(self, claim: Claim, release: Request, result: Result, now: float) -> str | None:
+        if claim.tenure is None or claim.tenure.is_transferred or self._is_released(release, result):
             return None
-        if result.error is not None:
-            reason = end_reason(result.error)
-        else:
-            reason = None if result.value.get("released") else result.value.get("reason")
-        if reason == "released" and release.has_unresolved_attempt:
-            return None
+        reason = self._reason(result)
         # The block has ended in time. That the lease expired during a slow release takes nothing from its work.
         if reason in ("expired", "claim_unknown") and now >= claim.tenure.valid_until:
             return None

@@ -3,21 +3,20 @@
 from __future__ import annotations
 
 import math
-from typing import Any, Callable, Sequence
+from typing import Any, Sequence
 
 from . import cleanups
 from .activity import Activity
-from .calls import CallTable
-from .claim import Claim
-from .claims import ClaimsByOwner, ClaimTable
+from .claim import Caller, Claim
+from .claims import ClaimsByOwner
 from .errors import LeaseholdError
 from .messages import Attempt, Changed, Completed, Effect, Notice, Response
-from .records import HolderOperations
-from .requests import Instance, RequestTable
+from .requests import Instance
+from .tables import Tables
 from .timers import Timers
 
 
-class Core:
+class Core(Tables):
     """The state of one client in one process.
 
     After any call of the core or its parts, the driver calls `handle_timers` and `take_effects`. It does so again at
@@ -25,18 +24,14 @@ class Core:
     """
 
     def __init__(self, endpoints: Sequence[str], instance: Instance, claims_by_owner: ClaimsByOwner) -> None:
-        self.effects: list[Effect] = []
-        self.requests = RequestTable(endpoints, instance, self.effects)
-        self.claims = ClaimTable(self.requests, claims_by_owner, self.effects)
-        self.holder = HolderOperations(self.requests, self.claims.lose, self.effects)
-        self.calls = CallTable(self.requests, self.claims.cleanups, self.effects)
-        #: The functions that activities need called, with the time as their argument.
-        self.timers: Timers[Callable[[float], None]] = Timers()
+        super().__init__(endpoints, instance, claims_by_owner)
         self._activities: dict[Activity, None] = {}
         #: The tickets that wait for cleanups, and until when.
         self._cleanup_waits: Timers[Any] = Timers()
         #: Those of them that wait for all cleanups.
         self._flushes: list[Any] = []
+        #: The tickets of `close`, and the work for which each waits.
+        self._closes: dict[Any, list[Activity]] = {}
 
     @property
     def next_timer(self) -> float:
@@ -72,6 +67,7 @@ class Core:
             for function in self.timers.take_due(now):
                 function(now)
             self.requests.handle_timers(now)
+            self._continue_closes(now)
             self.effects.extend(map(Completed, self._cleanup_waits.take_due(now)))
             while self._flushes and not self.claims.cleanups.count:
                 self._end_cleanup_wait(self._flushes.pop())
@@ -87,6 +83,14 @@ class Core:
         for ticket, value, error in own:
             ticket(value, error, now)
         return bool(own)
+
+    def _continue_closes(self, now: float) -> None:
+        for ticket, activities in list(self._closes.items()):
+            while activities and not activities[-1].delays_close:
+                activities.pop()
+            if not activities:
+                del self._closes[ticket]
+                self.flush(ticket, now)
 
     def _follow_replacement(self, now: float) -> None:
         cluster = self.requests.cluster
@@ -105,6 +109,7 @@ class Core:
         if activity.has_ended:
             self.effects.append(Completed(ticket, error=LeaseholdError("stopped", "the work is no longer needed")))
         elif activity in self._activities:
+            activity.adopt(now)
             self.effects.append(Completed(ticket))
         else:
             activity.core, self._activities[activity] = self, None
@@ -135,15 +140,22 @@ class Core:
         self._cleanup_waits.set(ticket, max(now, self.claims.cleanups.awaited_until))
         self._flushes = [*(waiting for waiting in self._flushes if waiting in self._cleanup_waits), ticket]
 
-    def close(self, ticket: Any, now: float) -> None:
-        """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end."""
+    def close(self, caller: Caller, ticket: Any, now: float) -> None:
+        """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end.
+
+        The ticket is completed as by `flush`, once all work but the caller's has returned or outlasted its grace.
+        """
         error = LeaseholdError("stopped", "the client was closed")
         for activity in list(self._activities):
             activity.interrupt(error, now)
         self.calls.fail_all(error, now)
         for waiting, until in self._cleanup_waits:
             self._cleanup_waits.set(waiting, min(until, now + cleanups.PATIENCE))
-        self.flush(ticket, now)
+        own = [activity for activity in self._activities if activity.caller.needs & caller.blocks]
+        for activity in own:
+            activity.has_called_close = True
+        # Two pieces of work that both close the client must not wait for each other.
+        self._closes[ticket] = [activity for activity in self._activities if not (own and activity.has_called_close)]
 
     def handle_exit(self, ticket: Any, now: float) -> None:
         """Leaves all queues and services, because the process ends. The ticket is completed as by `flush`."""

@@ -2,39 +2,33 @@
 
 from __future__ import annotations
 
-from typing import Any, NamedTuple
+from typing import Any, Literal, NamedTuple, get_args
 
-#: Errors in the content of a request. No retry changes them.
-INVALID_CODES = frozenset(
-    {
-        "usage",
-        "malformed",
-        "name_invalid",
-        "name_reserved",
-        "holder_invalid",
-        "value_too_long",
-        "ttl_out_of_range",
-        "capacity_mismatch",
-        "partition_count_mismatch",
-    }
-)
-#: Errors in the identity or the settings of the client. An administrator can repair them while the client runs.
-SETTING_CODES = frozenset(
-    {
-        "denied",
-        "unauthenticated",
-        "certificate_invalid",
-        "untrusted_node",
-        "tls_required",
-        "tls_not_spoken",
-        "host_unknown",
-        "not_supported",
-    }
-)
+ErrorClass = Literal["final", "access", "busy", "unavailable", "unknown", "ended"]
+
+#: The classes of the errors that the client makes itself, except for `final`. The error of a node names its class.
+_OWN_CLASSES: dict[str, ErrorClass] = {
+    "certificate_invalid": "access",
+    "tls_not_spoken": "access",
+    "tls_required": "access",
+    "unauthenticated": "access",
+    "untrusted_node": "access",
+    "client_limit_reached": "busy",
+    "cluster_rolled_back": "busy",
+    "held": "busy",
+    "request_expired": "busy",
+    "unreachable": "unavailable",
+    "wrong_cluster": "unavailable",
+    "internal": "unknown",
+    "outcome_unknown": "unknown",
+    "claim_unknown": "ended",
+    "lost": "ended",
+}
 
 _LOSS_REASONS = {
     "expired_locally": "no renewal was confirmed before the TTL had passed",
     "process_paused": "the process was paused, or a call kept the GIL, so it was not renewed in time",
+    "hung": "its work hung: it made no progress in time, or outlasted its grace",
     "released": "it was released",
     "cancelled": "its acquire was cancelled",
     "expired": "the cluster received no renewal before the TTL had passed",
@@ -71,14 +65,18 @@ class FailedAttempt(NamedTuple):
 
 
 class LeaseholdError(Exception):
-    """A request failed. It changed nothing, unless the code is `outcome_unknown` or `internal`."""
+    """A request failed. It changed nothing, unless its class is `unknown` or the lease was lost meanwhile."""
 
     __module__ = "leasehold"
 
-    def __init__(self, code: str, message: str, details: dict[str, Any] | None = None) -> None:
+    def __init__(
+        self, code: str, message: str, details: dict[str, Any] | None = None, error_class: ErrorClass | None = None
+    ) -> None:
         super().__init__(message)
         #: The stable code, such as `unreachable` or `denied`.
         self.code = code
+        #: Whether a retry can help. Decide by this, because a later version of the cluster can have new codes.
+        self.error_class: ErrorClass = error_class or _OWN_CLASSES.get(code, "final")
         #: What happened and what to do, for people.
         self.message = message
         #: Further keys of the response, such as `remaining_ms`.
@@ -92,7 +90,7 @@ class LeaseholdError(Exception):
 
 
 class HeldError(LeaseholdError):
-    """Another client holds the lease. `details` has its `holder`, which is None after a wait."""
+    """Another client holds the lease. `details` has its `holder`, or None if that is unknown."""
 
     __module__ = "leasehold"
 
@@ -116,8 +114,15 @@ class LeaseLostError(LeaseholdError):
         return type(self), (self.name, self.reason, self.last_attempt), self.__dict__
 
 
-def error_from_json(answer: dict[str, Any]) -> LeaseholdError:
+def error_from_json(answer: dict[str, Any], status: int = 200) -> LeaseholdError:
     """Converts the error object of a node."""
-    code = str(answer["error"])
-    details = {key: value for key, value in answer.items() if key not in ("error", "message")}
-    return (HeldError if code == "held" else LeaseholdError)(code, str(answer["message"]), details)
+    code, error_class = str(answer["error"]), answer.get("class")
+    if error_class not in get_args(ErrorClass):
+        error_class = "unknown" if status >= 500 else "final"
+    details = {key: value for key, value in answer.items() if key not in ("error", "class", "message")}
+    return (HeldError if code == "held" else LeaseholdError)(code, str(answer["message"]), details, error_class)
+
+
+def ends_wait(error: LeaseholdError, was_accepted: bool) -> bool:
+    """Whether waiting cannot help. An identity that the cluster has accepted before may be repaired."""
+    return error.error_class == "final" or (error.error_class == "access" and not was_accepted)

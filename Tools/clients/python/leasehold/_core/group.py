@@ -5,13 +5,14 @@ from __future__ import annotations
 import collections
 import functools
 import random
-from typing import Any, Callable, NamedTuple
+from typing import Any, NamedTuple
 
-from .claim import Options
-from .errors import INVALID_CODES, LeaseholdError
+from .claim import Options, WorkOptions
+from .core import Core
+from .errors import LeaseholdError, LeaseLostError
 from .hold import Hold
 from .membership import Membership
-from .messages import Changed, Notice, Response, format_duration, path_with_query
+from .messages import Changed, Notice, Response, encode_json, format_duration, path_with_query
 from .requests import MAX_SILENCE, Request, Result
 from .tenure import Tenure
 from .timers import backoff
@@ -28,33 +29,50 @@ class Assignment(NamedTuple):
     members_version: str
     version: str
     log_index: int
+    #: Changes when the cluster wants to know which members still run.
+    roll_call: str | None
 
 
 class PartitionHold(Hold):
     """The lease of a partition. Its group starts it, and the caller's work adopts it after the grant."""
 
-    def __init__(self, number: int, options: Options, on_end: Callable[[int, float], None]) -> None:
+    def __init__(self, number: int, options: Options, group: Group) -> None:
         super().__init__([options.name], options)
         self.number = number
-        self._on_end = on_end
+        self._group = group
+
+    def adopt(self, now: float) -> None:
+        self.core.claims.adopt(self.claims[0], self.caller)
+        self._expect_progress(now)
 
     def end(self, now: float) -> None:
         super().end(now)
-        self._on_end(self.number, now)
+        self._group.handle_end(self, now)
+
+    def _handle_hang(self, now: float) -> None:
+        super()._handle_hang(now)
+        if not self.has_ended:
+            self._group.handle_hang(self, now)
 
 
 class Group(Membership):
     """One worker. The caller starts the work of each element of `grants`, and ends its hold afterwards."""
 
+    core: Core
+    _update_pause = 1.0
+
     def __init__(self, options: Options, count: int, worker_id: int) -> None:
         """The options are those of each partition, with the name of the group."""
         self.name, self._count, self._worker_id = options.name, count, worker_id
-        self._partition_options = options._replace(worker=(worker_id, count))
+        self._partition_options = options._replace(worker=(worker_id, count), was_accepted=True)
         super().__init__(
             self._partition_options._replace(
-                name=f"{self.name}/members", capacity="unlimited", wait=0.0, is_standby=False, exits_process=False
+                name=f"{self.name}/members", capacity="unlimited", wait=0.0, work=WorkOptions()
             )
         )
+        self.on_loss = options.work.on_loss
+        #: The hang that has stopped the worker. Any thread can read it.
+        self.hang: LeaseLostError | None = None
         #: The partitions whose work should start. The caller's thread removes them.
         self.grants: collections.deque[PartitionHold] = collections.deque()
         self._worker = PartitionWorker(random.Random(worker_id))
@@ -62,6 +80,7 @@ class Group(Membership):
         self._read: Request | None = None
         self._read_failures = 0
         self._version: str | None = None
+        self._roll_call: str | None = None
         self._min_index = 0
 
     def end(self, now: float) -> None:
@@ -72,13 +91,14 @@ class Group(Membership):
         self._act(now)
 
     def _ends_work(self, error: LeaseholdError) -> bool:
-        return error.code in INVALID_CODES or super()._ends_work(error)
+        return error.error_class == "final" or super()._ends_work(error)
 
     # The assignment
 
     def _handle_registration(self, tenure: Tenure, now: float) -> None:
+        super()._handle_registration(tenure, now)
         # A new claim may be from a cluster that has replaced the old one, so its index may be lower.
-        self._min_index, self._version = int(tenure.claim_id), None
+        self._min_index, self._version, self._roll_call = int(tenure.claim_id), None, None
         self._stop_reading()
         self._read_assignment(now)
 
@@ -120,10 +140,16 @@ class Group(Membership):
         partitions = [int(number) for number in answer["assigned"]]
         # While the group has no member and no owner, it can get another count.
         partitions = [number for number in partitions if 0 <= number < self._count]
-        return Assignment(partitions, str(answer["members_version"]), str(int(answer["version"])), int(answer["index"]))
+        return Assignment(
+            partitions,
+            str(answer["members_version"]),
+            str(int(answer["version"])),
+            int(answer["index"]),
+            answer.get("roll_call"),
+        )
 
     def _handle_read(self, result: Result, now: float) -> None:
-        if result.error is not None and result.error.code in INVALID_CODES:
+        if result.error is not None and result.error.error_class == "final":
             return self.interrupt(result.error, now)
         if result.error is not None:
             self.core.effects.append(Notice(f"cannot read the assignment of {self.name}: {result.error}"))
@@ -133,11 +159,21 @@ class Group(Membership):
             # A node may answer before the wait has passed.
             self._read_failures, next_read_at = 0, result.started_at + _READ_WAIT / 10
         else:
-            partitions, members_version, self._version, self._min_index = result.value
+            partitions, members_version, self._version, self._min_index, roll_call = result.value
+            self._answer_roll_call(roll_call, now)
             self._read_failures, next_read_at = 0, now
             self._worker.handle_assignment(partitions, members_version, now)
             self._act(now)
         self.core.timers.set(self._read_assignment, next_read_at)
+
+    def _answer_roll_call(self, roll_call: str | None, now: float) -> None:
+        if roll_call not in (None, self._roll_call) and self.tenure is not None:
+            self._roll_call, claim = roll_call, self.claims[0]
+            body = encode_json({"name": claim.options.name, "claim": claim.id})
+            # If this fails, the next regular renewal has the same effect.
+            self.core.requests.submit(
+                Request("POST", "renew", body, now + 2 * MAX_SILENCE, lambda *_: None, cluster=claim.cluster, lane=None)
+            )
 
     # The partitions
 
@@ -145,8 +181,7 @@ class Group(Membership):
         for action, number in self._worker.next_actions(now):
             if action is Action.ACQUIRE:
                 options = self._partition_options._replace(name=f"{self.name}/{number}")
-                hold = self._holds[number] = PartitionHold(number, options, self._handle_end)
-                hold.on_lost = self.on_lost
+                hold = self._holds[number] = PartitionHold(number, options, self)
                 self.core.start(hold, functools.partial(self._handle_grant, hold), now)
             elif self._holds[number].reference is None:
                 # No work has adopted it.
@@ -155,6 +190,9 @@ class Group(Membership):
                 self._holds[number].interrupt(LeaseholdError("stopped", f"{self.name}/{number} is given up"), now)
         if self.is_running:
             self.core.timers.set(self._act, self._worker.deadline)
+            if self._worker.declined != (self.options.value or b""):
+                self.options = self.options._replace(value=self._worker.declined)
+                self._publish(now)
         else:
             self.core.timers.discard(self._act)
 
@@ -168,13 +206,28 @@ class Group(Membership):
         if not isinstance(error, LeaseholdError):
             return
         # One partition that is used as a service would otherwise end every worker in turn.
-        if error.code in INVALID_CODES and error.code != "capacity_mismatch":
+        if error.error_class == "final" and error.code != "capacity_mismatch":
             self.interrupt(error, now)
         else:
             self.core.effects.append(Notice(f"acquiring {hold.options.name} again: {error}"))
 
-    def _handle_end(self, number: int, now: float) -> None:
-        del self._holds[number]
-        self._worker.handle_end(number, now)
-        if self.is_running:
+    def handle_hang(self, hold: PartitionHold, now: float) -> None:
+        """Declines a partition whose work hangs, or has not returned within its grace after a loss."""
+        self._worker.handle_hang(hold.number, now)
+        self._continue_after(hold, now)
+
+    def handle_end(self, hold: PartitionHold, now: float) -> None:
+        """Plans the next attempt for a partition."""
+        del self._holds[hold.number]
+        self._worker.handle_end(hold.number, now, hold.has_failed, hold.has_returned)
+        self._continue_after(hold, now)
+
+    def _continue_after(self, hold: PartitionHold, now: float) -> None:
+        if not self.is_running:
+            return
+        if hold.options.work.stops_on_error and hold.has_hung:
+            self.hang = LeaseLostError(hold.options.name, "hung")
+        if self.hang or (hold.options.work.stops_on_error and hold.has_failed):
+            self.interrupt(LeaseholdError("stopped", f"the work of {hold.options.name} has failed"), now)
+        else:
             self.core.timers.set(self._act, now)

@@ -7,7 +7,7 @@ from typing import Any
 
 from .activity import Activity
 from .claim import Claim, Options
-from .errors import INVALID_CODES, SETTING_CODES, LeaseholdError
+from .errors import LeaseholdError, ends_wait
 from .messages import Completed, Notice
 from .tenure import Tenure
 from .timers import backoff
@@ -18,6 +18,9 @@ _PAUSE = (0.1, 2.0)
 
 class Membership(Activity):
     """Registers in the background, and again after each loss. Only a lasting first refusal interrupts the caller."""
+
+    #: The least seconds between the end of an update and the next one.
+    _update_pause = 0.0
 
     def __init__(self, options: Options) -> None:
         super().__init__()
@@ -30,13 +33,9 @@ class Membership(Activity):
         #: The value that the cluster has. None while that is uncertain.
         self._published: bytes | None = None
         self._is_publishing = False
+        self._next_update_at = 0.0
         #: The callers whose value has not been sent yet.
         self._update_tickets: list[Any] = []
-
-    @property
-    def is_running(self) -> bool:
-        """Whether the member should be registered."""
-        return self.interruption is None and not self.has_ended
 
     def start(self, ticket: Any, now: float) -> None:
         self._register(now)
@@ -62,7 +61,7 @@ class Membership(Activity):
         self._publish(now)
 
     def _ends_work(self, error: LeaseholdError) -> bool:
-        return not self._was_registered and error.code in INVALID_CODES | SETTING_CODES
+        return not self._was_registered and ends_wait(error, was_accepted=False)
 
     def _handle_registration(self, tenure: Tenure, now: float) -> None:
         self._publish(now)
@@ -96,11 +95,13 @@ class Membership(Activity):
         """Sends the latest value. Updates take turns, so that an older one cannot overtake."""
         if self._is_publishing:
             return
+        if now < self._next_update_at and self.is_running:
+            return self.core.timers.set(self._publish, self._next_update_at)
         tenure, value = self.tenure, self.options.value
         tickets, self._update_tickets = self._update_tickets, []
 
         def handle_result(_: None, error: LeaseholdError | None, now: float) -> None:
-            self._is_publishing = False
+            self._is_publishing, self._next_update_at = False, now + self._update_pause
             self.core.effects.extend(map(Completed, tickets))
             if tenure is self.tenure:
                 self._published = None if error else value
@@ -109,7 +110,7 @@ class Membership(Activity):
             self.core.effects.append(Notice(f"updating the value in {self.options.name} again: {error}"))
             self.core.timers.set(self._publish, now + self._next_pause())
 
-        if tenure is None or value is None or value == self._published:
+        if tenure is None or tenure.ending(now) or value is None or value == self._published:
             self.core.effects.extend(map(Completed, tickets))
         else:
             self._is_publishing = True

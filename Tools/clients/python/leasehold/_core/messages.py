@@ -64,6 +64,13 @@ class Lost(NamedTuple):
     error: LeaseLostError
 
 
+class Overdue(NamedTuple):
+    """Effect: apply the loss policy of an activity whose work has not returned, once."""
+
+    activity: Any
+    error: LeaseLostError
+
+
 class Changed(NamedTuple):
     """Effect: wake the listeners of an activity."""
 
@@ -76,7 +83,7 @@ class Notice(NamedTuple):
     text: str
 
 
-Effect = Union[Attempt, Abort, Completed, Lost, Changed, Notice]
+Effect = Union[Attempt, Abort, Completed, Lost, Overdue, Changed, Notice]
 
 
 class Response(NamedTuple):

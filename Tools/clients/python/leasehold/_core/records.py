@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+from dataclasses import dataclass
 from typing import Any, Callable
 
 from .claim import Claim, RecordState, end_reason, grace_end
@@ -31,7 +32,7 @@ def write_fields(version: int | str | None) -> dict[str, str]:
 
 
 def read_record(
-    requests: RequestTable, claim: Claim, now: float, on_result: Callable[[Result, float], None]
+    requests: RequestTable, claim: Claim, deadline: float, on_result: Callable[[Result, float], None]
 ) -> Request:
     """Reads the record of a claim's lease. The value of the result is a `RecordState`."""
 
@@ -48,7 +49,7 @@ def read_record(
             "GET",
             path_with_query("records", name=claim.options.name),
             None,
-            now + claim.options.timeout,
+            deadline,
             handle_result,
             parse,
             cluster=claim.cluster,
@@ -57,8 +58,20 @@ def read_record(
     )
 
 
+@dataclass
+class _Operation:
+    claim: Claim
+    tenure: Tenure
+    ticket: Any
+    deadline: float
+
+    def next_deadline(self, now: float) -> float:
+        """A request whose turn comes after the end of the tenure is never sent."""
+        return now if self.tenure.ending(now) else self.deadline
+
+
 class HolderOperations:
-    """What a holder does under its claim. Saves and reads take turns, because each save names the version before it."""
+    """What a holder does under its claim. Updates, saves and reads take turns, so that none overtakes another."""
 
     def __init__(
         self, requests: RequestTable, lose: Callable[[Claim, str, float, float | None], None], effects: list[Effect]
@@ -70,84 +83,94 @@ class HolderOperations:
     def update(self, claim: Claim, tenure: Tenure, value: bytes, ticket: Any, now: float) -> None:
         """Changes the value of the lease."""
 
-        def handle_result(result: Result, now: float) -> None:
-            self._effects.append(Completed(ticket, error=self._error(claim, tenure, result, now)))
-
-        body = encode_json({"name": tenure.name, "claim": tenure.claim_id, **encode_value(value)})
-        self._requests.submit(
-            Request(
-                "POST",
-                "update",
-                body,
-                now + claim.options.timeout,
-                handle_result,
-                is_change=True,
-                cluster=claim.cluster,
-                silence=claim.silence,
+        def send(now: float) -> None:
+            operation = _Operation(claim, tenure, ticket, now + claim.options.timeout)
+            finish = functools.partial(self._finish, operation)
+            claim.operation_request = self._post(
+                claim, "update", encode_value(value), operation.next_deadline(now), finish
             )
-        )
+
+        self._enqueue(claim, send, now)
 
     def save(self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, now: float) -> None:
-        """Writes the record."""
-        self._enqueue(claim, functools.partial(self._write, claim, tenure, content, ticket, _SAVE_ATTEMPTS), now)
+        """Writes the record. It retries while the lease is valid, for one TTL at most."""
+        operation = _Operation(claim, tenure, ticket, now + claim.options.ttl)
+        self._enqueue(claim, functools.partial(self._write, operation, content, _SAVE_ATTEMPTS), now)
 
     def reload(self, claim: Claim, tenure: Tenure, ticket: Any, now: float) -> None:
         """Reads the record. The ticket is completed with its content."""
-        self._enqueue(
-            claim,
-            lambda now: self._read(
-                claim, tenure, ticket, lambda now: self._finish(claim, Completed(ticket, tenure.record), now), now
-            ),
-            now,
+
+        def send(now: float) -> None:
+            operation = _Operation(claim, tenure, ticket, now + claim.options.timeout)
+            self._read(operation, lambda now: self._finish(operation, Result(tenure.record, None, now), now), now)
+
+        self._enqueue(claim, send, now)
+
+    def transfer(self, claim: Claim, successor: str, on_result: Callable[[Result, float], None], now: float) -> None:
+        """Passes the lease to a waiting claim. The tenure must have ended before."""
+        self._post(claim, "transfer", {"to": successor}, now + claim.options.timeout, on_result)
+
+    def _post(
+        self, claim: Claim, path: str, keys: dict[str, str], deadline: float, on_result: Callable[[Result, float], None]
+    ) -> Request:
+        body = encode_json({"name": claim.options.name, "claim": claim.id, **keys})
+        return self._requests.submit(
+            Request(
+                "POST", path, body, deadline, on_result, is_change=True, cluster=claim.cluster, silence=claim.silence
+            )
         )
 
     @staticmethod
-    def _enqueue(claim: Claim, operation: Callable[[float], None], now: float) -> None:
-        claim.record_operations.append(operation)
-        if len(claim.record_operations) == 1:
-            operation(now)
+    def _enqueue(claim: Claim, send: Callable[[float], None], now: float) -> None:
+        claim.operations.append(send)
+        if len(claim.operations) == 1:
+            send(now)
 
-    def _finish(self, claim: Claim, completed: Completed, now: float) -> None:
-        self._effects.append(completed)
-        claim.record_operations.popleft()
-        if claim.record_operations:
-            claim.record_operations[0](now)
+    def _finish(self, operation: _Operation, result: Result, now: float) -> None:
+        claim, tenure, error = operation.claim, operation.tenure, result.error
+        claim.operation_request = None
+        if error is not None and (reason := end_reason(error)):
+            self._lose(claim, reason, now, grace_end(error, result.started_at))
+        if error is not None and (ending := tenure.ending(now)):
+            error = ending.error(tenure.name)
+        self._effects.append(Completed(operation.ticket, result.value, error))
+        claim.operations.popleft()
+        if claim.operations:
+            claim.operations[0](now)
 
-    def _read(self, claim: Claim, tenure: Tenure, ticket: Any, then: Callable[[float], None], now: float) -> None:
+    def _read(self, operation: _Operation, then: Callable[[float], None], now: float) -> None:
         def handle_result(result: Result, now: float) -> None:
             if result.error is not None:
-                return self._finish(claim, Completed(ticket, error=result.error), now)
-            tenure.record, tenure.record_version = result.value
+                return self._finish(operation, result, now)
+            operation.tenure.record, operation.tenure.record_version = result.value
             then(now)
 
-        read_record(self._requests, claim, now, handle_result)
+        claim = operation.claim
+        claim.operation_request = read_record(self._requests, claim, operation.next_deadline(now), handle_result)
 
-    def _write(self, claim: Claim, tenure: Tenure, content: bytes, ticket: Any, attempts_left: int, now: float) -> None:
+    def _write(self, operation: _Operation, content: bytes, attempts_left: int, now: float) -> None:
+        claim, tenure = operation.claim, operation.tenure
+
         def handle_result(result: Result, now: float) -> None:
             error = result.error
             if error is None:
                 tenure.record, tenure.record_version = content, result.value
             elif error.code == "version_mismatch" and claim.options.capacity == 1 and attempts_left > 1:
                 # The only holder conflicts with its own earlier write, whose outcome was unknown.
-                write_again = functools.partial(self._write, claim, tenure, content, ticket, attempts_left - 1)
-                return self._read(claim, tenure, ticket, write_again, now)
+                return self._read(operation, functools.partial(self._write, operation, content, attempts_left - 1), now)
             elif error.code == "version_mismatch":
                 message = f"the record of {tenure.name} has changed; call reload(), and save again"
                 result = result._replace(error=LeaseholdError(error.code, message, error.details))
-            elif tenure.ending(now) and error.code == "unreachable":
-                result = result._replace(error=tenure.finish(now).error(tenure.name))
-            self._finish(claim, Completed(ticket, error=self._error(claim, tenure, result, now)), now)
+            self._finish(operation, result, now)
 
         # The version keeps a delayed attempt from overwriting a later write.
         fields = {**write_fields(tenure.record_version), "Leasehold-Claim": tenure.claim_id}
-        # A save whose turn comes after the end of the tenure is never sent.
-        deadline = now if tenure.ending(now) else now + claim.options.timeout
-        self._requests.submit(
+        claim.operation_request = self._requests.submit(
             Request(
                 "PUT",
                 path_with_query("records", name=tenure.name),
                 content,
-                deadline,
+                operation.next_deadline(now),
                 handle_result,
                 lambda response: str(int(response.json()["version"])),
                 fields,
@@ -156,11 +179,3 @@ class HolderOperations:
                 silence=claim.silence,
             )
         )
-
-    def _error(self, claim: Claim, tenure: Tenure, result: Result, now: float) -> LeaseholdError | None:
-        reason = result.error and end_reason(result.error)
-        if result.error is None or not reason:
-            return result.error
-        grace_until = grace_end(result.error, result.started_at)
-        self._lose(claim, reason, now, grace_until)
-        return tenure.lose(reason, now, grace_until).error(tenure.name)

@@ -22,46 +22,20 @@ MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
 #: The most seconds to which that time grows while all nodes are silent.
 MAX_SILENCE_BACKOFF = 4.0
 
-#: Errors that pass. Another node may succeed, or the same one a moment later.
-TRANSIENT_CODES = frozenset(
-    {"unreachable", "not_ready", "overloaded", "too_many_connections", "request_timeout", "outcome_unknown"}
-)
-#: Errors of one endpoint that do not pass.
-_ENDPOINT_CODES = frozenset(
-    {
-        "host_unknown",
-        "tls_required",
-        "tls_not_spoken",
-        "untrusted_node",
-        "certificate_invalid",
-        "wrong_cluster",
-        "not_supported",
-    }
-)
-#: Errors with a status of 500 or more that every node reports.
-_CLUSTER_CODES = frozenset({"disk_low", "quarantined"})
-#: Errors that hold for all attempts of a request: the cluster stores them under its ID, or its content is invalid.
-#: Any other error says nothing about an earlier attempt.
-_CONCLUSIVE_CODES = frozenset(
-    {
-        "held",
-        "ended",
-        "claim_unknown",
-        "version_mismatch",
-        "capacity_mismatch",
-        "budget_exceeded",
-        "not_waiting",
-        "usage",
-        "name_invalid",
-        "holder_invalid",
-        "value_too_long",
-        "record_too_long",
-        "version_required",
-        "name_reserved",
-        "transfer_blocked",
-        "already_done",
-    }
-)
+
+def _is_transient(error: LeaseholdError) -> bool:
+    """Whether the same endpoint may succeed a moment later."""
+    return error.error_class in ("unavailable", "unknown") and error.code != "wrong_cluster"
+
+
+def _is_conclusive(error: LeaseholdError, status: int) -> bool:
+    """Whether an error holds for all attempts: the cluster stores it under the ID, or the content is invalid."""
+    return error.code == "held" or error.error_class == "ended" or (error.error_class == "final" and status < 500)
+
+
+def _is_from_every_node(error: LeaseholdError, status: int) -> bool:
+    """Whether another endpoint would refuse the request too."""
+    return error.error_class == "busy" or (error.error_class == "access" and status in (401, 403))
 
 
 class Result(NamedTuple):
@@ -365,7 +339,7 @@ class RequestTable:
         try:
             is_own_cluster = self._record_cluster(attempt, response, now)
             if response.status not in (200, 202):
-                error = error_from_json(response.json())
+                error = error_from_json(response.json(), response.status)
             elif request.is_probing:
                 answer = response.json()
                 is_own_cluster = self.cluster.record_response(
@@ -376,7 +350,7 @@ class RequestTable:
         except PARSE_ERRORS:
             message = f"the response of {endpoint} (status {response.status}) is damaged, or of an unknown version"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
-        is_resolved = error is not None and error.code not in ("outcome_unknown", "internal")
+        is_resolved = error is not None and error.error_class != "unknown"
         if not is_own_cluster or (error and error.code == "wrong_cluster"):
             self._end_attempt(request, attempt, is_resolved)
             self.start_search(now)
@@ -403,10 +377,7 @@ class RequestTable:
             # The advice of the node is for callers that retry by hand.
             message = f"{self.endpoints[attempt.endpoint]} has no answer from a leader"
             error = LeaseholdError("unreachable", message, {"cause": "no_leader"})
-        elif status >= 500 and error.code not in TRANSIENT_CODES | _CLUSTER_CODES | _ENDPOINT_CODES:
-            # A fault of a server is an outage, which a waiter sits out.
-            error = LeaseholdError("unreachable", f"{self.endpoints[attempt.endpoint]} fails with {error}")
-        if error.code in _CONCLUSIVE_CODES:
+        if _is_conclusive(error, status):
             self.preferred_endpoint = attempt.endpoint
             self._complete(request, Result(None, error, attempt.started_at), now)
         elif (
@@ -419,7 +390,7 @@ class RequestTable:
             self._assign_number(request)
             request.is_renumbered = True
             self._schedule(request, now)
-        elif error.code in TRANSIENT_CODES | _ENDPOINT_CODES:
+        elif not _is_from_every_node(error, status):
             if status >= 500 and len(self.endpoints) == 1:
                 # Behind a load balancer, only a new connection can reach another node.
                 request.suspect_endpoints.add(attempt.endpoint)
@@ -428,8 +399,7 @@ class RequestTable:
             if error.code == "request_expired":
                 error = LeaseholdError(error.code, "the cluster no longer remembers requests of that age")
             self._report(request, attempt, error, now)
-            if error.code != "not_found":
-                self.avoid(attempt.endpoint)
+            self.avoid(attempt.endpoint)
             self._give_up(request, error, now)
 
     def _report(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
@@ -442,13 +412,13 @@ class RequestTable:
     def _retry(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
         self._report(request, attempt, error, now)
         self.avoid(attempt.endpoint)
-        if error.code in TRANSIENT_CODES:
+        if _is_transient(error):
             request.unusable_endpoints.discard(attempt.endpoint)
             request.last_error = error
         else:
             is_news = attempt.endpoint not in request.unusable_endpoints
             request.unusable_endpoints.add(attempt.endpoint)
-            if request.last_error is None or request.last_error.code not in TRANSIENT_CODES:
+            if request.last_error is None or not _is_transient(request.last_error):
                 request.last_error = error
             if request is not self._search:
                 if len(request.unusable_endpoints) == len(self.endpoints):

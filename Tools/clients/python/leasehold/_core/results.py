@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Generic, TypeVar
 
 from .messages import decode_bytes
+
+Value = TypeVar("Value")
 
 
 @dataclass(frozen=True)
@@ -21,7 +23,7 @@ class Holder:
     #: The holder's value. It is empty if there is none.
     value: bytes
     #: In how many seconds the claim ends unless it is renewed.
-    time_left: float
+    remaining: float
 
 
 @dataclass(frozen=True)
@@ -71,6 +73,42 @@ class Change:
     claim: str = ""
     #: The holder's value, after a grant or an update.
     value: bytes = b""
+
+
+@dataclass(frozen=True)
+class JobRun:
+    """A successful run of a scheduled job."""
+
+    #: The label of its holder.
+    holder: str
+    #: Its fencing token.
+    token: int
+    #: When it began and ended, in seconds since 1970.
+    granted_at: float
+    ended_at: float
+
+
+@dataclass(frozen=True)
+class JobResult(Generic[Value]):
+    """What `run_job` returns."""
+
+    #: The occurrence of this call, such as `2026-12-29`.
+    occurrence: str
+    #: What the function has returned. None after a skip.
+    value: Value | None = None
+    #: The run that had already completed the occurrence. None if the function has run.
+    skipped_by: JobRun | None = None
+
+    @property
+    def ran(self) -> bool:
+        """Whether this call has run the function."""
+        return self.skipped_by is None
+
+
+def parse_job_run(answer: dict[str, Any]) -> JobRun:
+    """Reads the keys of `already_done`."""
+    times = (int(answer[key]) / 1000 for key in ("granted_at_ms", "ended_at_ms"))
+    return JobRun(str(answer["holder"]), int(answer["token"]), *times)
 
 
 def parse_holder(answer: dict[str, Any]) -> Holder:

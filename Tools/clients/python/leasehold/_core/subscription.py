@@ -8,7 +8,7 @@ import math
 from typing import Any
 
 from .activity import Activity
-from .errors import INVALID_CODES, SETTING_CODES, LeaseholdError, error_from_json
+from .errors import LeaseholdError, error_from_json
 from .messages import PARSE_ERRORS, Abort, Attempt, Changed, Completed, Notice, Response, path_with_query
 from .requests import MAX_SILENCE, Request, Result
 from .results import Change, parse_change
@@ -32,7 +32,7 @@ class Subscription(Activity):
     def __init__(self, prefix: str | None, name: str | None, after: str | None, timeout: float) -> None:
         super().__init__()
         #: The consumer's thread removes them, and asks for `resume` when there is none.
-        self.events: collections.deque[Change] = collections.deque()
+        self.events: collections.deque[Any] = collections.deque()
         self._prefix, self._name, self._position, self._timeout = prefix, name, after, timeout
         self._ticket: Any = None
         self._start_deadline = math.inf
@@ -120,12 +120,12 @@ class Subscription(Activity):
             self.core.requests.avoid(self._stream.endpoint)
         self._disconnect()
         self._failures += 1
-        self._refusals += error.code in SETTING_CODES
+        self._refusals += error.error_class == "access"
         retry_at = now + backoff(self.core.requests.random, self._failures, 0.05, 2.0)
         # The credentials of a running watch were valid, and their files may have new ones in a moment.
         allowed_refusals = _CREDENTIAL_RETRIES if self._ticket is None and error.code != "denied" else 0
-        is_refused = error.code in SETTING_CODES and self._refusals > allowed_refusals
-        if is_refused or error.code in INVALID_CODES or retry_at >= self._start_deadline:
+        is_refused = error.error_class == "access" and self._refusals > allowed_refusals
+        if is_refused or error.error_class == "final" or retry_at >= self._start_deadline:
             return self.interrupt(error, now)
         if self._failures > 1:
             self.core.effects.append(Notice(f"resuming a watch: {error}"))
@@ -155,7 +155,7 @@ class Subscription(Activity):
         if response.fields["leasehold-api"] != "1" or response.fields.get("content-encoding", "identity") != "identity":
             raise ValueError("not from a node")
         if response.status != 200:
-            return error_from_json(response.json())
+            return error_from_json(response.json(), response.status)
         *lines, self._line = (self._line + response.body).split(b"\n")
         if len(self._line) > _MAX_LINE_BYTES:
             raise ValueError("too long")

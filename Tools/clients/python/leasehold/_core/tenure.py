@@ -12,7 +12,7 @@ class Ending(NamedTuple):
     """Why a tenure has ended."""
 
     reason: str
-    #: False if its block has ended while the lease was held.
+    #: False after the end of its block, and after a transfer.
     is_loss: bool
     last_attempt: FailedAttempt | None = None
 
@@ -66,9 +66,14 @@ class Tenure:
             return self._ending.setdefault(None, self._expiration(now))
         return self._ending.get(None)
 
-    def finish(self, now: float) -> Ending:
-        """Ends the tenure because its block ends. Returns the first ending."""
-        return self.ending(now) or self._ending.setdefault(None, Ending("released", False))
+    @property
+    def is_transferred(self) -> bool:
+        """Whether its holder has begun a transfer."""
+        return self._ending.get(None) == Ending("transferred", False)
+
+    def finish(self, now: float, reason: str = "released") -> Ending:
+        """Ends the tenure without a loss. Returns the first ending."""
+        return self.ending(now) or self._ending.setdefault(None, Ending(reason, False))
 
     def lose(self, reason: str, now: float, grace_until: float | None = None) -> Ending:
         """Ends the tenure. Nobody else gets the lease before `grace_until`. Returns the first ending."""
@@ -83,7 +88,7 @@ class Tenure:
         if self.ending(now) is None:
             self.valid_until = max(self.valid_until, valid_until)
 
-    def time_left(self, now: float) -> float:
+    def valid_for(self, now: float) -> float:
         """For how many seconds no other client gets the lease."""
         ending = self.ending(now)
         return 0.0 if ending and not ending.is_loss else max(0.0, self.valid_until - now)

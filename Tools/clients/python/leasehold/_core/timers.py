@@ -10,6 +10,9 @@ from typing import Any, Generic, Hashable, Iterator, TypeVar
 
 Item = TypeVar("Item", bound=Hashable)
 
+#: After an attempt of this many seconds, earlier failures of the work no longer count.
+STABLE_WORK = 30.0
+
 
 class Timers(Generic[Item]):
     """One time for each item. Operations take amortized O(log n)."""
@@ -63,3 +66,8 @@ class Timers(Generic[Item]):
 def backoff(choices: random.Random, failures: int, shortest: float, longest: float) -> float:
     """Returns a random pause in seconds, whose limit doubles with each failure after the first."""
     return choices.uniform(0.5, 1.0) * min(longest, shortest * 2.0 ** min(failures - 1, 20))
+
+
+def pause_after_failure(choices: random.Random, failures: int) -> float:
+    """Returns the seconds before failed work runs again."""
+    return backoff(choices, failures, 0.2, 30.0)

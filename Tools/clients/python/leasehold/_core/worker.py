@@ -15,7 +15,7 @@ import math
 import random
 from typing import Iterable
 
-from .timers import Timers, backoff
+from .timers import STABLE_WORK, Timers, backoff, pause_after_failure
 
 #: Owners give nothing up until the members have been unchanged for this many seconds. So workers that start together
 #: cause one round of moves.
@@ -24,6 +24,10 @@ QUIET_PERIOD = 1.0
 MAX_MOVE_DELAY = 5.0
 #: The longest pause in seconds. Work that has run for longer begins again with the shortest.
 _MAX_PAUSE = 5.0
+#: After this many failures of its work in a row, the worker declines a partition.
+_FAILURES_TO_DECLINE = 3
+#: For how many seconds it does so: for each failure, and at most.
+_DECLINE_STEP, _MAX_DECLINE = 20.0, 180.0
 
 
 class Action(enum.Enum):
@@ -43,10 +47,18 @@ class PartitionWorker:
         self._target: frozenset[int] = frozenset()
         self._members_version: str | None = None
         self._acquiring: set[int] = set()
-        #: When the work of each running partition has begun.
-        self._running: dict[int, float] = {}
+        self._running: set[int] = set()
         self._ending: set[int] = set()
+        self._hanging: set[int] = set()
+        #: When the work of each partition has begun, until it ends or hangs.
+        self._started_at: dict[int, float] = {}
+        #: The failures and hangs of the work in a row.
         self._failures: dict[int, int] = {}
+        #: Other reasons to start again in a row: a failed acquire, a loss, or work that has returned.
+        self._restarts: dict[int, int] = {}
+        #: When the decline of each partition ends. That of hanging work has no end yet.
+        self._declines: Timers[int] = Timers()
+        self._declined_mask = 0
         self._retry_at: dict[int, float] = {}
         #: When to look at each partition again.
         self._timers: Timers[int] = Timers()
@@ -58,7 +70,12 @@ class PartitionWorker:
     @property
     def deadline(self) -> float:
         """When `next_actions` is due without an event."""
-        return self._timers.earliest
+        return min(self._timers.earliest, self._declines.earliest)
+
+    @property
+    def declined(self) -> bytes:
+        """The value for the registration: a hexadecimal number with a bit for each declined partition."""
+        return b"%x" % self._declined_mask if self._declined_mask else b""
 
     def handle_assignment(self, partitions: Iterable[int], members_version: str, now: float) -> None:
         """Records what this worker should own."""
@@ -87,22 +104,55 @@ class PartitionWorker:
         if number not in self._acquiring or number not in self._target:
             return False
         self._acquiring.remove(number)
-        self._running[number] = now
+        self._running.add(number)
+        self._started_at[number] = now
+        if number in self._declines:
+            self._decline(number, now + STABLE_WORK)
         return True
 
-    def handle_end(self, number: int, now: float) -> None:
-        """Records that the worker has neither a claim nor work for a partition any more."""
-        if now - self._running.pop(number, now) > _MAX_PAUSE:
+    def handle_hang(self, number: int, now: float) -> None:
+        """Declines a partition at least until its work has returned."""
+        if number not in self._hanging:
+            self._end_attempt(number, now)
+            self._hanging.add(number)
+            self._failures[number] = max(self._failures.get(number, 0) + 1, _FAILURES_TO_DECLINE)
+            self._decline(number, math.inf)
+
+    def handle_end(self, number: int, now: float, has_failed: bool = False, has_returned: bool = False) -> None:
+        """Records that the worker has neither a claim nor work for a partition any more.
+
+        The flags say how the work has ended by itself. After a stop or a loss, neither is set.
+        """
+        self._end_attempt(number, now)
+        if has_returned:
             self._failures.pop(number, None)
-        if number not in self._ending:
-            self._failures[number] = self._failures.get(number, 0) + 1
-            self._retry_at[number] = now + backoff(self._random, self._failures[number], 0.1, _MAX_PAUSE)
-        self._acquiring.discard(number)
-        self._ending.discard(number)
+        if has_failed or number in self._hanging:
+            failures = self._failures[number] = self._failures.get(number, 0) + has_failed
+            self._retry_at[number] = now + pause_after_failure(self._random, failures)
+            if failures >= _FAILURES_TO_DECLINE or number in self._hanging:
+                self._decline(number, now + min(_DECLINE_STEP * failures, _MAX_DECLINE))
+        elif number not in self._ending:
+            self._restarts[number] = self._restarts.get(number, 0) + 1
+            self._retry_at[number] = now + backoff(self._random, self._restarts[number], 0.1, _MAX_PAUSE)
+        for phase in (self._acquiring, self._running, self._ending, self._hanging):
+            phase.discard(number)
         self._timers.set(number, now)
+
+    def _end_attempt(self, number: int, now: float) -> None:
+        duration = now - self._started_at.pop(number, now)
+        if duration > _MAX_PAUSE:
+            self._restarts.pop(number, None)
+        if duration >= STABLE_WORK:
+            self._failures.pop(number, None)
+
+    def _decline(self, number: int, until: float) -> None:
+        self._declined_mask |= 1 << number
+        self._declines.set(number, until)
 
     def next_actions(self, now: float) -> list[tuple[Action, int]]:
         """Returns what to do now, with the number of each partition."""
+        for number in self._declines.take_due(now):
+            self._declined_mask &= ~(1 << number)
         actions = []
         for number in self._timers.take_due(now):
             is_active = number in self._acquiring or number in self._running
@@ -116,7 +166,7 @@ class PartitionWorker:
                 self._timers.set(number, at)
             elif is_active:
                 self._acquiring.discard(number)
-                self._running.pop(number, None)
+                self._running.discard(number)
                 self._ending.add(number)
                 actions.append((Action.STOP, number))
             else:

@@ -1,0 +1,105 @@
+"""Turns the arguments of a call into the options of the core."""
+
+from __future__ import annotations
+
+import datetime
+import math
+import time
+import zoneinfo
+from typing import Callable, Final, Literal, Optional
+
+from ._arguments import check_callback, check_integer, check_seconds, check_text, check_value
+from ._core.claim import JobOptions, Options, WorkOptions
+from ._core.errors import LeaseLostError
+from ._core.occurrence import Period, occurrence_at, period_seconds
+from ._exit import exit_process
+
+#: A `wait` without a limit.
+FOREVER: Final = math.inf
+
+LossHandler = Optional[Callable[[LeaseLostError], object]]
+ErrorPolicy = Literal["retry", "stop"]
+
+#: The capacity of a reader.
+_SHARED = 2**32 - 2
+_MAX_ATTEMPTS = 65_535
+
+
+def capacity_of(capacity: int, shared: bool) -> int:
+    """Returns the capacity of a writer, a permit or a reader."""
+    if not isinstance(shared, bool):
+        raise TypeError(f"shared must be bool, not {type(shared).__name__}")
+    if shared and capacity != 1:
+        raise ValueError("shared cannot be combined with a capacity")
+    return _SHARED if shared else check_integer(capacity, "capacity", _SHARED)
+
+
+def lease_options(
+    name: str,
+    ttl: float,
+    wait: float,
+    work: WorkOptions = WorkOptions(),
+    value: str | bytes | None = None,
+    capacity: int | str = 1,
+    lock_delay: float = 0.0,
+) -> Options:
+    """Checks the arguments of an acquire. The holder and the timeout are added at each use."""
+    if wait is None:
+        raise TypeError("wait must be a number of seconds, or leasehold.FOREVER")
+    return Options(
+        name=check_text(name, "name"),
+        holder="",
+        ttl=check_seconds(ttl, "ttl"),
+        timeout=0.0,
+        wait=FOREVER if wait == FOREVER else check_seconds(wait, "wait", may_be_zero=True),
+        value=None if value is None else check_value(value),
+        capacity=capacity,
+        lock_delay=check_seconds(lock_delay, "lock_delay", may_be_zero=True),
+        work=work,
+    )
+
+
+def work_options(
+    grace: float,
+    progress_timeout: float | None,
+    on_loss: LossHandler,
+    on_loss_after: float,
+    on_error: ErrorPolicy = "retry",
+) -> WorkOptions:
+    """Checks the arguments that concern the work."""
+    if on_loss is not None:
+        check_callback(on_loss, "on_loss", "the error")
+    if on_error not in ("retry", "stop"):
+        raise ValueError(f'on_error must be "retry" or "stop", not {on_error!r}')
+    return WorkOptions(
+        grace=check_seconds(grace, "grace", may_be_zero=True),
+        progress_timeout=math.inf if progress_timeout is None else check_seconds(progress_timeout, "progress_timeout"),
+        on_loss=on_loss,
+        loss_delay=check_seconds(on_loss_after, "on_loss_after", may_be_zero=True),
+        exits_process=on_loss is exit_process,
+        stops_on_error=on_error == "stop",
+    )
+
+
+def job_options(
+    once_per: Period | None, once_for: str | None, zone: str | None, max_attempts: int | None, force: bool
+) -> JobOptions:
+    """Checks the arguments of a job, and derives its occurrence from the present time."""
+    if (once_per is None) == (once_for is None):
+        raise ValueError("give either once_per or once_for")
+    attempts = None if max_attempts is None else check_integer(max_attempts, "max_attempts", _MAX_ATTEMPTS)
+    if once_per is not None:
+        period, local = period_seconds(once_per), datetime.datetime.fromtimestamp(time.time(), _find_zone(zone))
+        return JobOptions(occurrence_at(local, period), period, attempts, bool(force))
+    if zone is not None:
+        raise ValueError("zone cannot be combined with once_for")
+    return JobOptions(check_text(once_for, "once_for"), None, attempts, bool(force))
+
+
+def _find_zone(name: str | None) -> datetime.tzinfo:
+    if name in (None, "UTC"):
+        return datetime.timezone.utc
+    try:
+        return zoneinfo.ZoneInfo(check_text(name, "zone"))
+    except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+        raise ValueError(f"zone {name!r} is unknown; give a name such as Europe/Berlin, and install tzdata") from None

@@ -1,0 +1,191 @@
+"""Calls the work of a leader, a job or a partition, and decides what follows its failure."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import random
+from typing import Any, Awaitable, Callable, Collection, Coroutine, TypeVar
+
+from ._arguments import WrongFunctionError, check_awaitable, refuse_unfinished_result
+from ._blocks import HoldBlock, LeaseBlock
+from ._callers import start_child
+from ._core.claim import Options
+from ._core.errors import LeaseholdError
+from ._core.hold import Hold
+from ._core.messages import PARSE_ERRORS
+from ._core.results import JobResult, parse_job_run
+from ._core.timers import STABLE_WORK, pause_after_failure
+from ._lease import AsyncLease, Lease
+from ._runtime import current_runtime
+from ._session import Session
+
+Result = TypeVar("Result")
+AnyBlock = HoldBlock[Any, Any, Any]
+
+LEAD = "the function for lead()"
+JOB = "the function for run_job()"
+
+
+def _has_code(error: BaseException | None, *codes: str) -> bool:
+    return isinstance(error, LeaseholdError) and error.code in codes
+
+
+def ends_call(block: AnyBlock, options: Options, error: BaseException) -> bool:
+    """Whether an error from a block ends `lead` or a partition worker. Otherwise, a failure of the work is logged."""
+    is_cancellation = isinstance(error, asyncio.CancelledError)
+    if not block.has_begun:
+        return not (is_cancellation or _has_code(error, "lost", "stopped"))
+    if isinstance(error, WrongFunctionError) or not (is_cancellation or isinstance(error, Exception)):
+        return True
+    # Only the parent process waits for the lease again.
+    if (block.has_failed and options.work.stops_on_error) or (block.loss and block.loss.reason == "forked"):
+        return True
+    cause = error.__cause__ if error is block.loss else error
+    if block.has_failed and not block.loss:
+        current_runtime().log.add(
+            logging.WARNING, f"the work of {options.name} failed, and runs again: {cause!r}", cause
+        )
+    elif isinstance(cause, Exception) and not _has_code(cause, "lost", "stopped"):
+        current_runtime().log.add(logging.WARNING, f"the work of {options.name} failed at its end: {cause!r}")
+    return False
+
+
+async def await_work(body: Callable[[Any], Awaitable[Result]], lease: AsyncLease, what: str) -> Result:
+    """Calls a coroutine function, and refuses work that would outlast the call."""
+    return refuse_unfinished_result(await check_awaitable(body(lease), what), what)
+
+
+async def await_tasks(
+    tasks: Collection[asyncio.Task[Any]], stop: Callable[[], object]
+) -> asyncio.CancelledError | None:
+    """Waits for all tasks, so that no work outlives its call. The first cancellation calls `stop`, and is returned."""
+    cancellation = None
+    while not all(task.done() for task in tasks):
+        try:
+            await asyncio.wait(tasks)
+        except asyncio.CancelledError as error:
+            if cancellation is None:
+                cancellation = error
+                stop()
+    return cancellation
+
+
+async def _run_in_child(block: AnyBlock, coroutine: Coroutine[Any, Any, Result], name: str) -> Result:
+    """Runs a block in a task of its own, so that the cancellation of the caller becomes an orderly stop."""
+    task = start_child(coroutine, name)
+    cancellation = await await_tasks([task], lambda: block.stop_work() or task.cancel())
+    if cancellation and (task.cancelled() or task.exception() is None or _has_code(task.exception(), "stopped")):
+        raise cancellation
+    return task.result()
+
+
+class Campaign:
+    """One call of `lead`."""
+
+    def __init__(self, session: Session, options: Options) -> None:
+        self._session, self._options = session, options
+        self._failures, self._pause = 0, 0.0
+        self._is_over = False
+
+    def run(self, body: Callable[[Lease], Result]) -> Result | None:
+        """Returns the result of the work, or None after a stop."""
+        while not self._is_over:
+            block = self._next_block()
+            try:
+                with block as lease:
+                    return refuse_unfinished_result(body(lease), LEAD)
+            except Exception as error:
+                if ends_call(block, self._options, error):
+                    raise
+                self._plan_attempt(block)
+            finally:
+                # A traceback keeps this frame, and must not keep a block whose end was interrupted.
+                del block
+        return None
+
+    async def run_async(self, body: Callable[[AsyncLease], Awaitable[Result]]) -> Result | None:
+        """Like `run`."""
+        result = None
+        while not self._is_over:
+            block = self._next_block()
+            result = await _run_in_child(block, self._attempt(block, body), self._options.name)
+        return result
+
+    async def _attempt(self, block: LeaseBlock, body: Callable[[AsyncLease], Awaitable[Result]]) -> Result | None:
+        try:
+            async with block as lease:
+                result = await await_work(body, lease, LEAD)
+        except (Exception, asyncio.CancelledError) as error:
+            if ends_call(block, self._options, error):
+                raise
+            if block.was_cancelled or not (block.has_begun or isinstance(error, Exception)):
+                # A cancellation of this task ends the campaign, even if the work has caught it.
+                raise asyncio.CancelledError from error
+            self._plan_attempt(block)
+            return None
+        self._is_over = True
+        return result
+
+    def _next_block(self) -> LeaseBlock:
+        session, hold = self._session, Hold([self._options.name], self._options, self._pause)
+        return LeaseBlock(lambda: (session, hold), allows_blocking=True)
+
+    def _plan_attempt(self, block: LeaseBlock) -> None:
+        self._is_over = self._session.is_closed or block.is_transferred or not (block.has_begun or block.loss)
+        self._options = self._options._replace(was_accepted=True)
+        self._failures = (0 if block.duration >= STABLE_WORK else self._failures) + block.has_failed
+        self._pause = pause_after_failure(random.SystemRandom(), self._failures) if block.has_failed else 0.0
+
+
+class JobCall:
+    """One call of `run_job`."""
+
+    def __init__(self, session: Session, options: Options, occurrence: str) -> None:
+        self._session, self._hold, self._occurrence = session, Hold([options.name], options), occurrence
+
+    def run(self, body: Callable[[Lease], Result]) -> JobResult[Result]:
+        """Runs the work, unless its occurrence has succeeded."""
+        try:
+            # No variable keeps the block: a traceback keeps this frame, and must not keep an interrupted block.
+            with self._block() as lease:
+                value = refuse_unfinished_result(body(lease), JOB)
+                # The program can set this event itself.
+                if lease.stopping.is_set():
+                    raise self._stop_error()
+        except LeaseholdError as error:
+            return self._skipped(error)
+        return self._ran(value)
+
+    async def run_async(self, body: Callable[[AsyncLease], Awaitable[Result]]) -> JobResult[Result]:
+        """Like `run`."""
+
+        async def attempt() -> JobResult[Result]:
+            try:
+                async with block as lease:
+                    value = await await_work(body, lease, JOB)
+            except LeaseholdError as error:
+                return self._skipped(error)
+            return self._ran(value)
+
+        block = self._block()
+        return await _run_in_child(block, attempt(), self._hold.options.name)
+
+    def _block(self) -> LeaseBlock:
+        return LeaseBlock(lambda: (self._session, self._hold), allows_blocking=True)
+
+    def _stop_error(self) -> LeaseholdError:
+        return LeaseholdError("stopped", f"the job {self._hold.options.name} was stopped, so this run is no success")
+
+    def _ran(self, value: Result) -> JobResult[Result]:
+        if not self._hold.has_returned:
+            raise self._stop_error()
+        return JobResult(self._occurrence, value)
+
+    def _skipped(self, error: LeaseholdError) -> JobResult[Any]:
+        if self._hold.tenures or error.code != "already_done":
+            raise error
+        try:
+            return JobResult(self._occurrence, None, parse_job_run(error.details))
+        except PARSE_ERRORS:
+            raise error from None

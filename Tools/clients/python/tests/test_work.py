@@ -1,0 +1,153 @@
+"""Work that stops, fails or hangs, and calls that would wait for their own caller."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import math
+import threading
+from unittest import mock
+
+from leasehold import FOREVER, AsyncClient, LeaseholdError, _runtime, _work
+from leasehold._core.claim import Caller, WorkOptions
+from leasehold._core.group import Group
+from leasehold._core.hold import Hold
+
+from model import Ticket, WorldTest, options_for
+from test_asyncio import forever, in_loop
+from test_client import HANG, ClientTest
+
+
+class SupervisionTests(WorldTest):
+    def work(self, *names, **options):
+        hold = Hold(names, options_for("", work=WorkOptions(**options)))
+        self.finish(self.begin(hold))
+        return hold
+
+    def test_close_waits_for_the_grace_and_then_the_lease_expires(self):
+        self.work("a", grace=40)
+        closed, began = Ticket(), self.world.now
+        self.world.core.close(Caller(), closed, began)
+        self.assertEqual((self.finish(closed).time, self.world.losses), (began + 40, [("a", "hung")]))
+        self.world.run(16)
+        self.assert_no_claims()
+        self.assertEqual(self.sent("release"), [])
+
+    def test_loss_of_one_lease_begins_the_grace_of_the_others(self):
+        self.work("a", "b", grace=10)
+        self.world.cluster.live("a")[0].reason = "revoked"
+        self.world.run(16)
+        self.assertEqual(self.world.losses, [("a", "revoked"), ("b", "hung")])
+
+    def test_work_that_returns_after_a_loss_stops_the_exit_timers(self):
+        hold = self.work("a", exits_process=True, loss_delay=10)
+        self.world.set_all(self.world.silent)
+        self.world.run(20, lambda: self.world.losses)
+        self.assertAlmostEqual(self.world.core.claims.exit_times[0], self.world.now + 10.1)
+        self.end(hold)
+        self.assertEqual(self.world.core.claims.exit_times, (math.inf, math.inf))
+
+    def test_release_does_not_overtake_a_transfer(self):
+        hold, waiter, ticket = self.work("a"), self.start(wait=60), Ticket()
+        self.world.run(1)
+        self.world.nodes[0] = lambda attempt, end: attempt.path == "transfer" or self.world.healthy(attempt, end)
+        hold.transfer(hold.claims[0], hold.tenures[0], waiter.claim.id, ticket, self.world.now)
+        self.end(hold, 10)
+        self.assertEqual((self.finish(ticket).error, hold.claims[0].revealed_loss, self.world.losses), (None, None, []))
+
+    def test_decline_survives_a_new_registration(self):
+        self.begin(Group(options_for("g", wait=math.inf, work=WorkOptions(progress_timeout=1)), 2, 1))
+        for _ in range(2):
+            self.world.run(8)
+            (member,) = self.world.cluster.live("g/members")
+            self.assertEqual(member.value, "3")
+            member.reason = "revoked"
+
+
+class WorkTests(ClientTest):
+    def setUp(self):
+        super().setUp()
+        self.tasks, self.log = AsyncClient(self.endpoint), mock.Mock()
+        self.patch(_runtime.current_runtime(), "log", self.log)
+        self.patch(_work, "pause_after_failure", lambda *_: 0.0)
+
+    def test_task_cannot_wait_for_the_block_around_its_event_loop(self):
+        with self.client.lease("a"), self.assertRaisesRegex(LeaseholdError, "deadlock"):
+            asyncio.run(self.tasks.acquire("a", wait=FOREVER))
+
+    def test_work_cannot_wait_for_its_own_partition(self):
+        with self.assertRaisesRegex(LeaseholdError, "deadlock"):
+            self.client.run_partitions("g", 1, lambda own: self.client.acquire(own.name, wait=FOREVER), on_error="stop")
+
+    def test_workers_that_close_the_client_do_not_wait_for_each_other(self):
+        barrier = threading.Barrier(2)
+        self.client.run_partitions("g", 2, lambda _: (barrier.wait(HANG), self.client.close()))
+        self.wait_for_claims(0)
+
+    def test_lease_without_a_block_outlives_its_object_and_can_be_released_by_another_thread(self):
+        token = self.client.acquire("a").token
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            pool.submit(self.client.acquire("b").release).result()
+        self.assertEqual([claim.token for claim in self.cluster.live()], [token])
+        self.client.close()
+        self.assertEqual(self.cluster.live(), [])
+
+    def test_job_that_the_program_has_stopped_is_no_success(self):
+        with self.assertRaisesRegex(LeaseholdError, "no success"):
+            self.client.run_job("a", lambda lease: lease.stopping.set(), once_for="x")
+        self.assertEqual(self.client.run_job("a", lambda lease: lease.occurrence, once_for="x").value, "x")
+        self.assertEqual([claim.has_succeeded for claim in self.cluster.claims.values()], [False, True])
+
+    def test_success_that_cannot_be_recorded_is_a_warning(self):
+        self.assertTrue(self.client.run_job("a", lambda lease: self.cluster.revoke("a", lease.claim), once_for="x").ran)
+        self.assertIn("may run again", str(self.log.mock_calls))
+
+    @in_loop
+    async def test_leader_logs_each_failure_and_runs_again_also_after_a_stray_cancellation(self):
+        errors = [asyncio.CancelledError(), ValueError()]
+
+        async def body(_):
+            if errors:
+                raise errors.pop()
+            return "result"
+
+        self.assertEqual(await self.tasks.lead("a", body), "result")
+        self.assertEqual(str(self.log.mock_calls).count("the work of a failed"), 2)
+
+    @in_loop
+    async def test_cancelled_call_lets_its_work_finish_and_records_no_success(self):
+        async def body(lease):
+            started.put_nowait(None)
+            await lease.stopping.wait()
+            await lease.save("last")
+
+        started, client = asyncio.Queue(), self.tasks
+        for call in (
+            client.lead("a", body),
+            client.run_job("b", body, once_for="x"),
+            client.run_partitions("g", 1, body),
+        ):
+            task = asyncio.create_task(call)
+            await started.get()
+            task.cancel()
+            await asyncio.wait([task])
+            self.assertTrue(task.cancelled())
+        self.assertEqual((list(self.cluster.records), self.cluster.live()), (["a", "b", "g/0"], []))
+        self.assertFalse(any(claim.has_succeeded for claim in self.cluster.claims.values()))
+
+    @in_loop
+    async def test_job_that_catches_its_interruption_fails(self):
+        async def body(_):
+            with contextlib.suppress(asyncio.CancelledError):
+                await self.tasks.close()
+                await forever()
+
+        with self.assertRaisesRegex(LeaseholdError, "no success"):
+            await self.tasks.run_job("a", body, once_for="x")
+
+    @in_loop
+    async def test_leader_that_transfers_its_lease_returns_its_result(self):
+        async def body(lease):
+            await lease.transfer(self.cluster.acquire("a", wait="forever").id)
+            return lease.reason, lease.stopping.is_set()
+
+        self.assertEqual(await self.tasks.lead("a", body), ("transferred", True))

@@ -1,0 +1,20 @@
+"""The plugin for pytest, which finds it through the entry point of the installed package."""
+
+from __future__ import annotations
+
+from typing import Iterator
+
+import pytest
+
+from ._server import Server
+
+
+@pytest.fixture
+def leasehold_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
+    """A new `leasehold.testing.Server`. Clients that the test creates find it in the environment."""
+    with Server() as server:
+        monkeypatch.setenv("LEASE_HTTP_ENDPOINTS", server.http_endpoints)
+        monkeypatch.setenv("LEASE_ENDPOINTS", server.endpoints)
+        for name in ("LEASE_TLS", "LEASE_BEARER_TOKEN_FILE"):
+            monkeypatch.delenv(name, raising=False)
+        yield server

@@ -4,12 +4,13 @@ import os
 
 import pytest
 
-from conformance.wrong_clients import WRONG_CLIENTS, WrongClient
+from conformance.wrong_clients import WRONG_CLIENTS
 from harness import libraries
 from harness.cluster import Cluster
 from harness.conformance import Lab
 from harness.driver import check_exclusion
 from harness.timing import say
+from harness.wrong_client import WrongClient
 
 
 def pytest_generate_tests(metafunc):

@@ -1,57 +1,7 @@
 """Planted bugs in the Python library. Each breaks one rule, and one test must catch it."""
 
-import dataclasses
-import pathlib
-import shutil
-
-from harness import libraries
-from harness.paths import PYTHON_CLIENT
-
-PACKAGE = PYTHON_CLIENT / "leasehold"
-
-
-@dataclasses.dataclass(frozen=True)
-class WrongClient:
-    #: Begins with the rule that it breaks.
-    name: str
-    #: The test that must catch it, without `test_`.
-    test: str
-    #: Part of the message with which the test, or the check of exclusion, must fail.
-    words: str
-    #: Each is a file of the package, a text that occurs once in it, and the new text.
-    replacements: list
-    form: str = "asyncio"
-    #: The ID of the only case that catches it, if the test has parameters.
-    case: str | None = None
-    #: Whether it is not nightly.
-    is_short: bool = False
-
-    def changed_files(self):
-        """Returns the new source of each file."""
-        sources = {}
-        for file, old, new in self.replacements:
-            source = sources.get(file) or (PACKAGE / file).read_text()
-            assert source.count(old) == 1, f"{self.name}: {file} contains {old!r} {source.count(old)} times; update the entry"
-            sources[file] = source.replace(old, new)
-        return sources
-
-    def build(self, directory):
-        """Copies the package into the directory, plants the bug, and returns that library."""
-        package = pathlib.Path(directory, self.name, PACKAGE.name)
-        shutil.copytree(PACKAGE, package, ignore=shutil.ignore_patterns("__pycache__"))
-        for file, source in self.changed_files().items():
-            (package / file).write_text(source)
-        return dataclasses.replace(libraries.library(self.form), environment={"PYTHONPATH": str(package.parent)})
-
-    def check_caught(self, failure, drivers):
-        """Checks that the test has failed for the right reason. `failure` is its error, or None."""
-        for driver in drivers:
-            assert (driver.process.poll() or 0) <= 0, f"the driver of {self.name} has crashed"
-            assert not any("the client has failed" in message for message in driver.messages), f"{self.name} has crashed"
-        assert failure, f"the test has not caught {self.name}"
-        if self.words not in str(failure):
-            raise AssertionError(f"{self.name} has failed without the words {self.words!r}") from failure
-
+from conformance.wrong_clients_for_work import WRONG_CLIENTS_FOR_WORK
+from harness.wrong_client import WrongClient
 
 CLAIMS, REQUESTS, RENEWALS = "_core/claims.py", "_core/requests.py", "_core/renewals.py"
 CLEANUPS, MEMBERSHIP, GROUP = "_core/cleanups.py", "_core/membership.py", "_core/group.py"
@@ -63,13 +13,13 @@ WRONG_CLIENTS = [
         "rule01_counts_from_the_response",
         "rule01_delayed_renewal_counts_from_its_request",
         "overlap by",
-        [(CLAIMS, "tenure.extend(started_at +", "tenure.extend(now +")],
+        [(CLAIMS, "extend(validity_end(claim, status, started_at)", "extend(validity_end(claim, status, now)")],
     ),
     WrongClient(
         "rule01_counts_a_grant_from_its_arrival",
         "rule01_grant_that_has_expired_on_its_way_starts_no_work",
         "the work has started under an expired lease",
-        [(CLAIMS, "valid_until = started_at + status.valid_for", "valid_until = now + status.valid_for")],
+        [(CLAIMS, "valid_until = validity_end(claim, status, started_at)", "valid_until = validity_end(claim, status, now)")],
     ),
     WrongClient(
         "rule02_uses_the_monotonic_clock",
@@ -81,16 +31,13 @@ WRONG_CLIENTS = [
         "rule02_check_relies_on_the_event_loop",
         "rule02_check_reads_the_clock_after_blocking_work",
         "overlap by",
-        [
-            ("_lease.py", "import math\n", "import asyncio\nimport math\n"),
-            ("_lease.py", "if ending := _ending(self._", "if ending := asyncio.current_task().cancelling() and _ending(self._"),
-        ],
+        [("_lease.py", "if ending := _ending(self._", "if ending := asyncio.current_task().cancelling() and _ending(self._")],
     ),
     WrongClient(
         "rule03_signals_no_loss",
         "rule03_loss_is_signalled_to_work_that_never_checks",
         "the interruption of the work",
-        [("_runtime.py", "_exit.exit_process(error)\n        wake_listeners(activity)", "_exit.exit_process(error)")],
+        [("_runtime.py", "wake_listeners(activity)\n        self.log", "self.log")],
     ),
     WrongClient(
         "rule03_returns_the_result_after_a_loss",
@@ -239,7 +186,13 @@ WRONG_CLIENTS = [
         "rule09_candidate_gives_up_in_an_outage",
         "rule09_candidate_waits_through_outages_and_campaigns_after_a_loss",
         "has ended before its work started",
-        [(CLAIMS, "(claim.was_accepted or claim.options.is_standby)", "claim.was_accepted")],
+        [(CLAIMS, "return not ends_wait(", "return claim.was_accepted and not ends_wait(")],
+    ),
+    WrongClient(
+        "rule09_names_no_holder",
+        "rule09_wait_that_times_out_names_the_holder",
+        "the holder is not named",
+        [("_core/hold.py", "if holder is not None:", "if False:")],
     ),
     WrongClient(
         "rule10_retries_with_a_new_request_id",
@@ -265,7 +218,7 @@ WRONG_CLIENTS = [
         "rule10_believes_the_refusal_of_a_retry",
         "rule10_error_of_a_retry_says_nothing_about_an_earlier_attempt",
         "'code': 'denied'",
-        [(REQUESTS, "if error.code in _CONCLUSIVE_CODES:", "if status < 500:")],
+        [(REQUESTS, "if _is_conclusive(error, status):", "if status < 500:")],
         case="403-denied",
     ),
     WrongClient(
@@ -295,6 +248,12 @@ WRONG_CLIENTS = [
         [(CLAIMS, "claim.phase = Phase.LOST", "claim.phase = Phase.LOST; self.cleanups.release(claim, now)")],
     ),
     WrongClient(
+        "rule11_releases_without_a_signal",
+        "rule11_work_is_signalled_before_the_release_after_a_result_and_after_an_error",
+        "'is_valid': True",
+        [("_core/tenure.py", "self._ending.setdefault(None, Ending(reason, False))", "Ending(reason, False)")],
+    ),
+    WrongClient(
         "rule12_keeps_the_lease_after_an_error",
         "rule12_lease_is_released_after_a_result_and_after_an_error",
         "/failing",
@@ -312,7 +271,7 @@ WRONG_CLIENTS = [
         "rule12_stays_in_the_queue",
         "rule12_cancelled_waiter_leaves_the_queue",
         "1 holders and 0 waiters",
-        [(CLEANUPS, "if claim.id is not None:", "if claim.tenure is not None:")],
+        [(CLEANUPS, "if claim.id is not None", "if claim.tenure is not None")],
     ),
     WrongClient(
         "rule12_cancels_no_acquire",
@@ -353,6 +312,12 @@ WRONG_CLIENTS = [
         "rule15_holder_saves_after_a_save_with_an_unknown_outcome",
         "'code': 'version_mismatch'",
         [("_core/records.py", "_SAVE_ATTEMPTS = 3", "_SAVE_ATTEMPTS = 1")],
+    ),
+    WrongClient(
+        "rule15_gives_up_a_save_at_the_timeout",
+        "rule15_save_outlasts_an_outage_that_its_lease_survives",
+        "'op': 'save'",
+        [("_core/records.py", "now + claim.options.ttl", "now + claim.options.timeout")],
     ),
     WrongClient(
         "rule16_resumes_without_its_position",
@@ -464,6 +429,12 @@ WRONG_CLIENTS = [
         [(REQUESTS, "if len(request.unusable_endpoints) == len(self.endpoints):", "if False:")],
     ),
     WrongClient(
+        "rule20_ignores_the_tls_folder",
+        "rule20_tls_folder_excludes_an_endpoint_without_tls",
+        "did not fail with usage",
+        [("_settings.py", "has_tls and not endpoint.is_encrypted", "False")],
+    ),
+    WrongClient(
         "rule21_uses_any_cluster",
         "rule21_endpoint_of_another_cluster_grants_nothing",
         "another cluster has granted the lease",
@@ -531,4 +502,5 @@ WRONG_CLIENTS = [
         [("_transport.py", "return self._known_addresses[key]", "return self._known_addresses.pop(key)")],
         case="refused",
     ),
+    *WRONG_CLIENTS_FOR_WORK,
 ]

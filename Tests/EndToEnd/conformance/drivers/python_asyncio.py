@@ -13,12 +13,16 @@ from python_protocol import (
     STEP_SECONDS,
     Work,
     WorkFailed,
+    calls,
     create_client,
+    cycle_block,
     describe,
+    describe_holders,
     hold_block,
+    inspect,
+    options,
     read_commands,
     simple_call,
-    ttl,
     write,
     write_change,
 )
@@ -44,12 +48,8 @@ class Call:
             case "hold":
                 async with hold_block(client, command) as held:
                     await self.work(held)
-            case "lead":
-                await client.lead(command["name"], self.work, value=command.get("value"), **ttl(command))
-            case "partitions":
-                await client.run_partitions(command["name"], command["count"], self.work, **ttl(command))
             case "register":
-                async with client.register(command["name"], command.get("value", ""), **ttl(command)) as self.target:
+                async with client.register(command["name"], **options(command)) as self.target:
                     write("started", id=command["id"], name=command["name"])
                     await self.has_order.wait()
                     if self.orders[0]["op"] == "fail":
@@ -60,40 +60,47 @@ class Call:
                         write_change(command, change)
             case "cancel":
                 calls[command["target"]].task.cancel()
-            case "finish" | "fail" | "block":
+            case "finish" | "fail" | "block" | "stall":
                 calls[command["target"]].orders.append(command)
                 calls[command["target"]].has_order.set()
-            case "save":
-                await calls[command["target"]].target.save(command["content"])
-            case "update":
-                await calls[command["target"]].target.update(command["value"])
+            case "recover":
+                calls[command["target"]].command["fail_names"] = []
+            case "inspect":
+                return inspect(calls[command["target"]].target)
+            case "observe":
+                async for holders in client.observe(command["name"]):
+                    write("holders", id=command["id"], holders=describe_holders(holders))
             case "cycle":
                 end, names = time.monotonic() + command["ms"] / 1000, range(command["workers"])
-                return {"pairs": sum(await asyncio.gather(*(cycle(f"{command['prefix']}{number}", end) for number in names)))}
+                return {"pairs": sum(await asyncio.gather(*(cycle(command, number, end) for number in names)))}
             case _:
-                result, convert = simple_call(client, command)
+                result, convert = simple_call(client, self)
                 return convert(await result)
 
     async def work(self, held):
         work = Work(self, held)
         try:
-            await self.take_steps(work)
-        except (asyncio.CancelledError, leasehold.LeaseLostError) as error:
-            work.report_interruption("signal" if isinstance(error, asyncio.CancelledError) else "check")
-            await without_interruption(self.clean_up(work))
+            try:
+                await self.take_steps(work)
+            except (asyncio.CancelledError, leasehold.LeaseLostError) as error:
+                work.report_interruption("signal" if isinstance(error, asyncio.CancelledError) else "check")
+            if work.was_stopped:
+                await without_interruption(self.clean_up(work))
         finally:
             work.report("stopped")
+        return work.result()
 
     async def take_steps(self, work):
-        while work.obey():
+        while work.goes_on():
             if work.has_steps:
                 work.check()
                 if "command" in self.command and await without_interruption(run_program(work), then_raise=True) == 0:
                     work.offset += 1
                     with contextlib.suppress(leasehold.LeaseholdError):
                         await work.lease.save(str(work.offset))
+            if work.has_steps or work.stopping or self.orders:
                 await asyncio.sleep(STEP_SECONDS)
-            elif not self.orders:
+            else:
                 self.has_order.clear()
                 await self.has_order.wait()
 
@@ -122,11 +129,11 @@ async def without_interruption(coroutine, then_raise=False):
     return task.result()
 
 
-async def cycle(name, end):
+async def cycle(command, number, end):
     pairs = 0
     while time.monotonic() < end:
-        async with client.lease(name):
-            pairs += 1
+        async with cycle_block(client, command, number):
+            pairs += time.monotonic() < end
     return pairs
 
 
@@ -142,12 +149,8 @@ async def main():
         write("ready")
         threading.Thread(target=serve, args=[loop], daemon=True).start()
         await is_terminated.wait()
-        tasks = [call.task for call in calls.values()]
-        for task in tasks:
-            task.cancel()
-        await asyncio.gather(*tasks, return_exceptions=True)
+    await asyncio.gather(*(call.task for call in calls.values()), return_exceptions=True)
 
 
-calls = {}
 client = create_client(leasehold.AsyncClient)
 asyncio.run(main())

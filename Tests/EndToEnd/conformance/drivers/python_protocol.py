@@ -1,5 +1,6 @@
 """What the two drivers of the Python library share. ../README.md describes the protocol."""
 
+import contextlib
 import json
 import logging
 import os
@@ -10,6 +11,8 @@ import time
 import leasehold
 
 STEP_SECONDS = 0.01
+#: The commands by their IDs.
+calls = {}
 _output = threading.Lock()
 
 
@@ -57,7 +60,13 @@ def describe(error):
     """Returns the key `error` of `done`."""
     if isinstance(error, leasehold.LeaseholdError):
         code = "cancelled" if error.code == "stopped" else error.code
-        return {"code": code, "message": error.message, "reason": getattr(error, "reason", None)}
+        return {
+            "code": code,
+            "message": error.message,
+            "reason": getattr(error, "reason", None),
+            "class": error.error_class,
+            "holder": error.details.get("holder"),
+        }
     codes = {"WorkFailed": "work_failed", "CancelledError": "cancelled", "ValueError": "usage", "TypeError": "usage"}
     return {"code": codes.get(type(error).__name__, "driver_failed"), "message": repr(error)}
 
@@ -70,16 +79,62 @@ def version(command):
     return None if command.get("version") is None else int(command["version"])
 
 
-def ttl(command):
-    return {"ttl": command["ttl_ms"] / 1000} if "ttl_ms" in command else {}
+def seconds(milliseconds):
+    return leasehold.FOREVER if milliseconds == "forever" else milliseconds / 1000
+
+
+def options(command):
+    """Returns the keyword arguments for a command. A missing key leaves the library's default."""
+    same = ("value", "on_error", "once_for", "zone", "max_attempts", "force", "capacity")
+    keywords = {key: command[key] for key in same if command.get(key) is not None}
+    for key in ("ttl", "wait", "grace", "progress_timeout", "lock_delay", "loss_after"):
+        if f"{key}_ms" in command:
+            keywords["on_loss_after" if key == "loss_after" else key] = seconds(command[f"{key}_ms"])
+    if command.get("capacity") == "shared":
+        keywords.update(capacity=1, shared=True)
+    if period := command.get("once_per"):
+        keywords["once_per"] = {"day": 86_400, "week": "week", "month": "month"}.get(period) or seconds(period)
+    if command.get("on_loss") == "exit":
+        keywords["on_loss"] = leasehold.exit_process
+    elif command.get("on_loss") == "call":
+        keywords["on_loss"] = lambda error: write("loss_handled", id=command["id"], reason=error.reason)
+    return keywords
 
 
 def hold_block(client, command):
     """Returns the context manager for `hold`."""
-    wait, capacity, names = command.get("wait_ms", 0), command.get("capacity", 1), command["names"]
-    options = {"shared": True} if capacity == "shared" else {"capacity": capacity}
-    options.update(ttl(command), wait=None if wait == "forever" else wait / 1000, value=command.get("value"))
-    return client.lease(names[0], **options) if len(names) == 1 else client.leases(names, **options)
+    names = command["names"]
+    return client.lease(names[0], **options(command)) if len(names) == 1 else client.leases(names, **options(command))
+
+
+def cycle_block(client, command, number):
+    """Returns the context manager for one step of a worker of `cycle`."""
+    if command.get("contended"):
+        return client.lease(command["prefix"], wait=leasehold.FOREVER)
+    return client.lease(f"{command['prefix']}{number}")
+
+
+def describe_holders(holders):
+    return [{"token": str(holder.token), "value": text(holder.value)} for holder in holders]
+
+
+def describe_job(result):
+    keys = {"value": result.value} if result.ran else {"token": str(result.skipped_by.token)}
+    return {"ran": result.ran, "occurrence": result.occurrence, **keys}
+
+
+def inspect(lease):
+    try:
+        lease.check()
+        is_valid = True
+    except leasehold.LeaseLostError:
+        is_valid = False
+    return {
+        "is_valid": is_valid,
+        "valid_for_ms": int(lease.valid_for * 1000),
+        "stopping": lease.stopping.is_set(),
+        "interrupted": None,
+    }
 
 
 def write_change(command, change):
@@ -87,13 +142,39 @@ def write_change(command, change):
     write("change", id=command["id"], kind=change.kind, name=change.name, token=token, position=change.position)
 
 
-def simple_call(client, command):
+def simple_call(client, call):
     """Begins a command that is one call. Returns its result or awaitable, and the function that converts the result."""
-    name = command.get("name")
+    command = call.command
+    name, target = command.get("name"), calls[command["target"]].target if "target" in command else None
+
+    def keep(lease):
+        call.target = lease
+        return {"token": str(lease.token)}
+
     match command["op"]:
+        case "lead":
+            return client.lead(name, call.work, **options(command)), lambda _: None
+        case "partitions":
+            return client.run_partitions(name, command["count"], call.work, **options(command)), lambda _: None
+        case "job":
+            return client.run_job(name, call.work, **options(command)), describe_job
+        case "acquire":
+            return client.acquire(name, **options(command)), keep
+        case "release":
+            return target.release(), lambda _: None
+        case "transfer":
+            return target.transfer(command["claim"]), lambda _: None
+        case "save":
+            return target.save(command["content"]), lambda _: None
+        case "update":
+            return target.update(command["value"]), lambda _: None
+        case "close":
+            return client.close(), lambda _: None
+        case "check":
+            return client.check(name, int(command["token"])), lambda is_current: {"is_current": is_current}
         case "get":
             return client.get(name), lambda status: {
-                "holders": [{"token": str(holder.token), "value": text(holder.value)} for holder in status.holders],
+                "holders": describe_holders(status.holders),
                 "waiter_count": status.waiter_count,
             }
         case "list":
@@ -120,18 +201,23 @@ class Work:
         self.leases = held if isinstance(held, tuple) else (held,)
         self.lease = call.target = self.leases[0]
         self.offset = int(self.lease.record or 0) if "command" in self.command else 0
+        self.has_steps = self.command.get("steps", True)
+        self.stopping = self.lease.stopping if "finish_ms" in self.command else None
+        #: When the work ends after a request to finish.
+        self.finish_at = None
+        self.was_interrupted = False
         self.report("started", tokens=[str(one.token) for one in self.leases], records=[text(one.record) for one in self.leases])
 
     def report(self, event, time_us=None, **keys):
         write(event, time_us, id=self.command["id"], name=self.lease.name, **keys)
 
     @property
-    def has_steps(self):
-        return self.command.get("steps", True)
+    def was_stopped(self):
+        return self.was_interrupted or self.finish_at is not None
 
     @property
     def cleanup_seconds(self):
-        return self.command.get("cleanup_ms", 0) / 1000
+        return self.command.get("cleanup_ms", 0) / 1000 if self.was_interrupted else 0
 
     @property
     def program(self):
@@ -144,19 +230,44 @@ class Work:
             lease.check()
         self.report("valid", time_us)
 
-    def obey(self):
-        """Carries out the next order of the suite. Returns whether the work goes on."""
-        try:
-            order = self.call.orders.popleft()
-        except IndexError:
-            return True
-        if order["op"] == "fail":
+    def goes_on(self):
+        """Follows `stopping` and the next order of the suite. Returns whether another step follows."""
+        if self.lease.name in self.command.get("fail_names", []):
             raise WorkFailed
-        if order["op"] == "block":
-            time.sleep(order["ms"] / 1000)
-            write("done", id=order["id"], result=None)
-            self.check()
-        return order["op"] == "block"
+        if self.stopping and not self.finish_at and self.stopping.is_set() and all(one.is_valid for one in self.leases):
+            self.report("stopping")
+            self.finish_at = time.monotonic() + seconds(self.command["finish_ms"])
+        if self.finish_at and time.monotonic() >= self.finish_at:
+            return False
+        order = self.take_order()
+        match order and order["op"]:
+            case "finish":
+                return False
+            case "fail":
+                raise WorkFailed
+            case "stall":
+                self.has_steps = False
+            case "block":
+                time.sleep(order["ms"] / 1000)
+                write("done", id=order["id"], result=None)
+                self.check()
+        return True
+
+    def take_order(self):
+        for order in list(self.call.orders):
+            if order.get("name", self.lease.name) == self.lease.name:
+                # The work of another partition can take it first.
+                with contextlib.suppress(ValueError):
+                    self.call.orders.remove(order)
+                    return order
+        return None
 
     def report_interruption(self, by):
-        self.report("interrupted", by=by, reason=next(filter(None, (lease.reason for lease in self.leases)), None))
+        self.was_interrupted = True
+        losses = (lease.reason for lease in self.leases if lease.reason not in (None, "released", "transferred"))
+        self.report("interrupted", by=by, reason=next(losses, None))
+
+    def result(self):
+        if self.was_stopped and self.command.get("fail_at_end"):
+            raise WorkFailed
+        return "result"

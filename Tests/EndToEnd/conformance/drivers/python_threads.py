@@ -13,12 +13,16 @@ from python_protocol import (
     STEP_SECONDS,
     Work,
     WorkFailed,
+    calls,
     create_client,
+    cycle_block,
     describe,
+    describe_holders,
     hold_block,
+    inspect,
+    options,
     read_commands,
     simple_call,
-    ttl,
     write,
     write_change,
 )
@@ -42,12 +46,8 @@ class Call(threading.Thread):
             case "hold":
                 with hold_block(client, command) as held:
                     self.work(held)
-            case "lead":
-                client.lead(command["name"], self.work, value=command.get("value"), **ttl(command))
-            case "partitions":
-                client.run_partitions(command["name"], command["count"], self.work, **ttl(command))
             case "register":
-                with client.register(command["name"], command.get("value", ""), **ttl(command)) as self.target:
+                with client.register(command["name"], **options(command)) as self.target:
                     write("started", id=command["id"], name=command["name"])
                     while not self.orders and not self.target.stopping.wait(STEP_SECONDS):
                         pass
@@ -56,18 +56,21 @@ class Call(threading.Thread):
             case "watch":
                 for change in client.watch(command["prefix"], after=command.get("after")):
                     write_change(command, change)
-            case "finish" | "fail" | "block":
+            case "finish" | "fail" | "block" | "stall":
                 calls[command["target"]].orders.append(command)
-            case "save":
-                calls[command["target"]].target.save(command["content"])
-            case "update":
-                calls[command["target"]].target.update(command["value"])
+            case "recover":
+                calls[command["target"]].command["fail_names"] = []
+            case "inspect":
+                return inspect(calls[command["target"]].target)
+            case "observe":
+                for holders in client.observe(command["name"]):
+                    write("holders", id=command["id"], holders=describe_holders(holders))
             case "cycle":
                 end, names = time.monotonic() + command["ms"] / 1000, range(command["workers"])
                 with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
-                    return {"pairs": sum(pool.map(lambda number: cycle(f"{command['prefix']}{number}", end), names))}
+                    return {"pairs": sum(pool.map(lambda number: cycle(command, number, end), names))}
             case _:
-                result, convert = simple_call(client, command)
+                result, convert = simple_call(client, self)
                 return convert(result)
 
     def work(self, held):
@@ -79,17 +82,19 @@ class Call(threading.Thread):
                 by = "check"
             if by:
                 work.report_interruption(by)
+            if work.was_stopped:
                 time.sleep(work.cleanup_seconds)
                 if "save_at_end" in self.command:
                     with contextlib.suppress(leasehold.LeaseholdError):
                         work.lease.save(self.command["save_at_end"])
         finally:
             work.report("stopped")
+        return work.result()
 
 
 def take_steps(work):
     """Returns `signal` if the library has ended the work."""
-    while work.obey():
+    while work.goes_on():
         if work.has_steps:
             work.check()
             if "command" in work.command and subprocess.run(work.program, stdin=subprocess.DEVNULL, stdout=2).returncode == 0:
@@ -97,16 +102,17 @@ def take_steps(work):
                 with contextlib.suppress(leasehold.LeaseholdError):
                     work.lease.save(str(work.offset))
         # Thousands of threads without steps must not keep the processor busy.
-        if work.lease.stopping.wait(STEP_SECONDS if work.has_steps else max(STEP_SECONDS, len(calls) / 1000)):
+        interruption = work.lease.lost if work.stopping else work.lease.stopping
+        if interruption.wait(STEP_SECONDS if work.has_steps else max(STEP_SECONDS, len(calls) / 1000)):
             return "signal"
     return None
 
 
-def cycle(name, end):
+def cycle(command, number, end):
     pairs = 0
     while time.monotonic() < end:
-        with client.lease(name):
-            pairs += 1
+        with cycle_block(client, command, number):
+            pairs += time.monotonic() < end
     return pairs
 
 
@@ -117,7 +123,6 @@ def serve():
 
 
 signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
-calls = {}
 with create_client(leasehold.Client) as client:
     write("ready")
     threading.Thread(target=serve, daemon=True).start()

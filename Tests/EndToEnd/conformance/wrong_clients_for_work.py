@@ -1,0 +1,93 @@
+"""The wrong clients for the rules from 26 on: errors, work and jobs."""
+
+from harness.wrong_client import WrongClient
+
+WRONG_CLIENTS_FOR_WORK = [
+    WrongClient(
+        "rule26_has_a_list_of_codes",
+        "rule26_standby_asks_again_after_an_error",
+        "has ended before its work started",
+        [("_core/errors.py", 'answer.get("class")', '_OWN_CLASSES.get(answer["error"])')],
+        case="busy",
+    ),
+    WrongClient(
+        "rule26_ends_at_any_refused_identity",
+        "rule26_refused_identity_does_not_end_a_standby_that_was_accepted",
+        "the standby has ended",
+        [("_core/errors.py", " and not was_accepted", "")],
+    ),
+    WrongClient(
+        "rule27_has_one_signal",
+        "rule27_work_that_looks_at_stopping_finishes_without_an_interruption",
+        "the work was interrupted",
+        [("_blocks.py", "if activity.watches_stopping:", "if False:")],
+    ),
+    WrongClient(
+        "rule27_closes_without_waiting",
+        "rule27_lease_is_renewed_during_the_grace",
+        "close has not waited for the work",
+        [("_core/core.py", " and not activities[-1].delays_close", "")],
+        form="threads",
+    ),
+    WrongClient(
+        "rule27_fails_at_an_error_in_a_stop",
+        "rule27_error_in_an_orderly_stop_is_a_warning_for_a_leader_and_the_result_of_a_block",
+        "'code': 'work_failed'",
+        [("_work.py", "block.has_failed and options.work", "options.work")],
+    ),
+    WrongClient(
+        "rule28_ends_at_the_first_error",
+        "rule28_failed_leader_lets_a_standby_go_first_and_returns_with_the_committed_record",
+        "has ended before its work started",
+        [("_options.py", 'on_error == "stop"', "True")],
+    ),
+    WrongClient(
+        "rule28_retries_without_backoff",
+        "rule28_pauses_between_failures_grow",
+        "the pauses do not grow",
+        [("_core/timers.py", "failures, 0.2, 30.0", "failures, 0.2, 0.2")],
+    ),
+    WrongClient(
+        "rule29_releases_under_hanging_work",
+        "rule29_lease_of_work_without_progress_expires",
+        "the lease of hanging work was released",
+        [("_core/hold.py", 'lose(claim, "hung", now)', 'lose(claim, "hung", now); self._close_claims(now)')],
+    ),
+    WrongClient(
+        "rule29_applies_the_loss_policy_at_once",
+        "rule29_loss_policy_calls_its_function_only_for_work_that_has_not_returned",
+        "the function was called early",
+        [("_core/hold.py", "now + self.options.work.loss_delay", "now")],
+    ),
+    WrongClient(
+        "rule30_ignores_the_roll_call",
+        "rule30_newcomer_does_not_wait_for_the_regular_renewals",
+        "[1, 1]",
+        [("_core/group.py", "self._answer_roll_call(roll_call, now)", "pass")],
+    ),
+    WrongClient(
+        "rule30_declines_nothing",
+        "rule30_partition_that_always_fails_on_one_worker_reaches_another",
+        "the move of the failing partition",
+        [("_core/worker.py", "self._declined_mask |= 1 << number", "pass")],
+    ),
+    WrongClient(
+        "rule31_counts_a_stopped_job_as_a_success",
+        "rule31_job_that_was_stopped_is_no_success",
+        "has ended before its work started",
+        [("_blocks.py", "has_succeeded = hold.has_returned", "has_succeeded = error is None")],
+        case="stopped",
+    ),
+    WrongClient(
+        "rule31_ignores_the_zone",
+        "rule31_occurrence_follows_the_calendar_of_its_zone",
+        "in [",
+        [("_options.py", "_find_zone(zone))", "_find_zone(None))")],
+    ),
+    WrongClient(
+        "rule32_signals_after_the_transfer",
+        "rule32_lease_is_unusable_before_its_transfer_is_sent",
+        "the lease is usable during its transfer",
+        [("_core/hold.py", "self.core.claims.begin_transfer(claim, tenure, now)", "pass")],
+    ),
+]

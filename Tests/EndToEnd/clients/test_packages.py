@@ -17,9 +17,10 @@ pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
 GO_MODULE = "leasehold.invalid/leasehold"
 #: Each program saves its token in the record of its lease. Only a holder can do that.
 PYTHON_PROGRAM = """
-import sys
-import leasehold
+import importlib.metadata, sys
+import leasehold.testing
 
+assert importlib.metadata.entry_points(group="pytest11", name="leasehold")
 assert leasehold.__file__.startswith(sys.prefix), leasehold.__file__
 with leasehold.Client().lease(sys.argv[1]) as lease:
     lease.save(str(lease.token))

@@ -1,7 +1,9 @@
 """Runs the examples in the manual page and the README of the Python library."""
 
+import os
 import pathlib
 import sys
+import tomllib
 
 import pytest
 
@@ -21,6 +23,11 @@ OUTPUTS = {
     ("Hold several leases", 0): ["copying from volumes/main to volumes/new"],
     ("Save progress", 0): ["saved 100"],
     ("Consume partitions", 0): [f"partition {number} is at 1\n" for number in range(6)],
+    ("Consume partitions", 1): [f"partition {number} is at 1\n" for number in range(6)],
+    ("Acquire without a block", 0): ["current: True"],
+    ("Read and watch", 1): ["members: ['10.0.0.8:9200']"],
+    ("Use asyncio", 0): ["sending invoices\nsending reminders"],
+    ("Run a job once per period", 0): ["report for 2026-Q4\nskipped: "],
     ("Register and find services", 0): ["members: ['10.0.0.7:8080']"],
     ("Read and watch", 0): ["held: []", "granted reports/daily\nreleased reports/daily"],
     ("Stop work that cannot be interrupted", 0): ["solved"],
@@ -36,7 +43,7 @@ def address(module_stage):
 
 
 def test_every_example_is_run_and_the_singleton_worker_is_short():
-    assert set(EXAMPLES) == {*OUTPUTS, ("Use asyncio", 0)}
+    assert set(EXAMPLES) == {*OUTPUTS, ("Lead in a web server", 0), ("Test your code", 0)}
     assert len(EXAMPLES["Elect a leader", 0].splitlines()) <= 12
 
 
@@ -52,5 +59,19 @@ def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
     assert (process.wait(timeout=30), errors.read_text()) == (0, ""), "exit status and errors"
     assert Caller(address).get(API + "leases")["leases"] == []
     if example[0] in ("Save progress", "Consume partitions"):
-        prefix, count = ("imports/", 1) if example[0] == "Save progress" else ("events/", 6)
+        prefix, count = ("imports/", 1) if example[0] == "Save progress" else (["events/", "clicks/"][example[1]], 6)
         assert len(Caller(address).get(f"{API}records?prefix={prefix}")["records"]) == count
+
+
+def test_tests_of_the_manual_pass_with_the_fixture_and_leave_no_files(stage):
+    folder = pathlib.Path(stage.directory)
+    (folder / "test_consumer.py").write_text(EXAMPLES["Test your code", 0])
+    (folder / "leasehold").symlink_to(stage.binary)
+    (folder / "temporary").mkdir()
+    plugin = tomllib.loads((PYTHON_CLIENT / "pyproject.toml").read_text())["project"]["entry-points"]["pytest11"]["leasehold"]
+    # The settings of another cluster must not reach the server or its clients.
+    variables = environment(os.environ["PYTHONPATH"], PATH=str(folder), TMPDIR=str(folder / "temporary"), LEASE_TLS="/missing")
+    command = [sys.executable, "-B", "-m", "pytest", "-q", "-W", "error", "-p", plugin, "test_consumer.py"]
+    status, output, error = processes.run(command, 90, cwd=folder, env=variables)
+    assert status == 0 and "3 passed" in output, output + error
+    assert not list((folder / "temporary").iterdir())

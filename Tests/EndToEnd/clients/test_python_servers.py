@@ -18,6 +18,7 @@ from harness.timing import boot_time, in_time, wait_for
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
 
 FRAMEWORKS = ["fastapi==0.168.5", "uvicorn==0.58.0", "celery==5.7.0"]
+WEB_SERVER = examples()["Lead in a web server", 0]
 SCHEDULER = "services/web-scheduler"
 
 #: The parent uses the client before it forks its workers. Each task holds the lease for longer than its TTL.
@@ -32,7 +33,7 @@ client.get("celery/counter")
 
 @app.task(name="count")
 def count():
-    with client.lease("celery/counter", ttl=2, wait=None) as lease:
+    with client.lease("celery/counter", ttl=2, wait=leasehold.FOREVER) as lease:
         earlier = lease.record or b""
         time.sleep(2.5)
         lease.save(earlier + b"%d " % os.getpid())
@@ -69,9 +70,8 @@ def request(port, path, method="GET"):
         return json.load(response)
 
 
-def start_uvicorn(stage, start, port):
-    """Serves the example of the manual."""
-    pathlib.Path(stage.directory, "web.py").write_text(examples()["Use asyncio", 0])
+def start_uvicorn(stage, start, port, program=WEB_SERVER):
+    pathlib.Path(stage.directory, "web.py").write_text(program)
     server, log = start(f"uvicorn-{port}", "-m", "uvicorn", "web:app", "--port", str(port))
     wait_for(lambda: "Uvicorn running" in log.read_text(), 60, "the start of uvicorn")
     return server, log
@@ -115,6 +115,19 @@ def test_leader_in_a_lifespan_hands_over_at_sigterm_and_stops_during_an_outage(s
         began = boot_time()
         stop_uvicorn(second, second_log)
         in_time(began, 4, "the shutdown during an outage")
+
+
+def test_leader_in_a_lifespan_logs_its_failures_and_leads_again(stage, start):
+    server, log = start_uvicorn(stage, start, free_base(), WEB_SERVER.replace("asyncio.sleep(1)", "asyncio.sleep(1 / 0)"))
+    wait_for(lambda: log.read_text().count(f"the work of {SCHEDULER} failed") >= 3, 30, "three attempts")
+    assert server.poll() is None
+
+
+def test_web_server_that_cannot_lead_ends(stage, start):
+    pathlib.Path(stage.directory, "web.py").write_text(WEB_SERVER.replace(SCHEDULER, "n" * 2000))
+    server, log = start("uvicorn", "-m", "uvicorn", "web:app", "--port", str(free_base()))
+    server.wait(timeout=60)
+    assert "this process cannot lead" in log.read_text()
 
 
 def test_forked_workers_of_celery_take_turns(stage, start, node):

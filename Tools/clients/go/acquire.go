@@ -2,6 +2,7 @@ package leasehold
 
 import (
 	"context"
+	"fmt"
 	"time"
 )
 
@@ -10,26 +11,35 @@ const (
 	maxHold = 3 * time.Second
 	// sharedPollInterval is how often a waiter without a request of its own asks for its grant.
 	sharedPollInterval = time.Second
-	// settingRetries is how often a waiter tries again when its credentials stop working. They may be being replaced.
-	settingRetries = 5
+	// holderReadTimeout limits the read that names the holder after a wait.
+	holderReadTimeout = time.Second
 )
 
 // A claimSpec says what to acquire, and how long to try.
 type claimSpec struct {
 	Options
-	name string
+	job jobJSON
 	// waitUntil is when the wait in the queue ends, unless Wait is Forever.
 	waitUntil time.Time
-	// isStandby makes the acquire outlast every outage, also before the cluster has first answered.
-	isStandby bool
 	// wasAccepted says that the cluster has accepted an acquire of this call.
 	wasAccepted bool
 	// worker and partitionCount identify the worker of a partition group.
 	worker         uint64
 	partitionCount int
+	// onHang, if set, is called when the work hangs, with the first loss or nil. It must not block.
+	onHang func(loss *Error)
 }
 
+// newClaimSpec checks the arguments of a call, and starts its wait.
+func newClaimSpec(options Options, names ...string) (*claimSpec, error) {
+	options, err := options.withDefaults(names...)
+	return &claimSpec{Options: options, waitUntil: time.Now().Add(options.Wait)}, err
+}
+
+func (s *claimSpec) isWaiting() bool { return s.Wait == Forever || time.Until(s.waitUntil) > 0 }
+
 type acquireJSON struct {
+	jobJSON
 	Name           string `json:"name"`
 	TTL            string `json:"ttl"`
 	Holder         string `json:"holder"`
@@ -42,10 +52,10 @@ type acquireJSON struct {
 	PartitionCount int    `json:"partition_count,omitempty"`
 }
 
-func (s *claimSpec) toJSON(holder string) acquireJSON {
+func (s *claimSpec) toJSON(name, holder string) acquireJSON {
 	body := acquireJSON{
-		Name: s.name, TTL: formatDuration(s.TTL), Holder: holder, Wait: "forever", Capacity: s.Capacity, Value: s.Value,
-		Worker: s.worker, PartitionCount: s.partitionCount,
+		Name: name, TTL: formatDuration(s.TTL), Holder: holder, Wait: "forever", Capacity: s.Capacity, Value: s.Value,
+		Worker: s.worker, PartitionCount: s.partitionCount, jobJSON: s.job,
 	}
 	if s.Wait != Forever {
 		body.Wait = formatDuration(max(0, time.Until(s.waitUntil)))
@@ -66,41 +76,71 @@ func (s *claimSpec) toJSON(holder string) acquireJSON {
 type acquisition struct {
 	*claimSpec
 	client *Client
+	name   string
 	// claimID is 0 while there is no claim.
-	claimID uint64
-	cluster string
-	mark    tokenMark // as of before the acquire
+	claimID  uint64
+	accepted *request // the acquire of the claim
+	cluster  string
+	mark     tokenMark // as of before the acquire
 	// record is set once the claim is granted, and its record is known.
 	record    *Record
 	isGranted bool
 	// giveUpAt applies unless Wait is Forever.
 	giveUpAt time.Time
-	// settingFailures counts those of the failures in a row that concern the credentials.
-	failures, settingFailures int
+	// hasWait says that a part of the wait was left at the start.
+	hasWait  bool
+	failures int
+	// queued is set while the claim is polled. hasPolled says that it has had a connection of its own.
+	queued    *queuedClaim
+	hasPolled bool
 	// cleanup is the latest release or cancel.
 	cleanup *cleanup
 }
 
-// acquire returns a lease that is being renewed, and calls signal at its loss. After an error, it also returns the
-// cleanup of its claim, or nil.
-func (c *Client) acquire(ctx context.Context, spec *claimSpec, signal context.CancelCauseFunc) (*Lease, *cleanup, error) {
-	a := &acquisition{claimSpec: spec, client: c, giveUpAt: spec.waitUntil}
-	if time.Until(spec.waitUntil) <= 0 {
+// acquire adds a lease that is being renewed. After an error, it returns the cleanup to wait for, or nil.
+func (s *supervisor) acquire(ctx context.Context, name string) (*cleanup, error) {
+	c := s.client
+	a := &acquisition{claimSpec: s.spec, client: c, name: name, giveUpAt: s.spec.waitUntil, hasWait: s.spec.isWaiting()}
+	if !a.hasWait {
 		a.giveUpAt = time.Now().Add(c.config.RequestTimeout)
 	}
 	status, err := a.awaitGrant(ctx)
 	if err != nil {
+		own := a.claimID
 		a.leaveQueue()
-		return nil, a.cleanup, err
+		if ctx.Err() == nil && classOf(status.err).isOutage() {
+			return nil, err // The cleanup goes on in the background, so that the call ends in time.
+		}
+		if codeOf(err) == ErrHeld && codeOf(status.err) != ErrHeld {
+			a.nameHolder(ctx, err.(*Error), own)
+		}
+		return a.cleanup, err
 	}
-	lease := &Lease{
+	lease := &tenure{
 		client: c, claim: a.claim(), cluster: a.cluster, token: status.token, ttl: a.TTL, isExclusive: a.Capacity == 1,
-		signal: signal, lost: make(chan struct{}), turn: make(semaphore, 1),
+		supervisor: s, lost: make(chan struct{}), saveTurn: make(semaphore, 1), updateTurn: make(semaphore, 1),
 		validUntil: min(status.validUntil, c.now()+a.TTL), record: *a.record,
 	}
-	lease.record.Name = a.name
+	a.forgetClaim()
+	lease.record.Name = name
+	lease.held, lease.cancelHeld = context.WithCancelCause(context.Background())
 	lease.startRenewing()
-	return lease, nil, nil
+	s.leases = append(s.leases, lease)
+	return nil, nil
+}
+
+// nameHolder adds the holder to the error of a wait, if it can be read. The own claim may have been granted too late.
+func (a *acquisition) nameHolder(ctx context.Context, err *Error, own uint64) {
+	ctx, cancel := context.WithTimeout(ctx, holderReadTimeout)
+	defer cancel()
+	lease, _ := a.client.readFirstPage(ctx, "name", a.name)
+	for _, holder := range lease.Holders {
+		if holder.Claim != own {
+			err.Holder, err.Remaining = holder.Label, milliseconds(holder.RemainingMS)
+			err.Message = fmt.Sprintf("%s is still held by %s after %v; try again later, or wait longer", a.name, holder.Label, a.Wait)
+			return
+		}
+	}
 }
 
 func (a *acquisition) claim() claimJSON { return claimJSON{a.name, a.claimID} }
@@ -116,7 +156,7 @@ func (a *acquisition) timeLeft() time.Duration {
 func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 	for {
 		var status claimStatus
-		isNew, began := a.claimID == 0, time.Now()
+		isNew := a.claimID == 0
 		if isNew {
 			status = a.sendAcquire(ctx)
 		} else {
@@ -138,9 +178,13 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 				return status, err
 			}
 			a.failures++
-			a.client.log.warn("still waiting for a lease", "name", a.name, "error", status.err)
+			if codeOf(status.err) != ErrHeld {
+				a.client.log.warn("still waiting for a lease", "name", a.name, "error", status.err)
+			}
 			pause, timeoutErr = backoff(a.failures, minPause, maxPause), status.err
-			if endReason(status.err) != "" {
+			if hasEnded := endReason(status.err) != ""; a.hasWait && (hasEnded || a.claimID != 0 && !a.isGranted) {
+				timeoutErr = a.notGrantedError()
+			} else if hasEnded {
 				timeoutErr = newError(ErrUnreachable, "the claim on %s has ended in an outage", a.name)
 			}
 		case status.token != 0 && status.validUntil-a.client.now() >= a.TTL/3:
@@ -148,6 +192,9 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 		case status.token != 0:
 			// The response was delayed, or an earlier attempt got the grant. A renewal gives a whole TTL.
 			timeoutErr = newError(ErrUnreachable, "the cluster is too slow for a TTL of %v", a.TTL)
+			if !isNew {
+				pause = minSilence
+			}
 		case callerHolds(ctx, a.cluster, a.name):
 			err := newError(ErrDeadlock, "the caller holds %s, and would wait for itself; pass the lease on instead", a.name)
 			err.Name = a.name
@@ -155,12 +202,8 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 		default:
 			timeoutErr = a.notGrantedError()
 		}
-		if status.err == nil {
-			a.settingFailures = 0
-		}
 		if status.err == nil && !isNew {
-			// A node may answer before the wait has passed.
-			a.failures, pause = 0, a.hold()/10-time.Since(began)
+			a.failures = 0
 		}
 		if err := sleep(ctx, min(pause, a.timeLeft())); err != nil {
 			return status, err
@@ -187,19 +230,19 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 		return claimStatus{err: rollback}
 	}
 	r := &request{
-		message:  post("acquire", a.toJSON(c.config.Holder)),
+		message:  post("acquire", a.toJSON(a.name, c.config.Holder)),
 		parse:    decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
 		slots:    c.requestSlots,
 		silence:  silenceFor(a.TTL),
 		ttl:      a.TTL,
 		isChange: true, keepsNumber: true,
 	}
-	if a.wasAccepted && a.Wait > 0 {
+	if (a.wasAccepted || a.failures > 0) && a.Wait > 0 {
 		r.timeout = min(c.config.RequestTimeout, max(a.timeLeft(), maxSilence))
 	}
 	err := c.send(ctx, r)
 	// A grant that an administrator is ending blocks the lease until it is given up.
-	if failure, ok := err.(*Error); ok && (failure.Code == ErrOutcomeUnknown || failure.Code == ErrEnded && failure.Remaining > 0) {
+	if failure, ok := err.(*Error); ok && (failure.Code == ErrOutcomeUnknown || failure.Class == ClassEnded && failure.Remaining > 0) {
 		a.cleanup = c.cancelAcquire(r, a.name, a.TTL)
 	} else {
 		c.ids.finish(r.number)
@@ -207,7 +250,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	if err != nil {
 		return claimStatus{err: err}
 	}
-	a.claimID, a.cluster, a.wasAccepted = result.Claim, r.cluster, true
+	a.claimID, a.cluster, a.accepted, a.wasAccepted = result.Claim, r.cluster, r, true
 	return result.toStatus(r.sentAt)
 }
 
@@ -227,7 +270,7 @@ func (a *acquisition) handleGrant(ctx context.Context, status claimStatus) error
 	if status.record != nil {
 		a.record = status.record
 	} else if a.record == nil {
-		record, err := a.client.readLeaseRecord(ctx, a.name, a.cluster, a.TTL)
+		record, err := a.client.readLeaseRecord(ctx, a.name, a.cluster, a.TTL, a.client.config.RequestTimeout)
 		if err != nil {
 			return err
 		}
@@ -243,21 +286,19 @@ func (a *acquisition) handleError(err error) error {
 		return err
 	}
 	reason := endReason(err)
-	if reason != "" && failure.Remaining == 0 || a.cluster != a.client.cluster.current() {
+	isJobOver := failure.Code == errAlreadyDone || failure.Code == ErrAttemptsExhausted
+	if reason != "" && failure.Remaining == 0 || isJobOver || a.cluster != a.client.cluster.current() {
 		a.forgetClaim()
 	}
 	switch {
 	case reason == "cancelled" && a.Wait != Forever:
 		return a.notGrantedError()
-	case reason == "expired", reason == "claim_unknown", reason == "restored", reason != "" && a.isStandby:
+	case reason == "expired", reason == "claim_unknown", reason == "restored", reason != "" && a.hasWait:
 		a.leaveQueue()
-	case failure.Code == ErrClusterRolledBack && !a.isStandby:
-		return err
 	case failure.lastCode == "request_expired":
 		// The log time came from a node that was cut off for long. The cluster has now reported a fresh one.
-	case isOutage(failure.Code) && (a.wasAccepted || a.isStandby):
-	case isSettingError(failure.Code) && a.wasAccepted && a.settingFailures < settingRetries:
-		a.settingFailures++
+	case a.hasWait && !failure.Class.endsStandby(a.wasAccepted):
+	case a.claimID != 0 && failure.Class.isOutage():
 	default:
 		return err
 	}
@@ -271,10 +312,18 @@ func (a *acquisition) notGrantedError() *Error {
 }
 
 func (a *acquisition) leaveQueue() {
-	if a.claimID != 0 {
-		a.cleanup = a.client.release(a.claim(), a.cluster, a.TTL)
-		a.forgetClaim()
+	if a.claimID != 0 && a.job.Occurrence != "" {
+		// The release of an unused grant would count as a failed attempt.
+		a.cleanup = a.client.cancelAcquire(a.accepted, a.name, a.TTL)
+	} else if a.claimID != 0 {
+		a.cleanup = a.client.release(a.claim(), a.cluster, a.TTL, false)
 	}
+	a.forgetClaim()
 }
 
-func (a *acquisition) forgetClaim() { a.claimID, a.record, a.isGranted = 0, nil, false }
+func (a *acquisition) forgetClaim() {
+	if a.queued != nil {
+		a.client.waiters.remove(a.queued)
+	}
+	a.claimID, a.record, a.isGranted, a.queued, a.hasPolled = 0, nil, false, nil, false
+}

@@ -188,14 +188,14 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isResolved bool) {
 	if a.failure != nil {
 		// A node that refuses the TLS handshake reads no request.
-		return a.failure, classify(a.failure.Code), a.failure.Code == ErrUnauthenticated
+		return a.failure, classify(a.failure, 0), a.failure.Code == ErrUnauthenticated
 	}
 	resp, endpoint := a.response, c.endpoints[a.endpoint]
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusAccepted {
-		if failure = parseError(resp.body); failure == nil {
+		if failure = parseError(resp); failure == nil {
 			return endpoint.damageError(), transient, false
 		}
-		isResolved = failure.Code != ErrOutcomeUnknown && failure.Code != "internal"
+		isResolved = failure.Class != ClassUnknown
 	}
 	if id := resp.Header.Get("Leasehold-Cluster"); id != "" {
 		logTime, err := strconv.ParseUint(resp.Header.Get("Leasehold-Log-Time"), 10, 64)
@@ -219,10 +219,13 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 		// The message of the node advises callers that retry by hand.
 		failure = newError(ErrUnreachable, "%s has no answer from a leader", endpoint.url)
 		failure.isLeaderless = true
-	case resp.StatusCode >= 500 && !isOutage(failure.Code):
+	case failure.Class == ClassUnknown:
 		failure = newError(ErrUnreachable, "%s fails with %s: %s", endpoint.url, failure.Code, failure.Message)
 	}
-	return failure, classify(failure.Code), isResolved
+	if v = classify(failure, resp.StatusCode); v == conclusive && r.isRenewal {
+		v = refused // The results of claims are in the list, so this error concerns the endpoint.
+	}
+	return failure, v, isResolved
 }
 
 // hasLeftCluster moves to a replacement of the cluster if that is due, and reports whether r was made for the old one.

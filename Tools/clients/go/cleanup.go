@@ -17,6 +17,8 @@ const (
 type cleanup struct {
 	// done is closed at its end, and settled at its end or after cleanupGrace.
 	done, settled chan struct{}
+	// isAnswered says that the claim is gone. Read it after done.
+	isAnswered bool
 	// reason says why the claim had ended before its release, or is empty. Read it after done.
 	reason string
 	// endedAt is when the result arrived. Read it after done.
@@ -28,6 +30,13 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 	r.isChange, r.isRepeatable, r.slots, r.silence = true, true, c.cleanupSlots, silenceFor(ttl)
 	r.timeout = max(minCleanupTimeout, 2*min(ttl, maxCleanupTimeout/2))
 	u := &cleanup{done: make(chan struct{}), settled: make(chan struct{})}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.isDrained {
+		close(u.done)
+		close(u.settled)
+		return u
+	}
 	c.recentCleanups.Add(1)
 	settle := sync.OnceFunc(func() {
 		close(u.settled)
@@ -38,7 +47,7 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 		err := c.send(c.running, r)
 		u.endedAt = c.now()
 		finish(u, err)
-		if err != nil && endReason(err) == "" {
+		if u.isAnswered = err == nil || endReason(err) != ""; !u.isAnswered {
 			c.log.warn("a claim may stay until its TTL has passed", "name", name, "error", err)
 		}
 		close(u.done)
@@ -49,7 +58,7 @@ func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish
 }
 
 // release ends a claim that holds or waits.
-func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration) *cleanup {
+func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, completesJob bool) *cleanup {
 	type resultJSON struct {
 		claimJSON
 		Released bool   `json:"released"`
@@ -57,7 +66,10 @@ func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration) *cl
 	}
 	var result resultJSON
 	r := &request{
-		message:     post("release", claim),
+		message: post("release", struct {
+			claimJSON
+			Succeeded bool `json:"succeeded,omitempty"`
+		}{claim, completesJob}),
 		parse:       decodeInto(&result, func(result *resultJSON) bool { return result.claimJSON == claim }),
 		onlyCluster: cluster,
 	}

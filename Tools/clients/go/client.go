@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Limits of the requests that are in flight together. Each kind has its own, so that none can hold up another.
@@ -16,6 +17,8 @@ const (
 	maxCleanups = 64
 	// maxPolls limits the waiters that have a request of their own. Further ones share the requests of renewals.
 	maxPolls = 128
+	// maxFirstPolls are reserved for the first request of each waiter, so that standbys cannot slow a contended lease.
+	maxFirstPolls = 32
 )
 
 // A Client talks to one cluster. It is safe for concurrent use. A process needs only one, which renews all its leases
@@ -27,24 +30,35 @@ type Client struct {
 	cluster   *clusterView
 	ids       *requestIDs
 	renewer   *renewer
+	waiters   *waitQueues
 	log       *logQueue
 
-	requestSlots, cleanupSlots, pollSlots semaphore
+	requestSlots, cleanupSlots, pollSlots, firstPollSlots semaphore
 
 	// open ends when Close begins, and cancels all calls. mu orders that with calls.Add.
 	mu          sync.Mutex
 	open        context.Context
 	cancelCalls context.CancelCauseFunc
 	calls       sync.WaitGroup
+	// isDrained is set when Close no longer waits for calls. No cleanup starts afterwards.
+	isDrained bool
 	// recentCleanups counts the cleanups that have neither ended nor used up cleanupGrace.
 	recentCleanups sync.WaitGroup
-	// running ends after all calls have returned, and stops the goroutines in background.
+	// running ends after the calls and their cleanups, and stops the goroutines in background.
 	running    context.Context
 	stop       context.CancelFunc
 	background sync.WaitGroup
 }
 
 type semaphore chan struct{}
+
+// notify wakes the receiver of a channel that has a buffer. It never blocks.
+func notify(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}
 
 type dialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
@@ -62,13 +76,15 @@ func New(config Config) (*Client, error) {
 
 func newClient(config Config, now func() instant, dial dialFunc) (*Client, error) {
 	c := &Client{
-		config:       config,
-		now:          now,
-		cluster:      newClusterView(len(config.Endpoints)),
-		ids:          newRequestIDs(),
-		requestSlots: make(semaphore, maxRequests),
-		cleanupSlots: make(semaphore, maxCleanups),
-		pollSlots:    make(semaphore, maxPolls),
+		config:         config,
+		now:            now,
+		cluster:        newClusterView(len(config.Endpoints)),
+		ids:            newRequestIDs(),
+		requestSlots:   make(semaphore, maxRequests),
+		cleanupSlots:   make(semaphore, maxCleanups),
+		pollSlots:      make(semaphore, maxPolls),
+		firstPollSlots: make(semaphore, maxFirstPolls),
+		waiters:        &waitQueues{byName: map[string][]*queuedClaim{}},
 	}
 	c.open, c.cancelCalls = context.WithCancelCause(context.Background())
 	c.running, c.stop = context.WithCancel(context.Background())
@@ -85,15 +101,19 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 	return c, nil
 }
 
-// Close cancels all calls with the cause [ErrStopped], and waits until they have returned. Their leases are renewed
-// until then, and each release gets at most 1 s. Later calls fail with [ErrStopped].
+// Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace, and then
+// at most 1 s for the releases. The lease of work that hangs is not released. Later calls fail with [ErrStopped].
 //
-// Close waits for all work, so work must not call it. It can be called more than once, and always returns nil.
+// Work must write "go client.Close()", or it would wait for itself until it hangs. Close can be called more than once,
+// and always returns nil.
 func (c *Client) Close() error {
 	c.mu.Lock()
 	c.cancelCalls(newError(ErrStopped, "the client was closed"))
 	c.mu.Unlock()
 	c.calls.Wait()
+	c.mu.Lock()
+	c.isDrained = true
+	c.mu.Unlock()
 	c.recentCleanups.Wait()
 	c.stop()
 	c.background.Wait()
@@ -104,8 +124,9 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// begin starts a call for which Close waits. Close also cancels the returned context. The caller must call end.
-func (c *Client) begin(parent context.Context) (ctx context.Context, end func(), err error) {
+// begin starts a call for which Close waits, at most until work with that grace hangs. Close also cancels the
+// returned context. The caller must call end at least once.
+func (c *Client) begin(parent context.Context, grace time.Duration) (ctx context.Context, end func(), err error) {
 	c.mu.Lock()
 	if c.open.Err() != nil {
 		c.mu.Unlock()
@@ -113,14 +134,21 @@ func (c *Client) begin(parent context.Context) (ctx context.Context, end func(),
 	}
 	c.calls.Add(1)
 	c.mu.Unlock()
-	ctx, cancel := c.untilClosed(parent)
-	return ctx, func() { cancel(); c.calls.Done() }, nil
+	ctx, cancel := untilDone(parent, c.open)
+	finish := sync.OnceFunc(c.calls.Done)
+	stop := context.AfterFunc(c.open, func() {
+		// The grace of a partition begins up to leaveTimeout later.
+		if sleep(c.running, grace) == nil && sleep(c.running, 2*leaveTimeout) == nil {
+			finish()
+		}
+	})
+	return ctx, func() { cancel(); stop(); finish() }, nil
 }
 
-// untilClosed returns a context that also ends when Close begins.
-func (c *Client) untilClosed(parent context.Context) (context.Context, context.CancelFunc) {
+// untilDone returns a context that also ends with other, and then has its cause.
+func untilDone(parent, other context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(parent)
-	stop := context.AfterFunc(c.open, func() { cancel(context.Cause(c.open)) })
+	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
 	return ctx, func() { stop(); cancel(nil) }
 }
 
@@ -135,7 +163,7 @@ func (c *Client) spawn(f func()) {
 
 // call sends one request as a call of its own.
 func (c *Client) call(ctx context.Context, r *request) error {
-	ctx, end, err := c.begin(ctx)
+	ctx, end, err := c.begin(ctx, 0)
 	if err != nil {
 		return err
 	}

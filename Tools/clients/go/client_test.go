@@ -6,16 +6,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 )
 
-func noWork(context.Context, *Lease) error { return nil }
+func noWork(context.Context, Lease) error { return nil }
 
-func workUntilCancelled(ctx context.Context, _ *Lease) error {
+func workUntilCancelled(ctx context.Context, _ Lease) error {
 	<-ctx.Done()
 	return ctx.Err()
 }
@@ -37,7 +36,7 @@ func expectError(t *testing.T, err, want error) {
 func TestValidityCountsFromTheSendTime(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		f.on("acquire", fakeReply{200, grant("x"), 900 * time.Millisecond})
-		err := client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+		err := client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
 			expect(t, "token", lease.Token()%2, 1)
 			f.on("renew", fakeReply{})
 			<-ctx.Done()
@@ -53,14 +52,14 @@ func TestValidityCountsFromTheSendTime(t *testing.T) {
 func TestLossIsSignalledSoonAfterASuspension(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		time.AfterFunc(time.Second+1, func() { f.suspended.Store(int64(time.Hour)) })
-		expectError(t, client.Hold(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
 		expect(t, "time of the loss", f.elapsed(), time.Second+resumeCheckInterval)
 	})
 }
 
 func TestCheckReadsTheClock(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+		client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
 			f.suspended.Store(int64(15 * time.Second))
 			expectError(t, lease.Check(), ErrLost)
 			expectError(t, ctx.Err(), context.Canceled)
@@ -81,7 +80,7 @@ func TestLeasesShareRenewalsAndPassASilentNode(t *testing.T) {
 		for i := range 20 {
 			calls.Go(func() {
 				time.Sleep(time.Duration(i) * 10 * time.Millisecond)
-				expectError(t, client.Hold(t.Context(), fmt.Sprint(i), Options{}, func(context.Context, *Lease) error {
+				expectError(t, client.WithLease(t.Context(), fmt.Sprint(i), Options{}, func(context.Context, Lease) error {
 					time.Sleep(18 * time.Second)
 					return nil
 				}), nil)
@@ -105,9 +104,9 @@ func TestUnansweredAcquireHasAnUnknownOutcomeAndIsCancelled(t *testing.T) {
 			case r.node == "a":
 				return &fakeReply{}
 			}
-			return &fakeReply{status: 403, body: `{"error": "denied"}`}
+			return &fakeReply{status: 403, body: `{"error": "denied", "class": "access"}`}
 		})
-		expect(t, "code", codeOf(client.Hold(t.Context(), "x", Options{}, noWork)), ErrOutcomeUnknown)
+		expect(t, "code", codeOf(client.WithLease(t.Context(), "x", Options{}, noWork)), ErrOutcomeUnknown)
 		client.Close()
 		acquires, cancels := f.received("acquire"), f.received("cancel")
 		expect(t, "ID of the retry", acquires[1].header.Get("Leasehold-Request"), acquires[0].header.Get("Leasehold-Request"))
@@ -117,11 +116,11 @@ func TestUnansweredAcquireHasAnUnknownOutcomeAndIsCancelled(t *testing.T) {
 
 func TestAcquireThatWasNeverSentIsUnreachable(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), nil)
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
 		time.Sleep(time.Second)
 		f.isDown.Store(true)
 		client.endpoints[0].closeIdleConnections()
-		expect(t, "code", codeOf(client.Hold(t.Context(), "x", Options{}, noWork)), ErrUnreachable)
+		expect(t, "code", codeOf(client.WithLease(t.Context(), "x", Options{}, noWork)), ErrUnreachable)
 		expect(t, "time", f.elapsed(), time.Second+defaultTimeout)
 	})
 }
@@ -130,7 +129,7 @@ func TestDamagedResponsesGrantNothing(t *testing.T) {
 	for _, body := range []string{"", "null", "[]", "{}", `{"name": "x", "claim": "7"}`, `{"token": 1e99}`, grant("y")} {
 		simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 			f.on("acquire", fakeReply{status: 200, body: body})
-			expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), ErrOutcomeUnknown)
+			expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), ErrOutcomeUnknown)
 		})
 	}
 }
@@ -141,25 +140,14 @@ func TestPanicReleasesAndContinues(t *testing.T) {
 			expect(t, "panic", recover(), any("bug"))
 			expect(t, "releases", len(f.received("release")), 1)
 		}()
-		client.Hold(t.Context(), "x", Options{}, func(context.Context, *Lease) error { panic("bug") })
-	})
-}
-
-func TestPanicOfAPartitionReachesTheCaller(t *testing.T) {
-	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		f.on("assignments", fakeReply{status: 200, body: `{"assigned": [0], "version": "1", "index": 7}`})
-		defer func() {
-			expect(t, "has panicked", recover() != nil, true)
-			expect(t, "releases", len(f.received("release")), 2)
-		}()
-		client.Partitions(t.Context(), "x", 1, Options{}, func(context.Context, Partition) error { panic("bug") })
+		client.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error { panic("bug") })
 	})
 }
 
 func TestCloseWaitsForTheWorkAndThenOneSecond(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		f.on("release", fakeReply{})
-		go client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+		go client.WithLease(t.Context(), "x", Options{Grace: Forever}, func(ctx context.Context, lease Lease) error {
 			<-ctx.Done()
 			expectError(t, context.Cause(ctx), ErrStopped)
 			time.Sleep(time.Minute)
@@ -169,49 +157,24 @@ func TestCloseWaitsForTheWorkAndThenOneSecond(t *testing.T) {
 		time.Sleep(time.Second)
 		client.Close()
 		expect(t, "time", f.elapsed(), 62*time.Second)
-		expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), ErrStopped)
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), ErrStopped)
 	})
 }
 
 func TestReleaseCanRevealALoss(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		f.on("release", fakeReply{status: 200, body: `{"name": "x", "claim": "7", "released": false, "reason": "revoked"}`})
-		expectError(t, client.Hold(t.Context(), "x", Options{}, noWork), ErrLost)
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), ErrLost)
 	})
 }
 
 func TestNestedCallDoesNotWaitForItsCaller(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		expectError(t, client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, _ *Lease) error {
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, _ Lease) error {
 			f.on("acquire", fakeReply{status: 202, body: `{"name": "x", "claim": "7", "position": 1}`})
-			return client.Hold(ctx, "x", Options{Wait: Forever}, noWork)
+			return client.WithLease(ctx, "x", Options{Wait: Forever}, noWork)
 		}), ErrDeadlock)
 		expect(t, "releases", len(f.received("release")), 2)
-	})
-}
-
-func TestWaitersBeyondTheLimitShareRequests(t *testing.T) {
-	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		const waiting = `{"name": "x", "claim": "7", "position": 1}`
-		f.setRule(func(r fakeRequest) *fakeReply {
-			switch {
-			case r.route == "acquire":
-				return &fakeReply{status: 202, body: waiting}
-			case r.route == "renew" && r.Claims == nil:
-				return &fakeReply{202, waiting, maxHold}
-			}
-			return nil
-		})
-		results := make([]Code, maxPolls+10)
-		var calls sync.WaitGroup
-		for i := range results {
-			calls.Go(func() { results[i] = codeOf(client.Hold(t.Context(), "x", Options{Wait: 2 * time.Second}, noWork)) })
-		}
-		calls.Wait()
-		// Only the shared request gets grants. The others wait in vain.
-		slices.Sort(results)
-		expect(t, "grants", slices.Index(results, ErrHeld), 10)
-		expect(t, "renewals", len(f.received("renew")), maxPolls+1)
 	})
 }
 
@@ -226,7 +189,7 @@ func TestOnlyHolderSavesAgainAfterAConflictWithItself(t *testing.T) {
 			}
 			return nil
 		})
-		client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, lease *Lease) error {
+		client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
 			expectError(t, lease.Save(ctx, []byte("new")), nil)
 			expect(t, "version", lease.Record().Version, 9)
 			return nil
@@ -241,7 +204,7 @@ func TestWatchLeavesANodeThatIsCutOff(t *testing.T) {
 			case r.route != "watch":
 				return nil
 			case r.node == "a":
-				return &fakeReply{status: 200, body: "id: 5\n\ndata: {\"error\": \"not_ready\"}\n\n"}
+				return &fakeReply{status: 200, body: "id: 5\n\ndata: {\"error\": \"not_ready\", \"class\": \"unavailable\"}\n\n"}
 			}
 			return &fakeReply{status: 200, body: "data: {\"event\": \"granted\", \"position\": \"6\"}\n\n"}
 		})
@@ -259,7 +222,7 @@ func TestWatchLeavesANodeThatIsCutOff(t *testing.T) {
 
 func TestValidityIsAtMostOneTTL(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		client.Hold(t.Context(), "x", Options{TTL: 3 * time.Second}, func(_ context.Context, lease *Lease) error {
+		client.WithLease(t.Context(), "x", Options{TTL: 3 * time.Second}, func(_ context.Context, lease Lease) error {
 			expect(t, "validity of the grant", lease.ValidFor(), 3*time.Second)
 			time.Sleep(1500 * time.Millisecond)
 			expect(t, "validity after a renewal", lease.ValidFor(), 2500*time.Millisecond)
@@ -285,14 +248,14 @@ func TestRenewalsLeaveAnEndpointThatRefusesThem(t *testing.T) {
 			}
 			return nil
 		})
-		expectError(t, client.Hold(t.Context(), "x", Options{}, func(context.Context, *Lease) error {
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error {
 			time.Sleep(time.Minute)
 			return nil
 		}), nil)
 	})
 }
 
-func TestOutageDoesNotUseUpTheRetriesForCredentials(t *testing.T) {
+func TestAcceptedStandbySurvivesAnOutageAndRefusedCredentials(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		const outage = 2 * time.Minute
 		var refusedAt time.Duration
@@ -303,21 +266,14 @@ func TestOutageDoesNotUseUpTheRetriesForCredentials(t *testing.T) {
 			case r.at == 0:
 				return nil
 			case r.at < outage:
-				return &fakeReply{status: 503, body: `{"error": "unreachable"}`}
+				return &fakeReply{status: 503, body: `{"error": "unreachable", "class": "unavailable"}`}
 			case refusedAt == 0 || refusedAt == r.at:
 				refusedAt = r.at
-				return &fakeReply{status: 401, body: `{"error": "unauthenticated"}`}
+				return &fakeReply{status: 401, body: `{"error": "unauthenticated", "class": "access"}`}
 			}
 			return nil
 		})
 		expectError(t, client.Lead(t.Context(), "x", Options{}, noWork), nil)
-	})
-}
-
-func TestRegisterIgnoresTheCapacity(t *testing.T) {
-	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		work := func(context.Context, *Registration) error { return nil }
-		expectError(t, client.Register(t.Context(), "x", Options{Capacity: Unlimited}, work), nil)
 	})
 }
 
@@ -341,7 +297,7 @@ func TestNoAcquireFollowsATokenThatIsNotAboveAnEarlierOne(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("acquire", fakeReply{status: 200, body: grant("x")})
 		for _, code := range []Code{"", ErrClusterRolledBack, ErrClusterRolledBack} {
-			err := c.Hold(t.Context(), "x", Options{}, func(context.Context, *Lease) error { return nil })
+			err := c.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error { return nil })
 			expect(t, "code", codeOf(err), code)
 		}
 		time.Sleep(time.Second)

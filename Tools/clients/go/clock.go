@@ -44,6 +44,11 @@ func newPortableClock() func() instant {
 	}
 }
 
+// timeoutUntil never returns 0, which is the default timeout of a request.
+func timeoutUntil(deadline time.Time) time.Duration {
+	return max(time.Millisecond, time.Until(deadline))
+}
+
 // sleep waits for d, or returns the error of ctx.
 func sleep(ctx context.Context, d time.Duration) error {
 	if d > 0 {

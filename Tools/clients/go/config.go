@@ -24,7 +24,7 @@ const (
 // Config has the settings of a client. The zero value takes them from the environment.
 type Config struct {
 	// Endpoints are up to 32 URLs of nodes, gateways or proxies. A URL can have a path. An address without a scheme
-	// uses https if there is a TLS folder.
+	// uses https if there is a TLS folder. With a folder, http is refused.
 	//
 	// The default is LEASE_HTTP_ENDPOINTS, or else LEASE_ENDPOINTS with 200 added to each port, or else the
 	// addresses of "leasehold dev".
@@ -41,10 +41,15 @@ type Config struct {
 	RequestTimeout time.Duration
 	// Logger receives warnings, on a goroutine of the client. The default is [slog.Default].
 	Logger *slog.Logger
+	// IgnoreEnvironment takes no setting from a variable. Use it for a second cluster, such as that of a test.
+	IgnoreEnvironment bool
 }
 
 // withDefaults returns the settings with all missing ones filled in.
 func (c Config) withDefaults(getenv func(string) string) (Config, error) {
+	if c.IgnoreEnvironment {
+		getenv = func(string) string { return "" }
+	}
 	c.TLSFolder = cmp.Or(c.TLSFolder, getenv("LEASE_TLS"))
 	c.BearerTokenFile = cmp.Or(c.BearerTokenFile, getenv("LEASE_BEARER_TOKEN_FILE"))
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, defaultTimeout)
@@ -116,6 +121,10 @@ func parseEndpoint(address string, hasTLSFolder bool) (*url.URL, error) {
 	u, err := url.Parse(strings.TrimRight(address, "/"))
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
 		return nil, newError(ErrUsage, "the endpoint %q is not a URL such as http://10.0.0.1:7601", address)
+	}
+	if hasTLSFolder && u.Scheme == "http" {
+		return nil, newError(ErrUsage, "the endpoint %s would send plain text, although there is a TLS folder; "+
+			"use https://, or set neither LEASE_TLS nor Config.TLSFolder", u)
 	}
 	return u, nil
 }

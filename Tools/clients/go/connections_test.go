@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-var noLeader = fakeReply{status: 503, body: `{"error": "unreachable"}`}
+var noLeader = fakeReply{status: 503, body: `{"error": "unreachable", "class": "unavailable"}`}
 
 func gaps(requests []fakeRequest) (gaps []time.Duration) {
 	for i, r := range requests[1:] {
@@ -37,7 +37,7 @@ func TestOnlyEndpointGetsANewConnectionBecauseItMayBeALoadBalancer(t *testing.T)
 
 func TestSlowAnswersLeaveTheConnectionOfRenewalsOpen(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		client.Hold(t.Context(), "x", Options{}, func(ctx context.Context, _ *Lease) error {
+		client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, _ Lease) error {
 			time.Sleep(5*time.Second + 1)
 			f.on("cluster", fakeReply{status: 200, delay: 4500 * time.Millisecond})
 			expectError(t, client.call(ctx, clusterRequest()), nil)
@@ -81,7 +81,7 @@ func TestBackoffOfARenewalStaysWithinATenthOfTheTTL(t *testing.T) {
 	for _, reply := range []fakeReply{{}, noLeader} {
 		simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 			f.on("renew", reply)
-			expectError(t, client.Hold(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
+			expectError(t, client.WithLease(t.Context(), "x", Options{}, workUntilCancelled), ErrLost)
 			if longest := slices.Max(gaps(f.received("renew"))); longest > 1500*time.Millisecond {
 				t.Errorf("two attempts are %v apart", longest)
 			}

@@ -1,18 +1,29 @@
 // Package leasehold is a client of Leasehold, a replicated store of leases.
 //
-// A lease lets one process at a time do a job, across machines. [Client.Hold] and [Client.Lead] acquire a lease, run a
-// function, renew the lease while that function runs, and release it afterwards. This package calls the function the
-// work.
+// A lease lets one process at a time do a job, across machines. [Client.WithLease], [Client.Lead], [Client.RunJob] and
+// [Client.RunPartitions] acquire a lease, run a function, renew the lease while that function runs, and release it
+// afterwards. This package calls the function the work.
+//
+// # When work should finish
+//
+// The end of the caller's context, [Client.Close] and the move of a partition are orderly stops. They close the channel
+// Stopping of the [Lease]. If the work has never asked for that channel, they also cancel its context. Either way, the
+// lease is held until the work returns, at most for Options.Grace. So the context of the work has the values of the
+// caller's context, but not its deadline.
 //
 // # When a lease is lost
 //
-// The context of the work is cancelled, and [context.Cause] returns an [Error] with the code [ErrLost]. Go cannot stop
-// a goroutine, so the work has to return by itself. Call [Lease.Check] before each step that must not run twice. A
-// process can be paused after any check, so also pass [Lease.Token] to the resource that the lease protects.
+// The context of the work is cancelled at once, and [context.Cause] returns an [Error] with the code [ErrLost]. Go
+// cannot stop a goroutine, so the work has to return by itself, and its call waits for that. Check the lease before
+// each step that must not run twice. A process can be paused after any check, so also pass the token to the resource
+// that the lease protects.
+//
+// Work hangs if it outlasts Options.Grace or Options.ProgressTimeout. That is a loss with the reason "hung". The lease
+// is no longer renewed, and is not released while the work runs.
 //
 // # Errors
 //
-// Test for a [Code] with [errors.Is], and get the details from an [Error] with [errors.As]. A request that fails has
+// Test for a [Code] with [errors.Is], and get the [Class] from an [Error] with [errors.As]. A request that fails has
 // changed nothing, unless its code is [ErrOutcomeUnknown]. If a context ends a call, the error matches the error of
 // that context.
 package leasehold

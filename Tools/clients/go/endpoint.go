@@ -76,7 +76,7 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 			DialContext:            connect,
 			DialTLSContext:         connect,
 			DisableCompression:     true,
-			MaxIdleConnsPerHost:    maxRequests + maxCleanups + maxPolls,
+			MaxIdleConnsPerHost:    maxRequests + maxCleanups + maxPolls + maxFirstPolls,
 			IdleConnTimeout:        idleTimeout,
 			MaxResponseHeaderBytes: maxHeaderBytes,
 		}

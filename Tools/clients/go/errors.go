@@ -2,7 +2,6 @@ package leasehold
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 )
@@ -16,7 +15,7 @@ const (
 	ErrHeld                   Code = "held"                     // Another client holds the lease, or the wait has ended.
 	ErrVersionMismatch        Code = "version_mismatch"         // The record has another version. Read it again.
 	ErrNotFound               Code = "not_found"                // There is no such record.
-	ErrEnded                  Code = "ended"                    // An administrator has ended the waiting claim.
+	ErrEnded                  Code = "ended"                    // The claim has ended.
 	ErrCapacityMismatch       Code = "capacity_mismatch"        // A service and a lease cannot have the same name.
 	ErrPartitionCountMismatch Code = "partition_count_mismatch" // The group has another number of partitions.
 	ErrQuotaExceeded          Code = "quota_exceeded"           // A quota is used up.
@@ -29,6 +28,10 @@ const (
 	ErrTTLOutOfRange          Code = "ttl_out_of_range"         // The message names the range.
 	ErrValueTooLong           Code = "value_too_long"           // A value has at most 4 KiB.
 	ErrRecordTooLong          Code = "record_too_long"          // A record has at most 16 KiB.
+	ErrNotWaiting             Code = "not_waiting"              // The claim of a transfer is not in the queue.
+	ErrAttemptsExhausted      Code = "attempts_exhausted"       // The occurrence of a job has failed too often.
+
+	errAlreadyDone Code = "already_done"
 )
 
 // Codes of the client.
@@ -39,8 +42,9 @@ const (
 	ErrWrongCluster       Code = "wrong_cluster"       // The endpoints belong to another cluster than before.
 	ErrClusterRolledBack  Code = "cluster_rolled_back" // The cluster has lost writes. An operator must restore it.
 	ErrDeadlock           Code = "deadlock"            // The call would wait for a lease that its caller holds.
-	ErrTooManyNames       Code = "too_many_names"      // [Client.HoldAll] got more than 100 names.
+	ErrTooManyNames       Code = "too_many_names"      // [Client.WithLeases] got more than 100 names.
 	ErrStopped            Code = "stopped"             // The client was closed.
+	ErrMoved              Code = "moved"               // The cause of a context: the partition goes to another worker.
 	ErrTLSRequired        Code = "tls_required"        // The node or the bearer token needs TLS.
 	ErrTLSNotSpoken       Code = "tls_not_spoken"      // The node does not use TLS.
 	ErrUntrustedNode      Code = "untrusted_node"      // The certificate of the node is not trusted.
@@ -50,20 +54,71 @@ const (
 // Error returns the code.
 func (c Code) Error() string { return string(c) }
 
+// A Class says what can help after an error. The cluster sends it, so it is also right for codes of later versions.
+type Class string
+
+// The classes of errors.
+const (
+	ClassFinal       Class = "final"       // No retry helps.
+	ClassAccess      Class = "access"      // The identity or the settings of the client were refused.
+	ClassBusy        Class = "busy"        // The request was refused, and waiting can cure that.
+	ClassUnavailable Class = "unavailable" // Nothing has happened. Try again.
+	ClassUnknown     Class = "unknown"     // The request may have taken effect.
+	ClassEnded       Class = "ended"       // The claim is gone.
+)
+
+// orDefault replaces a missing or unknown class by that of the HTTP status.
+func (c Class) orDefault(status int) Class {
+	switch {
+	case c.canPass() || c == ClassFinal || c == ClassAccess || c == ClassEnded:
+		return c
+	case status >= 500:
+		return ClassUnknown
+	}
+	return ClassFinal
+}
+
+func (c Class) isOutage() bool { return c == ClassUnavailable || c == ClassUnknown }
+
+func (c Class) canPass() bool { return c.isOutage() || c == ClassBusy }
+
+// endsStandby reports whether a call stops waiting. Credentials that the cluster has once accepted can work again.
+func (c Class) endsStandby(wasAccepted bool) bool {
+	return c == ClassFinal || c == ClassAccess && !wasAccepted
+}
+
+// ownClass returns the class of an error that the client creates. It is never applied to an error of the cluster.
+func ownClass(code Code) Class {
+	switch code {
+	case ErrTLSRequired, ErrTLSNotSpoken, ErrUntrustedNode, ErrCertificateInvalid, ErrUnauthenticated:
+		return ClassAccess
+	case ErrHeld, ErrClusterRolledBack:
+		return ClassBusy
+	case ErrUnreachable, ErrWrongCluster:
+		return ClassUnavailable
+	case ErrOutcomeUnknown:
+		return ClassUnknown
+	case ErrLost:
+		return ClassEnded
+	}
+	return ClassFinal
+}
+
 // An Error describes a failed request or a lost lease. Fields that do not apply to its code are zero.
 type Error struct {
-	Code Code
+	Code  Code
+	Class Class
 	// Message says what has happened, for people. It can change between versions.
 	Message string
 	// Name is the lease, with [ErrLost], [ErrHeld] and [ErrDeadlock].
 	Name string
 	// Reason says why a claim has ended, with [ErrLost] and [ErrEnded]. The cluster reports "expired", "revoked",
 	// "broken", "transferred", "released", "cancelled" and "restored". The client adds "expired_locally",
-	// "process_paused", "claim_unknown" and "unauthorized".
+	// "process_paused", "claim_unknown", "unauthorized" and "hung".
 	Reason string
 	// LastAttempt says why the renewals have failed, with the reason "expired_locally". It can be nil.
 	LastAttempt *FailedAttempt
-	// Holder is the label of the present holder, with [ErrHeld]. It is empty after a wait.
+	// Holder is the label of the present holder, with [ErrHeld]. It is empty if no holder is known.
 	Holder string
 	// Remaining is the time until the claim ends without a renewal, with [ErrHeld] and [ErrEnded].
 	Remaining time.Duration
@@ -71,6 +126,8 @@ type Error struct {
 	// lastCode is the last failure of a request whose outcome is unknown. It must not match in errors.Is, because it
 	// says that nothing has changed.
 	lastCode Code
+	// doneBy is set with errAlreadyDone.
+	doneBy *JobRun
 	// isLeaderless says that a node has answered, and reaches no leader.
 	isLeaderless bool
 	// contextErr is set if a context has ended a request whose outcome is unknown.
@@ -87,7 +144,7 @@ func (e *Error) Is(target error) bool { return target == error(e.Code) }
 func (e *Error) Unwrap() error { return e.contextErr }
 
 func newError(code Code, format string, args ...any) *Error {
-	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}
+	return &Error{Code: code, Class: ownClass(code), Message: fmt.Sprintf(format, args...)}
 }
 
 // codeOf returns the code of err itself. It ignores wrapped errors, which can concern another lease.
@@ -98,11 +155,22 @@ func codeOf(err error) Code {
 	return ""
 }
 
+// classOf is like codeOf.
+func classOf(err error) Class {
+	if e, ok := err.(*Error); ok {
+		return e.Class
+	}
+	return ""
+}
+
+// isHang accepts nil.
+func (e *Error) isHang() bool { return e != nil && e.Reason == reasonHung }
+
 // endReason returns why a claim has ended, or "" if err says nothing about that.
 func endReason(err error) string {
 	e, ok := err.(*Error)
 	switch {
-	case !ok || e.Code != ErrEnded && e.Code != "claim_unknown":
+	case !ok || e.Class != ClassEnded:
 		return ""
 	case e.Reason != "":
 		return e.Reason
@@ -121,6 +189,7 @@ var lossDescriptions = map[string]string{
 	"restored":        "the cluster was restored from a backup",
 	"claim_unknown":   "the cluster does not know the claim",
 	"unauthorized":    "this client may no longer hold it",
+	reasonHung:        "its work has hung beyond its grace or its progress timeout",
 }
 
 func lostError(name, reason string) *Error {
@@ -128,7 +197,9 @@ func lostError(name, reason string) *Error {
 	if !ok {
 		description = reason
 	}
-	return &Error{Code: ErrLost, Name: name, Reason: reason, Message: "the lease " + name + " was lost: " + description}
+	err := newError(ErrLost, "the lease %s was lost: %s", name, description)
+	err.Name, err.Reason = name, reason
+	return err
 }
 
 // contextError returns the error of a call that ctx has ended. It includes only a loss or the closing of the client as
@@ -138,9 +209,4 @@ func contextError(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ctx.Err(), cause)
 	}
 	return ctx.Err()
-}
-
-// isCancellation reports whether err only repeats that ctx has ended.
-func isCancellation(ctx context.Context, err error) bool {
-	return ctx.Err() != nil && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx)))
 }

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"net/http"
 	"time"
 )
 
@@ -86,7 +87,6 @@ func parseEvent(data []byte) (Event, error) {
 		errorJSON
 		Kind     EventKind `json:"event"`
 		Position Position  `json:"position"`
-		Token    uint64    `json:"token,string"`
 		Text     string    `json:"value"`
 		Bytes    []byte    `json:"value_base64"`
 		TimeMS   int64     `json:"time_ms"`
@@ -94,7 +94,7 @@ func parseEvent(data []byte) (Event, error) {
 	if json.Unmarshal(data, &decoded) != nil {
 		return Event{}, errDamaged
 	}
-	if err := decoded.toError(); err != nil {
+	if err := decoded.toError(http.StatusOK); err != nil {
 		return Event{}, err
 	}
 	if decoded.Kind == "" || decoded.Position == "" {

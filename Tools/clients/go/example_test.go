@@ -10,7 +10,7 @@ import (
 	"leasehold.invalid/leasehold"
 )
 
-func ExampleClient_Hold() {
+func ExampleClient_WithLease() {
 	client, err := leasehold.New(leasehold.Config{})
 	if err != nil {
 		log.Fatal(err)
@@ -18,7 +18,7 @@ func ExampleClient_Hold() {
 	defer client.Close()
 
 	options := leasehold.Options{Wait: 30 * time.Second}
-	err = client.Hold(context.Background(), "examples/report", options, func(ctx context.Context, lease *leasehold.Lease) error {
+	err = client.WithLease(context.Background(), "examples/report", options, func(ctx context.Context, lease leasehold.Lease) error {
 		fmt.Println("holding", lease.Name())
 		return lease.Check()
 	})
@@ -38,7 +38,7 @@ func ExampleClient_Lead() {
 	// A program gets this context from signal.NotifyContext.
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	err = client.Lead(ctx, "examples/scheduler", leasehold.Options{}, func(ctx context.Context, lease *leasehold.Lease) error {
+	err = client.Lead(ctx, "examples/scheduler", leasehold.Options{}, func(ctx context.Context, lease leasehold.Lease) error {
 		fmt.Println("leading")
 		stop()
 		<-ctx.Done()
@@ -47,10 +47,10 @@ func ExampleClient_Lead() {
 	fmt.Println(err)
 	// Output:
 	// leading
-	// context canceled
+	// <nil>
 }
 
-func ExampleLease_Save() {
+func ExampleLease() {
 	client, err := leasehold.New(leasehold.Config{})
 	if err != nil {
 		log.Fatal(err)
@@ -58,7 +58,7 @@ func ExampleLease_Save() {
 	defer client.Close()
 
 	ctx := context.Background()
-	err = client.Hold(ctx, "examples/import", leasehold.Options{}, func(ctx context.Context, lease *leasehold.Lease) error {
+	err = client.WithLease(ctx, "examples/import", leasehold.Options{}, func(ctx context.Context, lease leasehold.Lease) error {
 		return lease.Save(ctx, []byte("page 7"))
 	})
 	if err != nil {
@@ -84,7 +84,7 @@ func ExampleClient_Watch() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	go client.Hold(ctx, "examples/watched", leasehold.Options{}, func(context.Context, *leasehold.Lease) error { return nil })
+	go client.WithLease(ctx, "examples/watched", leasehold.Options{}, func(context.Context, leasehold.Lease) error { return nil })
 
 	for event, err := range client.Watch(ctx, "examples/watched", before.Position) {
 		if err != nil {
@@ -107,8 +107,8 @@ func ExampleError() {
 	}
 	defer client.Close()
 
-	err = client.Hold(context.Background(), "examples/taken", leasehold.Options{}, func(ctx context.Context, _ *leasehold.Lease) error {
-		return client.Hold(ctx, "examples/taken", leasehold.Options{}, func(context.Context, *leasehold.Lease) error { return nil })
+	err = client.WithLease(context.Background(), "examples/taken", leasehold.Options{}, func(ctx context.Context, _ leasehold.Lease) error {
+		return client.WithLease(ctx, "examples/taken", leasehold.Options{}, func(context.Context, leasehold.Lease) error { return nil })
 	})
 	var failure *leasehold.Error
 	if errors.Is(err, leasehold.ErrHeld) && errors.As(err, &failure) {

@@ -4,6 +4,7 @@ package leasehold
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,7 +30,8 @@ type fakeRequest struct {
 	query       url.Values
 	at          time.Duration
 	claimJSON
-	Claims []claimJSON `json:"claims"`
+	Claims    []claimJSON `json:"claims"`
+	Succeeded bool        `json:"succeeded"`
 }
 
 // A fakeReply with the status 0 is never sent.
@@ -146,10 +148,12 @@ func (f *fakeCluster) serve(conn net.Conn) {
 
 var grantCount atomic.Uint64
 
-// grant returns tokens that are odd and above 2^53, so no float64 can represent them.
-func grant(name string) string {
-	return fmt.Sprintf(`{"name": %q, "claim": "7", "token": "%d", "valid_ms_from_request": 15000,
-		"record": null, "released": true}`, name, 1<<53+1+2*grantCount.Add(1))
+func grant(name string) string { return grantTo(claimJSON{name, 7}) }
+
+// grantTo returns tokens that are odd and above 2^53, so no float64 can represent them.
+func grantTo(claim claimJSON) string {
+	return fmt.Sprintf(`{"name": %q, "claim": "%d", "token": "%d", "valid_ms_from_request": 15000,
+		"record": null, "released": true}`, claim.Name, claim.Claim, 1<<53+1+2*grantCount.Add(1))
 }
 
 func (f *fakeCluster) reply(r fakeRequest) fakeReply {
@@ -162,11 +166,11 @@ func (f *fakeCluster) reply(r fakeRequest) fakeReply {
 		}
 	}
 	if r.Claims == nil {
-		return fakeReply{status: 200, body: grant(r.Name)}
+		return fakeReply{status: 200, body: grantTo(claimJSON{r.Name, cmp.Or(r.Claim, 7)})}
 	}
 	var grants []string
 	for _, claim := range r.Claims {
-		grants = append(grants, grant(claim.Name))
+		grants = append(grants, grantTo(claim))
 	}
 	return fakeReply{status: 200, body: `{"claims": [` + strings.Join(grants, ",") + `]}`}
 }

@@ -11,24 +11,19 @@ func (w *worker) stayRegistered(ctx context.Context) {
 	name, wasRegistered := w.group+"/members", false
 	for failures := 1; ; failures++ {
 		spec := w.spec
-		spec.Capacity, spec.Wait, spec.LockDelay = Unlimited, 0, 0
-		result := w.client.runTenure(ctx, []string{name}, &spec, func(ctx context.Context, leases []*Lease) error {
+		spec.Options, _ = Options{TTL: w.spec.TTL, Capacity: Unlimited}.withDefaults()
+		result := w.client.runTenure(ctx, []string{name}, &spec, func(ctx context.Context, leases []*tenure) error {
 			// The claim may be from a cluster that has replaced the old one, so its index may be lower.
-			w.update(func() { w.minIndex = leases[0].claim.Claim })
+			w.update(func() { w.registration, w.minIndex = leases[0], leases[0].claim.Claim })
 			if !wasRegistered {
 				close(w.registered)
 			}
 			wasRegistered, failures = true, 1
-			<-ctx.Done()
+			w.publishDeclines(ctx, leases[0])
 			return nil
 		})
-		switch code := codeOf(result.err); {
-		case ctx.Err() != nil:
-			return
-		case code == ErrCapacityMismatch, !wasRegistered && (code == ErrDenied || isSettingError(code)):
-			w.fail(result.err)
-		case result.err != nil:
-			w.handleRequestError(name, result.err)
+		if result.err != nil && ctx.Err() == nil {
+			w.handleRequestError(name, result.err, classOf(result.err).endsStandby(wasRegistered))
 		}
 		if sleep(ctx, backoff(failures, minPause, maxWorkerPause)) != nil {
 			return
@@ -36,7 +31,31 @@ func (w *worker) stayRegistered(ctx context.Context) {
 	}
 }
 
+// publishDeclines keeps the declined partitions in the value of a new registration, until ctx ends.
+func (w *worker) publishDeclines(ctx context.Context, registration *tenure) {
+	for published := "0"; ctx.Err() == nil; {
+		w.mu.Lock()
+		value, lasts := w.plan.declined(time.Now())
+		w.mu.Unlock()
+		if value == published {
+			select {
+			case <-w.wakePublisher:
+			case <-time.After(lasts):
+			case <-ctx.Done():
+			}
+			continue
+		}
+		published = value
+		if err := registration.Update(ctx, []byte(value)); err != nil && ctx.Err() == nil {
+			published = "" // The value is unknown now.
+			w.handleRequestError(registration.Name(), err, false)
+		}
+		_ = sleep(ctx, declineInterval)
+	}
+}
+
 type assignmentJSON struct {
+	RollCall       string `json:"roll_call"`
 	Assigned       []int  `json:"assigned"`
 	MembersVersion uint64 `json:"members_version,string"`
 	Version        string `json:"version"`
@@ -49,13 +68,13 @@ func (w *worker) followAssignment(ctx context.Context) {
 	case <-w.registered:
 	case <-ctx.Done():
 	}
-	var version string
+	var version, rollCall string
 	for failures := 0; ctx.Err() == nil; {
 		began := time.Now()
 		assignment, err := w.readAssignment(ctx, version)
 		if err != nil {
 			if failures++; ctx.Err() == nil {
-				w.handleRequestError(w.group, err)
+				w.handleRequestError(w.group, err, classOf(err).endsStandby(true))
 			}
 			_ = sleep(ctx, backoff(failures, minPause, maxWorkerPause))
 			continue
@@ -67,6 +86,11 @@ func (w *worker) followAssignment(ctx context.Context) {
 				return // The worker has registered again during the read.
 			}
 			w.minIndex = assignment.Index
+			if assignment.RollCall != "" && assignment.RollCall != rollCall {
+				// A new member gets partitions only when the older ones have shown that they are alive.
+				rollCall = assignment.RollCall
+				w.registration.renewNow()
+			}
 			if isNew = assignment.Version != version; isNew {
 				version = assignment.Version
 				w.plan.handleAssignment(assignment.Assigned, assignment.MembersVersion, time.Now())

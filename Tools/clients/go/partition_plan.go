@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"math/big"
 	"slices"
 	"time"
 )
@@ -15,6 +16,9 @@ const (
 	maxWorkerPause = 5 * time.Second
 	// minShiftPause is the first pause of acquires after the assignment has changed although the members have not.
 	minShiftPause = 20 * time.Millisecond
+	// After declineThreshold failures in a row, a worker declines a partition for declineStep times their number.
+	declineThreshold        = 3
+	declineStep, maxDecline = 20 * time.Second, 3 * time.Minute
 )
 
 type partitionPhase int
@@ -32,8 +36,22 @@ type partitionState struct {
 	isAssigned bool
 	startedAt  time.Time
 	retryAt    time.Time
-	failures   int
+	// failures counts the runs in a row that have failed or hung, and restarts the other unplanned ends.
+	failures, restarts int
+	// The partition is declined while its work hangs, and before declinedUntil.
+	isHung        bool
+	declinedUntil time.Time
 }
+
+// A workOutcome says how the claim on a partition has ended.
+type workOutcome int
+
+const (
+	// workStopped includes a move, a loss, and work that has never started.
+	workStopped workOutcome = iota
+	workSucceeded
+	workFailed
+)
 
 // A partitionPlan makes the decisions of one worker: what to acquire, what to give up, and when to retry. It has no
 // clock and does no I/O. It decides nothing about safety, which comes from the lease of each partition.
@@ -59,13 +77,21 @@ func newPartitionPlan(count int) *partitionPlan {
 
 // handleAssignment records an assignment that differs from the one before.
 func (p *partitionPlan) handleAssignment(assigned []int, membersVersion uint64, now time.Time) {
+	hasChanged := false
+	assigned = slices.Sorted(slices.Values(assigned))
+	for number := range p.partitions {
+		if _, isAssigned := slices.BinarySearch(assigned, number); isAssigned != p.partitions[number].isAssigned {
+			p.partitions[number].isAssigned, hasChanged = isAssigned, true
+			p.changed = append(p.changed, number)
+		}
+	}
 	if !p.hasAssignment || membersVersion != p.membersVersion {
 		p.hasAssignment, p.membersVersion = true, membersVersion
 		if !now.Before(p.movesAt) {
 			p.changedSince = now
 		}
 		p.movesAt = now.Add(min(quietPeriod, maxMoveDelay-now.Sub(p.changedSince)))
-	} else if !now.Before(p.acquiresAt) {
+	} else if hasChanged && !now.Before(p.acquiresAt) {
 		// A grant under an older assignment has changed this one. Workers that followed at once would cause the next
 		// change with their own acquires and cancels, without end.
 		if now.Sub(p.acquiresAt) > maxWorkerPause {
@@ -73,13 +99,6 @@ func (p *partitionPlan) handleAssignment(assigned []int, membersVersion uint64, 
 		}
 		p.pauseCount++
 		p.acquiresAt = now.Add(backoff(p.pauseCount, minShiftPause, maxWorkerPause))
-	}
-	assigned = slices.Sorted(slices.Values(assigned))
-	for number := range p.partitions {
-		if _, isAssigned := slices.BinarySearch(assigned, number); isAssigned != p.partitions[number].isAssigned {
-			p.partitions[number].isAssigned = isAssigned
-			p.changed = append(p.changed, number)
-		}
 	}
 }
 
@@ -91,22 +110,72 @@ func (p *partitionPlan) handleGrant(number int, now time.Time) bool {
 		return false
 	}
 	state.phase, state.startedAt = partitionRunning, now
+	if now.Before(state.declinedUntil) {
+		state.declinedUntil = now.Add(stableRun)
+	}
 	return true
+}
+
+// handleHang declines a partition until its work has returned. It can be repeated.
+func (p *partitionPlan) handleHang(number int, now time.Time) {
+	if state := &p.partitions[number]; !state.isHung {
+		state.endRun(now)
+		state.isHung, state.failures = true, max(state.failures+1, declineThreshold)
+	}
+}
+
+// endRun forgets the failures before a long run.
+func (s *partitionState) endRun(now time.Time) {
+	if s.startedAt.IsZero() {
+		return
+	}
+	if now.Sub(s.startedAt) > maxWorkerPause {
+		s.restarts = 0
+	}
+	if now.Sub(s.startedAt) >= stableRun {
+		s.failures = 0
+	}
+	s.startedAt = time.Time{}
 }
 
 // handleEnd records that the worker has neither a claim nor work for a partition. An end that the worker has not asked
 // for delays the next acquire.
-func (p *partitionPlan) handleEnd(number int, now time.Time) {
+func (p *partitionPlan) handleEnd(number int, outcome workOutcome, now time.Time) {
 	state := &p.partitions[number]
-	if !state.startedAt.IsZero() && now.Sub(state.startedAt) > maxWorkerPause {
+	state.endRun(now)
+	switch {
+	case state.isHung:
+	case outcome == workFailed:
+		state.failures++
+	case outcome == workSucceeded:
 		state.failures = 0
 	}
-	if state.phase != partitionEnding {
-		state.failures++
-		state.retryAt = now.Add(backoff(state.failures, minPause, maxWorkerPause))
+	if state.isHung || outcome == workFailed {
+		state.retryAt = now.Add(backoff(state.failures, minWorkPause, maxWorkPause))
+		if state.failures >= declineThreshold {
+			state.declinedUntil = now.Add(min(declineStep*time.Duration(state.failures), maxDecline))
+		}
+	} else if state.phase != partitionEnding {
+		state.restarts++
+		state.retryAt = now.Add(backoff(state.restarts, minPause, maxWorkerPause))
 	}
-	state.phase, state.startedAt = partitionIdle, time.Time{}
+	state.phase, state.isHung = partitionIdle, false
 	p.changed = append(p.changed, number)
+}
+
+// declined returns the value of the registration, which is a hexadecimal mask of partitions, and how long it lasts.
+func (p *partitionPlan) declined(now time.Time) (value string, lasts time.Duration) {
+	var mask big.Int
+	lasts = Forever
+	for number := range p.partitions {
+		if state := &p.partitions[number]; state.isHung {
+			mask.SetBit(&mask, number, 1)
+		} else if now.Before(state.declinedUntil) {
+			mask.SetBit(&mask, number, 1)
+			lasts = min(lasts, state.declinedUntil.Sub(now))
+		}
+	}
+	return mask.Text(16), lasts
 }
 
 // actions returns the partitions to acquire, and those whose acquire or work must be cancelled. Call it after each

@@ -63,7 +63,45 @@ func TestChangeWithTheSameMembersPausesAcquires(t *testing.T) {
 
 func TestWorkThatReturnsRunsAgainAfterAPause(t *testing.T) {
 	plan := runningPlan(t)
-	plan.handleEnd(0, at(10))
+	plan.handleEnd(0, workSucceeded, at(10))
 	expectActions(t, plan, at(10), nil, nil)
 	expectActions(t, plan, plan.wakeAt, []int{0}, nil)
+}
+
+func TestRollCallDoesNotPauseAcquires(t *testing.T) {
+	plan := runningPlan(t)
+	plan.handleEnd(0, workSucceeded, at(10))
+	plan.handleAssignment([]int{0, 1}, 1, at(10_000))
+	expectActions(t, plan, at(10_000), []int{0}, nil)
+}
+
+func expectDeclined(t *testing.T, plan *partitionPlan, now time.Time, want string, wantLasts time.Duration) {
+	t.Helper()
+	if value, lasts := plan.declined(now); value != want || lasts != wantLasts {
+		t.Fatalf("got %s for %v, want %s for %v", value, lasts, want, wantLasts)
+	}
+}
+
+func TestThirdFailureDeclinesAPartitionUntilItsWorkIsStable(t *testing.T) {
+	plan := runningPlan(t)
+	for now := int64(0); now < 3000; now += 1000 {
+		expectDeclined(t, plan, at(now), "0", Forever)
+		plan.handleEnd(0, workFailed, at(now))
+		expectActions(t, plan, at(now+1000), []int{0}, nil)
+	}
+	expectDeclined(t, plan, at(2000), "1", time.Minute)
+	plan.handleGrant(0, at(3000))
+	expectDeclined(t, plan, at(3000), "1", 30*time.Second)
+	plan.handleEnd(0, workFailed, at(33_000))
+	expectDeclined(t, plan, at(33_000), "0", Forever)
+}
+
+func TestHangDeclinesAPartitionBeyondTheReturnOfItsWork(t *testing.T) {
+	plan := runningPlan(t)
+	plan.handleHang(0, at(10))
+	plan.handleHang(0, at(20))
+	expectDeclined(t, plan, at(500_000), "1", Forever)
+	expectActions(t, plan, at(500_000), nil, nil)
+	plan.handleEnd(0, workStopped, at(500_000))
+	expectDeclined(t, plan, at(500_000), "1", time.Minute)
 }

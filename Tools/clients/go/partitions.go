@@ -1,12 +1,10 @@
 package leasehold
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"math"
 	"math/rand/v2"
-	"runtime/debug"
 	"strconv"
 	"sync"
 	"time"
@@ -18,45 +16,45 @@ const (
 	assignmentHold = 5 * time.Second
 	// leaveTimeout is how long a worker that stops waits for its deregistration before it gives up its partitions.
 	leaveTimeout = 250 * time.Millisecond
+	// declineInterval is the shortest time between two updates of a registration.
+	declineInterval = time.Second
 )
 
 // A Partition is one part of a group, with the lease that makes this worker its owner.
 type Partition struct {
-	*Lease
+	Lease
 	// Number counts from 0.
 	Number int
 }
 
-// Partitions joins a group of workers that share count partitions, from 1 to 4,096. It runs work on a goroutine of its
-// own for each partition that this worker owns. It ignores options.Wait and options.Capacity.
+// RunPartitions joins a group of workers that share count partitions, from 1 to 4,096. It runs work on a goroutine of
+// its own for each partition that this worker owns. Options.Wait and Capacity do not apply.
 //
-// The context of work is cancelled when the partition moves or its lease is lost. The partition moves only after work
-// has returned, so work can still call [Lease.Save]. If work returns nil or loses its lease, it runs again after a
-// pause of at most 5 s.
+// A move stops the work in order, with the cause [ErrMoved]. If work returns nil or loses its lease, it runs again after
+// a pause of at most 5 s. If it fails, panics or hangs, RunPartitions logs a warning and follows options.OnError. By
+// default, only that partition pauses. After a hang, or three failures in a row, it is offered to other workers.
 //
-// Partitions runs until ctx ends, work fails, or the cluster refuses the worker for good, as with
-// [ErrPartitionCountMismatch]. It then leaves the group, waits for all work, and returns that error. If work panics,
-// Partitions does the same, and then panics with the value and its stack.
-func (c *Client) Partitions(ctx context.Context, group string, count int, options Options, work func(context.Context, Partition) error) error {
-	options.Capacity, options.Wait = 0, 0
-	options, err := options.withDefaults(group, group+"/members")
-	if err != nil {
+// When ctx ends or the client is closed, RunPartitions leaves the group, stops all work in order, waits for it, and
+// returns nil. It does the same, but fails, if the cluster refuses the worker, as with [ErrPartitionCountMismatch].
+func (c *Client) RunPartitions(ctx context.Context, group string, count int, options Options, work func(context.Context, Partition) error) error {
+	spec, err := newClaimSpec(options, group, group+"/members")
+	if err = cmp.Or(err, options.refuse("RunPartitions", "Wait", "Capacity")); err != nil {
 		return err
 	}
 	if count < 1 || count > maxPartitions {
 		return newError(ErrUsage, "a group has 1 to %d partitions, not %d", maxPartitions, count)
 	}
-	ctx, end, err := c.begin(ctx)
+	ctx, end, err := c.begin(ctx, spec.Grace)
 	if err != nil {
 		return err
 	}
 	defer end()
 
+	spec.worker, spec.partitionCount = 1+rand.Uint64N(math.MaxUint64), count
 	w := &worker{
-		client: c, group: group, work: work, plan: newPartitionPlan(count),
-		spec:    claimSpec{Options: options, worker: 1 + rand.Uint64N(math.MaxUint64), partitionCount: count},
-		cancels: make([]context.CancelCauseFunc, count),
-		wake:    make(chan struct{}, 1), failed: make(chan struct{}), registered: make(chan struct{}),
+		client: c, group: group, spec: *spec, work: work, plan: newPartitionPlan(count),
+		cancels: make([]context.CancelCauseFunc, count), wakePublisher: make(chan struct{}, 1),
+		wake: make(chan struct{}, 1), failed: make(chan struct{}), registered: make(chan struct{}),
 	}
 	return w.run(ctx)
 }
@@ -70,17 +68,19 @@ type worker struct {
 	// cancels has the function that ends the latest acquire or work of each partition. Only run uses it.
 	cancels []context.CancelCauseFunc
 	tasks   sync.WaitGroup
-	wake    chan struct{}
+	// These tell run and publishDeclines that the plan has changed.
+	wake, wakePublisher chan struct{}
 	// failed is closed at the first failure, and registered at the first registration.
 	failed, registered chan struct{}
 
 	mu   sync.Mutex
 	plan *partitionPlan
+	// registration is the latest one, which may have ended.
+	registration *tenure
 	// minIndex keeps nodes from answering with an older state than the worker has seen.
 	minIndex   uint64
 	isStopping bool
 	failure    error
-	panicText  string
 }
 
 func (w *worker) run(ctx context.Context) error {
@@ -106,6 +106,9 @@ func (w *worker) run(ctx context.Context) error {
 
 	// The others learn of the departure first, so that they wait in the queues when the partitions are released.
 	w.update(func() { w.isStopping = true })
+	if codeOf(context.Cause(ctx)) == ErrLost {
+		giveUp(context.Cause(ctx)) // The loss of a surrounding lease cannot wait.
+	}
 	leave()
 	select {
 	case <-left:
@@ -113,13 +116,7 @@ func (w *worker) run(ctx context.Context) error {
 	}
 	giveUp(context.Cause(ctx))
 	w.tasks.Wait()
-	if w.panicText != "" {
-		panic(w.panicText)
-	}
-	if w.failure != nil {
-		return w.failure
-	}
-	return contextError(ctx)
+	return w.failure
 }
 
 // applyPlan starts and stops partitions. It returns the timer of the plan, or nil.
@@ -129,7 +126,7 @@ func (w *worker) applyPlan(ctx context.Context) <-chan time.Time {
 	wakeAt := w.plan.wakeAt
 	w.mu.Unlock()
 	for _, number := range stop {
-		w.cancels[number](nil)
+		w.cancels[number](newError(ErrMoved, "the partition %s/%d moves to another worker", w.group, number))
 	}
 	for _, number := range acquire {
 		ctx, cancel := context.WithCancelCause(ctx)
@@ -155,25 +152,22 @@ func (w *worker) update(change func()) {
 	w.mu.Lock()
 	change()
 	w.mu.Unlock()
-	select {
-	case w.wake <- struct{}{}:
-	default:
-	}
+	notify(w.wake)
+	notify(w.wakePublisher)
 }
 
-// fail ends the worker. The first error counts.
+// fail ends the worker, unless it is already stopping.
 func (w *worker) fail(err error) {
 	w.update(func() {
-		if w.failure == nil {
-			w.failure = err
+		if !w.isStopping {
+			w.isStopping, w.failure = true, err
 			close(w.failed)
 		}
 	})
 }
 
-// handleRequestError ends the worker if a request is invalid. Everything else is retried.
-func (w *worker) handleRequestError(name string, err error) {
-	if code := codeOf(err); isInvalid(code) || code == ErrDeadlock {
+func (w *worker) handleRequestError(name string, err error, isFatal bool) {
+	if isFatal {
 		w.fail(err)
 	} else {
 		w.client.log.warn("a request of a partition worker has failed", "name", name, "error", err)
@@ -181,34 +175,41 @@ func (w *worker) handleRequestError(name string, err error) {
 }
 
 func (w *worker) runPartition(ctx context.Context, number int) {
-	name := w.group + "/" + strconv.Itoa(number)
-	defer func() {
-		if value := recover(); value != nil {
-			text := fmt.Sprintf("%v\n\nin the work of %s: %s", value, name, debug.Stack())
-			w.update(func() { w.panicText = text })
-			w.fail(errors.New(text))
-		}
-		w.update(func() { w.plan.handleEnd(number, time.Now()) })
-	}()
+	name, outcome := w.group+"/"+strconv.Itoa(number), workStopped
+	defer w.update(func() { w.plan.handleEnd(number, outcome, time.Now()) })
 
 	spec := w.spec
-	spec.Capacity, spec.Wait = 1, Forever
-	result := w.client.runTenure(ctx, []string{name}, &spec, func(ctx context.Context, leases []*Lease) error {
-		var starts bool
-		w.update(func() { starts = !w.isStopping && w.plan.handleGrant(number, time.Now()) })
-		if !starts {
-			return nil
+	spec.Wait, spec.wasAccepted = Forever, true
+	spec.onHang = func(loss *Error) {
+		w.update(func() { w.plan.handleHang(number, time.Now()) })
+		if spec.OnError == StopOnError && loss.isHang() {
+			w.fail(loss)
 		}
-		err := w.work(ctx, Partition{leases[0], number})
-		// The worker fails before the release, so that it does not get further partitions in the meantime.
-		if err != nil && !isCancellation(ctx, err) && leases[0].Check() == nil {
-			w.fail(err)
-		}
-		return err
-	})
-	if result.err != nil && !result.hasRun && ctx.Err() == nil {
-		w.handleRequestError(name, result.err)
-	} else if result.err != nil && result.loss != nil {
-		w.client.log.warn("the work has failed after a loss", "name", name, "error", result.err)
 	}
+	result := w.client.runTenure(ctx, []string{name}, &spec, func(ctx context.Context, leases []*tenure) error {
+		outcome = w.runWork(ctx, leases[0], number)
+		return nil
+	})
+	if err := result.err; err != nil && ctx.Err() == nil {
+		// Another use of one partition's name must not stop the other partitions.
+		w.handleRequestError(name, err, classOf(err).endsStandby(true) && codeOf(err) != ErrCapacityMismatch)
+	}
+}
+
+func (w *worker) runWork(ctx context.Context, lease *tenure, number int) workOutcome {
+	var starts bool
+	w.update(func() { starts = !w.isStopping && w.plan.handleGrant(number, time.Now()) })
+	if !starts {
+		return workStopped
+	}
+	if err := lease.runLogged(func() error { return w.work(ctx, Partition{lease, number}) }); err != nil {
+		if w.spec.OnError == StopOnError {
+			w.fail(err) // Before the release, so that the worker starts no further partitions.
+		}
+		return workFailed
+	}
+	if lease.supervisor.stopping.Err() != nil {
+		return workStopped
+	}
+	return workSucceeded
 }

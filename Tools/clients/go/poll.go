@@ -7,15 +7,43 @@ import (
 
 func (a *acquisition) hold() time.Duration { return min(maxHold, a.TTL/3) }
 
-// poll keeps a waiting claim alive, and lets the node hold the response until the grant.
+// poll keeps a waiting claim alive. Until it is in front and gets a connection, it is renewed together with others,
+// which notices a grant later.
 func (a *acquisition) poll(ctx context.Context) claimStatus {
 	c := a.client
-	select {
-	case c.pollSlots <- struct{}{}:
-		defer func() { <-c.pollSlots }()
-	default:
-		return a.pollWithRenewals(ctx)
+	if a.queued == nil {
+		a.queued = c.waiters.add(a.claim(), a.Capacity)
 	}
+	entry, results := a.scheduleRenewal()
+	defer c.renewer.remove(entry)
+	var slots, firstSlots semaphore
+	for front, timeout := a.queued.front, time.After(a.timeLeft()); ; {
+		select {
+		case <-front:
+			if front, slots = nil, c.pollSlots; !a.hasPolled {
+				firstSlots = c.firstPollSlots
+			}
+			continue
+		case slots <- struct{}{}:
+		case firstSlots <- struct{}{}:
+			slots = firstSlots
+		case status := <-results:
+			return status
+		case <-timeout:
+			return claimStatus{}
+		case <-ctx.Done():
+			return claimStatus{}
+		}
+		c.renewer.remove(entry)
+		return a.pollAlone(ctx, slots)
+	}
+}
+
+// pollAlone lets the node hold the response until the grant. Then it frees its slot.
+func (a *acquisition) pollAlone(ctx context.Context, slots semaphore) claimStatus {
+	defer func() { <-slots }()
+	c, began := a.client, time.Now()
+	a.hasPolled = true
 	// With any wait, a grant has its record.
 	renew := func(wait time.Duration) message {
 		return post("renew", struct {
@@ -39,6 +67,10 @@ func (a *acquisition) poll(ctx context.Context) claimStatus {
 	err := c.send(ctx, r)
 	switch {
 	case err == nil:
+		if result.Token == 0 {
+			// A node may answer before the wait has passed.
+			_ = sleep(ctx, min(a.hold()/10-time.Since(began), a.timeLeft()))
+		}
 		return result.toStatus(r.sentAt)
 	case codeOf(err) == ErrUnreachable && !r.hasFailedAttempt && !a.isGranted:
 		return claimStatus{} // The wait has ended while the node held the request.
@@ -46,8 +78,7 @@ func (a *acquisition) poll(ctx context.Context) claimStatus {
 	return claimStatus{err: err}
 }
 
-// pollWithRenewals renews the claim together with others. That needs no connection, but notices a grant later.
-func (a *acquisition) pollWithRenewals(ctx context.Context) claimStatus {
+func (a *acquisition) scheduleRenewal() (*renewal, <-chan claimStatus) {
 	// The result and the deadline can both arrive.
 	results := make(chan claimStatus, 2)
 	entry := &renewal{
@@ -55,18 +86,11 @@ func (a *acquisition) pollWithRenewals(ctx context.Context) claimStatus {
 		handle: func(status claimStatus) { results <- status },
 		expire: func() { results <- claimStatus{err: newError(ErrUnreachable, "no node has answered in time")} },
 	}
-	var delay time.Duration
-	if !a.isGranted {
-		delay = min(sharedPollInterval, a.hold())
+	delay := min(sharedPollInterval, a.hold())
+	if a.isGranted {
+		delay = minSilence
 	}
 	now := a.client.now()
 	a.client.renewer.schedule(entry, now+delay, now+delay+renewalTimeout)
-	defer a.client.renewer.remove(entry)
-	select {
-	case status := <-results:
-		return status
-	case <-time.After(a.timeLeft()):
-	case <-ctx.Done():
-	}
-	return claimStatus{}
+	return entry, results
 }

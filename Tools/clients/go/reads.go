@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"slices"
@@ -32,7 +33,7 @@ type Holder struct {
 	Remaining time.Duration
 }
 
-// Get reads a lease with all its holders. A name that nobody uses is a free lease, and no error.
+// Get reads a lease with all its holders, in the order of their tokens. An unused name is a free lease, and no error.
 func (c *Client) Get(ctx context.Context, name string) (LeaseInfo, error) {
 	if err := checkName(name); err != nil {
 		return LeaseInfo{}, err
@@ -48,6 +49,7 @@ func (c *Client) Get(ctx context.Context, name string) (LeaseInfo, error) {
 	if err != nil {
 		return LeaseInfo{}, err
 	}
+	slices.SortFunc(info.Holders, func(a, b Holder) int { return cmp.Compare(a.Token, b.Token) })
 	return info, nil
 }
 
@@ -72,7 +74,72 @@ func (c *Client) Members(ctx context.Context, service string) ([]Holder, error) 
 	return info.Holders, err
 }
 
+// A Waiter is a claim in the queue of a lease.
+type Waiter struct {
+	// Label is [Config.Holder] of its client.
+	Label string
+	// Claim identifies the waiter in a transfer.
+	Claim uint64
+}
+
+// Waiters reads the queue of a lease, in its order. Of a very long queue, it returns only the first claims.
+func (c *Client) Waiters(ctx context.Context, name string) ([]Waiter, error) {
+	if err := checkName(name); err != nil {
+		return nil, err
+	}
+	lease, err := c.readFirstPage(ctx, "name", name, "details", "true")
+	var waiters []Waiter
+	for _, waiter := range lease.Queue {
+		waiters = append(waiters, Waiter{waiter.Label, waiter.Claim})
+	}
+	return waiters, err
+}
+
+func (c *Client) readFirstPage(ctx context.Context, query ...string) (lease leaseJSON, err error) {
+	isComplete := func(lease *leaseJSON) bool { return lease.Holders != nil }
+	err = c.call(ctx, &request{message: get("leases", query...), parse: decodeInto(&lease, isComplete)})
+	return lease, err
+}
+
+// A TokenStatus says whether a token belongs to a current holder.
+type TokenStatus struct {
+	IsCurrent bool
+	// Capacity is that of the holder, if the token is current. With 1, it is the only holder.
+	Capacity int
+}
+
+// Check asks the cluster about a token, for a resource that cannot store the highest one. A stale token is no error.
+// The tenure can end right after the answer.
+func (c *Client) Check(ctx context.Context, name string, token uint64) (TokenStatus, error) {
+	if err := checkName(name); err != nil {
+		return TokenStatus{}, err
+	}
+	type resultJSON struct {
+		Name     string `json:"name"`
+		Token    uint64 `json:"token,string"`
+		Current  bool   `json:"current"`
+		Capacity uint32 `json:"capacity"`
+	}
+	var result resultJSON
+	err := c.call(ctx, &request{
+		message: post("check", map[string]string{"name": name, "token": strconv.FormatUint(token, 10)}),
+		parse:   decodeInto(&result, func(result *resultJSON) bool { return result.Name == name && result.Token == token }),
+	})
+	return TokenStatus{result.Current, capacityFrom(result.Capacity)}, err
+}
+
+func capacityFrom(encoded uint32) int {
+	switch encoded {
+	case math.MaxUint32:
+		return Unlimited
+	case math.MaxUint32 - 1:
+		return Shared
+	}
+	return int(min(encoded, math.MaxInt32))
+}
+
 type holderJSON struct {
+	Claim       uint64 `json:"claim,string"`
 	Label       string `json:"holder"`
 	Token       uint64 `json:"token,string"`
 	Text        string `json:"value"`
@@ -84,6 +151,7 @@ type holderJSON struct {
 type leaseJSON struct {
 	Name          string       `json:"name"`
 	Holders       []holderJSON `json:"holders"`
+	Queue         []holderJSON `json:"queue"`
 	WaiterCount   int          `json:"waiter_count"`
 	RecordVersion uint64       `json:"record_version,string"`
 	Index         uint64       `json:"index"`
@@ -95,16 +163,9 @@ func (j *leaseJSON) toInfo() LeaseInfo {
 		Position: Position(strconv.FormatUint(j.Index, 10)),
 	}
 	for _, holder := range j.Holders {
-		capacity := int(min(holder.Capacity, math.MaxInt32))
-		switch holder.Capacity {
-		case math.MaxUint32:
-			capacity = Unlimited
-		case math.MaxUint32 - 1:
-			capacity = Shared
-		}
 		info.Holders = append(info.Holders, Holder{
-			Label: holder.Label, Token: holder.Token, Value: textOrBytes(holder.Text, holder.Bytes), Capacity: capacity,
-			Remaining: milliseconds(holder.RemainingMS),
+			Label: holder.Label, Token: holder.Token, Value: textOrBytes(holder.Text, holder.Bytes),
+			Capacity: capacityFrom(holder.Capacity), Remaining: milliseconds(holder.RemainingMS),
 		})
 	}
 	return info

@@ -20,8 +20,7 @@ type Record struct {
 	Version uint64
 }
 
-// Record returns the record as of the grant, or of the last [Lease.Save] or [Lease.Reload]. It sends no request.
-func (l *Lease) Record() Record {
+func (l *tenure) Record() Record {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	record := l.record
@@ -29,17 +28,14 @@ func (l *Lease) Record() Record {
 	return record
 }
 
-// Save writes the record of the lease. It fails with [ErrLost] if the lease has ended, so it never overwrites the
-// record of a later holder. Concurrent saves take turns.
-//
-// To save after the work was cancelled, pass [context.WithoutCancel]. If the lease has several holders, Save fails with
-// [ErrVersionMismatch] after another one has written: call [Lease.Reload], and save again.
-func (l *Lease) Save(ctx context.Context, content []byte) error {
-	content = bytes.Clone(content)
-	if err := l.takeTurn(ctx); err != nil {
-		return err
-	}
-	defer func() { <-l.turn }()
+func (l *tenure) Save(ctx context.Context, content []byte) error {
+	l.supervisor.recordProgress()
+	defer l.supervisor.recordProgress()
+	deadline := time.Now().Add(l.ttl)
+	return l.inTurn(ctx, l.saveTurn, func(ctx context.Context) error { return l.save(ctx, bytes.Clone(content), deadline) })
+}
+
+func (l *tenure) save(ctx context.Context, content []byte, deadline time.Time) error {
 	for attempt := 1; ; attempt++ {
 		// The version keeps a delayed attempt from undoing a later save.
 		var written recordJSON
@@ -48,6 +44,7 @@ func (l *Lease) Save(ctx context.Context, content []byte) error {
 			return err
 		}
 		r.header.Set("Leasehold-Claim", strconv.FormatUint(l.claim.Claim, 10))
+		r.timeout = timeoutUntil(deadline)
 		if err = l.change(ctx, r); err == nil {
 			l.setRecord(Record{Name: l.Name(), Content: content, Version: written.Version})
 			return nil
@@ -56,55 +53,39 @@ func (l *Lease) Save(ctx context.Context, content []byte) error {
 			return err
 		}
 		// The only holder conflicts with its own earlier save, whose outcome was unknown.
-		if err := l.reload(ctx); err != nil {
+		if err := l.reload(ctx, timeoutUntil(deadline)); err != nil {
 			return err
 		}
 	}
 }
 
-// Reload reads the record again, and returns it. The next [Lease.Save] replaces that version.
-func (l *Lease) Reload(ctx context.Context) (Record, error) {
-	if err := l.takeTurn(ctx); err != nil {
-		return Record{}, err
-	}
-	defer func() { <-l.turn }()
-	if err := l.reload(ctx); err != nil {
+func (l *tenure) Reload(ctx context.Context) (Record, error) {
+	reload := func(ctx context.Context) error { return l.reload(ctx, l.client.config.RequestTimeout) }
+	if err := l.inTurn(ctx, l.saveTurn, reload); err != nil {
 		return Record{}, err
 	}
 	return l.Record(), nil
 }
 
-func (l *Lease) takeTurn(ctx context.Context) error {
-	if err := l.Check(); err != nil {
-		return err
-	}
-	select {
-	case l.turn <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return contextError(ctx)
-	}
-}
-
-func (l *Lease) reload(ctx context.Context) error {
-	record, err := l.client.readLeaseRecord(ctx, l.Name(), l.cluster, l.ttl)
+func (l *tenure) reload(ctx context.Context, timeout time.Duration) error {
+	record, err := l.client.readLeaseRecord(ctx, l.Name(), l.cluster, l.ttl, timeout)
 	if err == nil {
 		l.setRecord(record)
 	}
 	return err
 }
 
-func (l *Lease) setRecord(record Record) {
+func (l *tenure) setRecord(record Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.record = record
 }
 
 // readLeaseRecord returns the version 0 if there is no record.
-func (c *Client) readLeaseRecord(ctx context.Context, name, cluster string, ttl time.Duration) (Record, error) {
+func (c *Client) readLeaseRecord(ctx context.Context, name, cluster string, ttl, timeout time.Duration) (Record, error) {
 	record := Record{Name: name}
 	r := readRequest(&record)
-	r.onlyCluster, r.slots, r.silence = cluster, c.requestSlots, silenceFor(ttl)
+	r.onlyCluster, r.slots, r.silence, r.timeout = cluster, c.requestSlots, silenceFor(ttl), timeout
 	if err := c.send(ctx, r); err != nil && codeOf(err) != ErrNotFound {
 		return record, err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"container/heap"
 	"encoding/json"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -30,7 +31,7 @@ type claimStatus struct {
 }
 
 func (s *statusJSON) toStatus(sentAt instant) claimStatus {
-	if err := s.toError(); err != nil {
+	if err := s.toError(http.StatusOK); err != nil {
 		return claimStatus{err: err}
 	}
 	if s.Token == 0 {
@@ -90,10 +91,7 @@ func (r *renewer) schedule(entry *renewal, dueAt, deadline instant) {
 		heap.Fix(&r.queue, entry.index)
 	}
 	if r.sleepsUntil == 0 || entry.wakeAt < r.sleepsUntil {
-		select {
-		case r.wake <- struct{}{}:
-		default:
-		}
+		notify(r.wake)
 	}
 }
 

@@ -49,58 +49,24 @@ const (
 	unusable
 )
 
-// classify returns the verdict on an error.
-func classify(code Code) verdict {
+// classify returns the verdict on an error. The status is 0 without a response.
+func classify(err *Error, status int) verdict {
 	switch {
-	case isInvalid(code):
-		return conclusive
-	case isTransient(code):
+	case err.isTransient():
 		return transient
-	case isSettingError(code), code == ErrWrongCluster:
+	case err.isSettingError(), err.Code == ErrWrongCluster:
 		return unusable
-	}
-	switch code {
-	case ErrHeld, ErrEnded, "claim_unknown", ErrVersionMismatch, ErrCapacityMismatch, "budget_exceeded":
+	case err.Code == ErrHeld, err.Class == ClassEnded, err.Class == ClassFinal && status < 500:
 		return conclusive
 	}
 	return refused
 }
 
-// isInvalid reports whether the content of a request is wrong.
-func isInvalid(code Code) bool {
-	switch code {
-	case ErrUsage, ErrNameInvalid, ErrHolderInvalid, ErrValueTooLong, ErrRecordTooLong, ErrTTLOutOfRange,
-		ErrPartitionCountMismatch, "version_required", "name_reserved":
-		return true
-	}
-	return false
-}
+// isTransient reports whether the same endpoint can succeed a moment later.
+func (e *Error) isTransient() bool { return e.Class.isOutage() && e.Code != ErrWrongCluster }
 
-func isTransient(code Code) bool {
-	switch code {
-	case ErrUnreachable, ErrOutcomeUnknown, ErrOverloaded, "not_ready", "too_many_connections", "request_timeout":
-		return true
-	}
-	return false
-}
-
-// isSettingError reports whether an endpoint and the settings of the client do not match.
-func isSettingError(code Code) bool {
-	switch code {
-	case ErrTLSRequired, ErrTLSNotSpoken, ErrUntrustedNode, ErrCertificateInvalid, ErrUnauthenticated, "host_unknown":
-		return true
-	}
-	return false
-}
-
-// isOutage reports whether a request that has failed with all its retries can succeed later.
-func isOutage(code Code) bool {
-	switch code {
-	case ErrWrongCluster, ErrClusterRolledBack, "quarantined", "disk_low", "state_full", "request_expired":
-		return true
-	}
-	return isTransient(code)
-}
+// isSettingError reports whether an endpoint and the settings of the client do not match. Rights are the same everywhere.
+func (e *Error) isSettingError() bool { return e.Class == ClassAccess && e.Code != ErrDenied }
 
 // endpointFailures has the latest failure of a request at each endpoint, or nil.
 type endpointFailures []*Error
@@ -113,7 +79,7 @@ func (f endpointFailures) isHopeless() bool {
 		switch {
 		case err == nil:
 			return false
-		case isTransient(err.Code):
+		case err.isTransient():
 			passing++
 		case err.Code == ErrUnauthenticated:
 			refusals++
@@ -128,7 +94,7 @@ func (f endpointFailures) summary() *Error {
 	for _, err := range f {
 		switch {
 		case err == nil:
-		case !isTransient(err.Code):
+		case !err.isTransient():
 			lasting = err
 		case passing == nil || passing.Code == ErrUnreachable:
 			passing = err
@@ -140,5 +106,5 @@ func (f endpointFailures) summary() *Error {
 	case passing == nil || f.isHopeless():
 		return lasting
 	}
-	return newError(passing.Code, "%s; %s", passing.Message, lasting.Message)
+	return &Error{Code: passing.Code, Class: passing.Class, Message: passing.Message + "; " + lasting.Message}
 }

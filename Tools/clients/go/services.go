@@ -16,30 +16,32 @@ type Registration struct {
 	mu    sync.Mutex
 	value []byte
 	// lease is nil while the member is not registered.
-	lease *Lease
+	lease *tenure
 }
 
 // Register makes this client a member of a service while work runs, and returns the error of work. Others find
-// options.Value with [Client.Members].
+// options.Value with [Client.Members] or [Client.Observe]. Only options.TTL and Value apply.
 //
 // Work starts at once, and continues through outages. The client registers in the background, and again after each
 // loss. Only if the first registration fails in a way that no retry can change, work is cancelled, and Register
 // returns that error. When work has returned, Register waits at most 1 s for the cluster.
 func (c *Client) Register(ctx context.Context, service string, options Options, work func(context.Context, *Registration) error) (err error) {
-	options.Capacity, options.Wait = 0, 0
+	if err := options.refuse("Register", "Wait", "Capacity", "LockDelay", "Grace", "ProgressTimeout", "OnLoss", "OnError"); err != nil {
+		return err
+	}
 	if options, err = options.withDefaults(service); err != nil {
 		return err
 	}
-	ctx, end, err := c.begin(ctx)
+	ctx, end, err := c.begin(ctx, options.Grace)
 	if err != nil {
 		return err
 	}
 	defer end()
 
 	options.Capacity = Unlimited
-	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: bytes.Clone(options.Value)}
+	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: options.Value}
 	workCtx, cancelWork := context.WithCancelCause(ctx)
-	memberCtx, leave := context.WithCancel(context.WithoutCancel(ctx))
+	memberCtx, leave := untilDone(context.WithoutCancel(ctx), c.running)
 	refusal := make(chan error, 1)
 	go func() {
 		err := c.stayRegistered(memberCtx, service, options, registration)
@@ -61,7 +63,7 @@ func (c *Client) stayRegistered(ctx context.Context, service string, options Opt
 	wasRegistered := false
 	for failures := 1; ; failures++ {
 		options.Value, _ = r.state()
-		result := c.runTenure(ctx, []string{service}, &claimSpec{Options: options}, func(ctx context.Context, leases []*Lease) error {
+		result := c.runTenure(ctx, []string{service}, &claimSpec{Options: options}, func(ctx context.Context, leases []*tenure) error {
 			wasRegistered, failures = true, 1
 			r.keepPublished(ctx, leases[0], options.Value)
 			return nil
@@ -70,7 +72,7 @@ func (c *Client) stayRegistered(ctx context.Context, service string, options Opt
 			return nil
 		}
 		if result.err != nil {
-			if code := codeOf(result.err); !wasRegistered && !isOutage(code) && code != ErrQuotaExceeded {
+			if !wasRegistered && classOf(result.err).endsStandby(false) {
 				return result.err
 			}
 			c.log.warn("cannot register", "name", service, "error", result.err)
@@ -82,11 +84,11 @@ func (c *Client) stayRegistered(ctx context.Context, service string, options Opt
 }
 
 // keepPublished repeats the updates that have failed, or were made during the acquire, until ctx ends.
-func (r *Registration) keepPublished(ctx context.Context, lease *Lease, registered []byte) {
+func (r *Registration) keepPublished(ctx context.Context, lease *tenure, registered []byte) {
 	r.setLease(lease)
 	defer r.setLease(nil)
 	if value, _ := r.state(); !bytes.Equal(value, registered) {
-		r.requestRetry()
+		notify(r.retry)
 	}
 	for failures := 0; ctx.Err() == nil; {
 		select {
@@ -118,7 +120,7 @@ func (r *Registration) Update(ctx context.Context, value []byte) error {
 // IsRegistered reports whether the member is registered now. It sends no request.
 func (r *Registration) IsRegistered() bool {
 	_, lease := r.state()
-	return lease != nil && lease.Check() == nil
+	return lease != nil && lease.err() == nil
 }
 
 func (r *Registration) publish(ctx context.Context) error {
@@ -126,7 +128,7 @@ func (r *Registration) publish(ctx context.Context) error {
 	case r.turn <- struct{}{}:
 		defer func() { <-r.turn }()
 	case <-ctx.Done():
-		r.requestRetry()
+		notify(r.retry)
 		return contextError(ctx)
 	}
 	value, lease := r.state()
@@ -135,28 +137,21 @@ func (r *Registration) publish(ctx context.Context) error {
 	}
 	err := lease.Update(ctx, value)
 	if err != nil {
-		r.requestRetry()
+		notify(r.retry)
 	}
-	if lease.Check() != nil {
+	if lease.err() != nil {
 		return nil
 	}
 	return err
 }
 
-func (r *Registration) requestRetry() {
-	select {
-	case r.retry <- struct{}{}:
-	default:
-	}
-}
-
-func (r *Registration) state() ([]byte, *Lease) {
+func (r *Registration) state() ([]byte, *tenure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.value, r.lease
 }
 
-func (r *Registration) setLease(lease *Lease) {
+func (r *Registration) setLease(lease *tenure) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.lease = lease

@@ -12,6 +12,9 @@ import (
 // streamSilence is the time without a byte after which a stream counts as dead. Nodes send one every 10 s.
 const streamSilence = 25 * time.Second
 
+// settingRetries is how often a watch tries again when its credentials stop working. They may be being replaced.
+const settingRetries = 5
+
 // Watch returns the events after a position, for the leases whose names begin with prefix. With the empty position,
 // the events begin when the loop has reached a node. To miss nothing after a read, pass [LeaseInfo.Position], or
 // call [Client.Position] before the read.
@@ -58,12 +61,12 @@ func (w *watch) run(ctx context.Context, deliver func(Event) bool) error {
 	if c.open.Err() != nil {
 		return context.Cause(c.open)
 	}
-	ctx, cancel := c.untilClosed(ctx)
+	ctx, cancel := untilDone(ctx, c.open)
 	defer cancel()
 	for startBy := time.Now().Add(c.config.RequestTimeout); ; {
 		timeout := c.config.RequestTimeout
 		if w.cluster == "" {
-			timeout = max(time.Millisecond, time.Until(startBy))
+			timeout = timeoutUntil(startBy)
 		}
 		err := w.follow(ctx, timeout, deliver)
 		if err == nil {
@@ -73,13 +76,14 @@ func (w *watch) run(ctx context.Context, deliver func(Event) bool) error {
 			return contextError(ctx)
 		}
 		w.failures++
-		pause, code := backoff(w.failures, minPause, maxPause), codeOf(err)
-		if w.cluster == "" && (!isTransient(code) || time.Until(startBy) <= pause) {
+		pause := backoff(w.failures, minPause, maxPause)
+		failure, ok := err.(*Error)
+		if !ok || w.cluster == "" && (!failure.isTransient() || time.Until(startBy) <= pause) {
 			return err
 		}
-		if isSettingError(code) && w.settingFailures < settingRetries {
+		if failure.isSettingError() && w.settingFailures < settingRetries {
 			w.settingFailures++
-		} else if !isOutage(code) {
+		} else if !failure.Class.canPass() {
 			return err
 		}
 		c.log.warn("a watch was interrupted", "prefix", w.prefix, "error", err)
@@ -133,7 +137,7 @@ func (w *watch) follow(ctx context.Context, timeout time.Duration, deliver func(
 			if time.Since(began) > maxPause {
 				w.failures, w.settingFailures = 0, 0
 			}
-			if codeOf(err) == ErrDenied || codeOf(err) == ErrUnauthenticated {
+			if class := classOf(err); class == ClassAccess || class == ClassFinal {
 				return err
 			}
 			return fail(newError(ErrUnreachable, "the events from %s have ended: %v", endpoint.url, err))
@@ -164,10 +168,10 @@ func (e *endpoint) openStream(ctx context.Context, m message) (io.ReadCloser, *E
 	if failure != nil {
 		return nil, failure
 	}
-	if failure = parseError(resp.body); failure == nil {
+	if failure = parseError(resp); failure == nil {
 		return nil, e.damageError()
 	}
-	if failure.Code == ErrOutcomeUnknown || stream.StatusCode >= 500 && !isOutage(failure.Code) {
+	if failure.Class == ClassUnknown {
 		failure = newError(ErrUnreachable, "%s cannot serve the watch: %s", e.url, failure.Message)
 	}
 	return nil, failure

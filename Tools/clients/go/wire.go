@@ -104,38 +104,45 @@ type claimJSON struct {
 
 type errorJSON struct {
 	Code        Code   `json:"error"`
+	Class       Class  `json:"class"`
 	Message     string `json:"message"`
 	Name        string `json:"name"`
 	Reason      string `json:"reason"`
 	Holder      string `json:"holder"`
 	RemainingMS int64  `json:"remaining_ms"`
+	Token       uint64 `json:"token,string"`
+	GrantedAtMS int64  `json:"granted_at_ms"`
+	EndedAtMS   int64  `json:"ended_at_ms"`
 }
 
 // toError returns nil if the object is not an error.
-func (j *errorJSON) toError() *Error {
+func (j *errorJSON) toError(status int) *Error {
 	if j.Code == "" {
 		return nil
 	}
-	return &Error{
+	err := &Error{
 		Code: j.Code, Message: j.Message, Name: j.Name, Reason: j.Reason, Holder: j.Holder,
-		Remaining: milliseconds(j.RemainingMS),
+		Remaining: milliseconds(j.RemainingMS), Class: j.Class.orDefault(status),
 	}
+	if j.Code == errAlreadyDone {
+		err.doneBy = &JobRun{j.Holder, j.Token, time.UnixMilli(j.GrantedAtMS), time.UnixMilli(j.EndedAtMS)}
+	}
+	return err
 }
 
-// parseError returns nil if body is not an error object.
-func parseError(body []byte) *Error {
+// parseError returns nil if the body is not an error object.
+func parseError(resp *response) *Error {
 	var decoded errorJSON
-	if json.Unmarshal(body, &decoded) != nil {
+	if json.Unmarshal(resp.body, &decoded) != nil {
 		return nil
 	}
-	return decoded.toError()
+	return decoded.toError(resp.StatusCode)
 }
 
 // statusJSON is the state of a claim, from an acquire or a renewal: it holds, waits, or has an error.
 type statusJSON struct {
 	errorJSON
 	Claim    uint64         `json:"claim,string"`
-	Token    uint64         `json:"token,string"`
 	ValidMS  int64          `json:"valid_ms_from_request"`
 	Position int64          `json:"position"`
 	Record   optionalRecord `json:"record"`

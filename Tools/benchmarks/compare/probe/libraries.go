@@ -24,7 +24,7 @@ func newLeasehold(addresses []string) locker {
 	client := must(leasehold.New(leasehold.Config{Endpoints: addresses, Logger: slog.New(slog.DiscardHandler)}))
 	options := leasehold.Options{TTL: *ttl, Wait: leasehold.Forever}
 	return func(name string, work func()) error {
-		return client.Hold(context.Background(), name, options, func(ctx context.Context, _ *leasehold.Lease) error {
+		return client.WithLease(context.Background(), name, options, func(ctx context.Context, _ leasehold.Lease) error {
 			work()
 			return context.Cause(ctx)
 		})

@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,19 +36,54 @@ type command struct {
 	CleanupMS int      `json:"cleanup_ms"`
 	SaveAtEnd *string  `json:"save_at_end"`
 	Program   []string `json:"command"`
+	Token     uint64   `json:"token,string"`
+	Claim     uint64   `json:"claim,string"`
+	Contended bool     `json:"contended"`
+
+	LockDelayMS       int      `json:"lock_delay_ms"`
+	GraceMS           int      `json:"grace_ms"`
+	ProgressTimeoutMS int      `json:"progress_timeout_ms"`
+	OnLoss            string   `json:"on_loss"`
+	LossAfterMS       int      `json:"loss_after_ms"`
+	OnError           string   `json:"on_error"`
+	FinishMS          *int     `json:"finish_ms"`
+	FailAtEnd         bool     `json:"fail_at_end"`
+	FailNames         []string `json:"fail_names"`
+
+	OncePer     any    `json:"once_per"`
+	OnceFor     string `json:"once_for"`
+	Zone        string `json:"zone"`
+	MaxAttempts int    `json:"max_attempts"`
+	Force       bool   `json:"force"`
 
 	cancel context.CancelFunc
-	// orders carries finish, fail and block to the work.
-	orders       chan *command
-	lease        atomic.Pointer[leasehold.Lease]
+	// orders carries finish, fail, stall and block to any run of the work.
+	orders chan *command
+	// tenures has the latest run for each name.
+	tenures      sync.Map
+	latest       atomic.Pointer[tenure]
 	registration atomic.Pointer[leasehold.Registration]
+	hasRecovered atomic.Bool
 }
 
 func (c *command) options() leasehold.Options {
-	options := leasehold.Options{TTL: milliseconds(c.TTLMS), Value: []byte(c.Value)}
+	options := leasehold.Options{
+		TTL: milliseconds(c.TTLMS), Value: []byte(c.Value), LockDelay: milliseconds(c.LockDelayMS),
+		Grace: milliseconds(c.GraceMS), ProgressTimeout: milliseconds(c.ProgressTimeoutMS),
+		OnLoss: leasehold.LossPolicy{After: milliseconds(c.LossAfterMS)},
+	}
+	if c.OnError == "stop" {
+		options.OnError = leasehold.StopOnError
+	}
+	switch c.OnLoss {
+	case "call":
+		options.OnLoss.Action = func(loss *leasehold.Error) { emit("loss_handled", object{"id": c.ID, "reason": loss.Reason}) }
+	case "exit":
+		options.OnLoss.Action = leasehold.ExitProcess
+	}
 	switch wait := c.WaitMS.(type) {
 	case float64:
-		options.Wait = milliseconds(int(wait))
+		options.Wait = cmp.Or(milliseconds(int(wait)), leasehold.NoWait)
 	case string:
 		options.Wait = leasehold.Forever
 	}
@@ -62,38 +98,53 @@ func (c *command) options() leasehold.Options {
 
 type driver struct {
 	client *leasehold.Client
-	// calls has the running commands by their IDs.
+	// calls has all commands by their IDs, because a target can have ended.
 	calls sync.Map
 }
 
 func decimal(number uint64) string { return strconv.FormatUint(number, 10) }
 
 func (d *driver) run(ctx context.Context, c *command) (object, error) {
-	workOnOne := func(ctx context.Context, lease *leasehold.Lease) error { return c.work(ctx, []*leasehold.Lease{lease}) }
 	switch c.Op {
 	case "hold":
 		if len(c.Names) == 1 {
-			return nil, d.client.Hold(ctx, c.Names[0], c.options(), workOnOne)
+			return nil, d.client.WithLease(ctx, c.Names[0], c.options(), c.workOnOne)
 		}
-		return nil, d.client.HoldAll(ctx, c.Names, c.options(), c.work)
+		return nil, d.client.WithLeases(ctx, c.Names, c.options(), c.work)
 	case "lead":
-		return nil, d.client.Lead(ctx, c.Name, c.options(), workOnOne)
+		return nil, d.client.Lead(ctx, c.Name, c.options(), c.workOnOne)
 	case "partitions":
-		return nil, d.client.Partitions(ctx, c.Name, c.Count, c.options(), func(ctx context.Context, p leasehold.Partition) error {
-			return workOnOne(ctx, p.Lease)
+		return nil, d.client.RunPartitions(ctx, c.Name, c.Count, c.options(), func(ctx context.Context, p leasehold.Partition) error {
+			return c.workOnOne(ctx, p.Lease)
 		})
 	case "register":
 		return nil, d.client.Register(ctx, c.Name, c.options(), c.serve)
 	case "watch":
 		return nil, d.watch(ctx, c)
-	case "cancel", "finish", "fail", "block", "save", "update":
+	case "job":
+		return d.runJob(ctx, c)
+	case "acquire":
+		lease, err := d.client.Acquire(ctx, c.Name, c.options())
+		if err != nil {
+			return nil, err
+		}
+		c.latest.Store(&tenure{leases: []leasehold.Lease{lease}})
+		return object{"token": decimal(lease.Token())}, nil
+	case "inspect":
+		target, _ := d.calls.Load(c.Target)
+		return target.(*command).latest.Load().inspect(), nil
+	case "check":
+		status, err := d.client.Check(ctx, c.Name, c.Token)
+		return object{"is_current": status.IsCurrent}, err
+	case "observe":
+		return nil, d.observe(ctx, c)
+	case "close":
+		return nil, d.client.Close()
+	case "cancel", "finish", "fail", "block", "stall", "recover", "save", "update", "release", "transfer":
 		return nil, d.control(ctx, c)
 	case "get":
 		lease, err := d.client.Get(ctx, c.Name)
-		holders := convert(lease.Holders, func(h leasehold.Holder) any {
-			return object{"token": decimal(h.Token), "value": string(h.Value)}
-		})
-		return object{"holders": holders, "waiter_count": lease.WaiterCount}, err
+		return object{"holders": convert(lease.Holders, describeHolder), "waiter_count": lease.WaiterCount}, err
 	case "list":
 		leases, err := d.client.List(ctx, c.Prefix)
 		return object{"names": convert(leases, func(l leasehold.LeaseInfo) any { return l.Name })}, err
@@ -129,22 +180,62 @@ func convert[T any](items []T, f func(T) any) []any {
 func (d *driver) control(ctx context.Context, c *command) error {
 	found, ok := d.calls.Load(c.Target)
 	if !ok {
-		if c.Op == "save" || c.Op == "update" {
-			return errors.New("the target has ended")
-		}
-		return nil
+		return errors.New("the target is unknown")
 	}
 	switch target := found.(*command); {
 	case c.Op == "cancel":
 		target.cancel()
 	case c.Op == "save":
-		return target.lease.Load().Save(ctx, []byte(c.Content))
+		return target.latest.Load().leases[0].Save(ctx, []byte(c.Content))
 	case c.Op == "update" && target.Op == "register":
 		return target.registration.Load().Update(ctx, []byte(c.Value))
 	case c.Op == "update":
-		return target.lease.Load().Update(ctx, []byte(c.Value))
+		return target.latest.Load().leases[0].Update(ctx, []byte(c.Value))
+	case c.Op == "release":
+		return target.latest.Load().leases[0].(leasehold.AcquiredLease).Release(ctx)
+	case c.Op == "transfer":
+		return target.latest.Load().leases[0].Transfer(c.Claim)
+	case c.Op == "recover":
+		target.hasRecovered.Store(true)
+	case c.Name != "":
+		named, _ := target.tenures.Load(c.Name)
+		named.(*tenure).ownOrders <- c
 	default:
 		target.orders <- c
+	}
+	return nil
+}
+
+func (d *driver) runJob(ctx context.Context, c *command) (object, error) {
+	job := leasehold.Job{OnceFor: c.OnceFor, Zone: c.Zone, MaxAttempts: c.MaxAttempts, Force: c.Force}
+	switch period := c.OncePer.(type) {
+	case float64:
+		job.OncePer = leasehold.Every(milliseconds(int(period)))
+	case string:
+		job.OncePer = leasehold.Period(period)
+	}
+	keys := object{}
+	result, err := d.client.RunJob(ctx, c.Name, job, c.options(), func(ctx context.Context, lease leasehold.Lease) error {
+		keys["value"] = "result" // Methods have no type parameters, so work passes its value through a variable.
+		return c.workOnOne(ctx, lease)
+	})
+	keys["ran"], keys["occurrence"] = result.Ran, result.Occurrence
+	if result.DoneBy != nil {
+		keys["token"] = decimal(result.DoneBy.Token)
+	}
+	return keys, err
+}
+
+func describeHolder(h leasehold.Holder) any {
+	return object{"token": decimal(h.Token), "value": string(h.Value)}
+}
+
+func (d *driver) observe(ctx context.Context, c *command) error {
+	for holders, err := range d.client.Observe(ctx, c.Name) {
+		if err != nil {
+			return err
+		}
+		emit("holders", object{"id": c.ID, "holders": convert(holders, describeHolder)})
 	}
 	return nil
 }
@@ -170,9 +261,17 @@ func (d *driver) cycle(ctx context.Context, c *command) (object, error) {
 	for worker := range c.Workers {
 		go func() {
 			var err error
-			for name := c.Prefix + strconv.Itoa(worker); err == nil && time.Now().Before(end); {
-				err = d.client.Hold(ctx, name, c.options(), func(context.Context, *leasehold.Lease) error { return nil })
-				pairs.Add(1)
+			name, options := c.Prefix+strconv.Itoa(worker), c.options()
+			if c.Contended {
+				name, options.Wait = c.Prefix, leasehold.Forever
+			}
+			for err == nil && time.Now().Before(end) {
+				err = d.client.WithLease(ctx, name, options, func(context.Context, leasehold.Lease) error {
+					if time.Now().Before(end) {
+						pairs.Add(1)
+					}
+					return nil
+				})
 			}
 			results <- err
 		}()

@@ -55,7 +55,6 @@ func main() {
 				defer running.Done()
 				defer cancel()
 				result, err := d.run(ctx, c)
-				d.calls.Delete(c.ID)
 				emitDone(c.ID, result, err)
 			}()
 		}
@@ -107,10 +106,13 @@ func emitDone(id int, result object, err error) {
 	description := object{"code": "work_failed", "message": err.Error()}
 	var failure *leasehold.Error
 	isLibrary := errors.As(err, &failure)
+	if isLibrary {
+		description["class"], description["holder"] = failure.Class, failure.Holder
+	}
 	switch {
 	case isLibrary && failure.Code == leasehold.ErrLost:
 		description["code"], description["reason"] = failure.Code, failure.Reason
-	case errors.Is(err, context.Canceled), errors.Is(err, leasehold.ErrStopped):
+	case errors.Is(err, context.Canceled) && !errors.Is(err, leasehold.ErrLost), errors.Is(err, leasehold.ErrStopped):
 		description["code"] = "cancelled"
 	case isLibrary:
 		description["code"] = failure.Code

@@ -19,8 +19,11 @@ const stepInterval = 10 * time.Millisecond
 // A tenure is one run of the work.
 type tenure struct {
 	*command
-	leases []*leasehold.Lease
+	leases []leasehold.Lease
 	offset int
+	// interrupted is nil for a lease without work.
+	interrupted <-chan struct{}
+	ownOrders   chan *command
 }
 
 func (t *tenure) emit(event string, keys object) {
@@ -28,14 +31,44 @@ func (t *tenure) emit(event string, keys object) {
 	emit(event, keys)
 }
 
-// work is what hold, lead and partitions run.
-func (c *command) work(ctx context.Context, leases []*leasehold.Lease) error {
-	t := &tenure{command: c, leases: leases}
+func isClosed(signal <-chan struct{}) bool {
+	select {
+	case <-signal:
+		return true
+	default:
+		return false
+	}
+}
+
+func (t *tenure) inspect() object {
+	lease := t.leases[0]
+	keys := object{
+		"is_valid": lease.Check() == nil, "valid_for_ms": lease.ValidFor().Milliseconds(),
+		"stopping": isClosed(lease.Stopping()), "interrupted": nil,
+	}
+	if t.interrupted != nil {
+		keys["interrupted"] = isClosed(t.interrupted)
+	}
+	return keys
+}
+
+func (c *command) workOnOne(ctx context.Context, lease leasehold.Lease) error {
+	return c.work(ctx, []leasehold.Lease{lease})
+}
+
+// work is what hold, lead, job and partitions run.
+func (c *command) work(ctx context.Context, leases []leasehold.Lease) error {
+	t := &tenure{command: c, leases: leases, interrupted: ctx.Done(), ownOrders: make(chan *command, 16)}
 	t.offset, _ = strconv.Atoi(string(leases[0].Record().Content))
-	c.lease.Store(leases[0])
+	c.latest.Store(t)
+	c.tenures.Store(leases[0].Name(), t)
+	var stopping <-chan struct{}
+	if c.FinishMS != nil {
+		stopping = leases[0].Stopping()
+	}
 	t.emit("started", object{
-		"tokens": convert(leases, func(l *leasehold.Lease) any { return decimal(l.Token()) }),
-		"records": convert(leases, func(l *leasehold.Lease) any {
+		"tokens": convert(leases, func(l leasehold.Lease) any { return decimal(l.Token()) }),
+		"records": convert(leases, func(l leasehold.Lease) any {
 			if record := l.Record(); record.Version != 0 {
 				return string(record.Content)
 			}
@@ -43,33 +76,51 @@ func (c *command) work(ctx context.Context, leases []*leasehold.Lease) error {
 		}),
 	})
 	defer t.emit("stopped", object{})
+	if slices.Contains(c.FailNames, leases[0].Name()) && !c.hasRecovered.Load() {
+		return errWorkFailed
+	}
+	return t.loop(ctx, stopping)
+}
 
-	var ticks <-chan time.Time
-	if c.Steps {
+func (t *tenure) loop(ctx context.Context, stopping <-chan struct{}) error {
+	var ticks, finished <-chan time.Time
+	if t.Steps {
 		ticks = time.Tick(stepInterval)
 	}
-	for checks := c.Steps; ; {
+	for checks := t.Steps; ; {
 		if checks {
 			if err := t.step(ctx); err != nil {
-				t.interrupt(ctx, "check", err)
-				return nil
+				return t.interrupt(ctx, "check", err)
 			}
 		}
+		var order *command
 		select {
 		case <-ticks:
-		case <-ctx.Done():
-			t.interrupt(ctx, "signal", context.Cause(ctx))
-			return nil
-		case order := <-c.orders:
-			switch order.Op {
-			case "finish":
-				return nil
-			case "fail":
-				return errWorkFailed
+		case <-stopping:
+			if stopping = nil; ctx.Err() == nil {
+				t.emit("stopping", object{})
+				finished = time.After(milliseconds(*t.FinishMS))
 			}
-			time.Sleep(milliseconds(order.MS))
+		case <-finished:
+			return t.finish(ctx)
+		case <-ctx.Done():
+			return t.interrupt(ctx, "signal", context.Cause(ctx))
+		case order = <-t.orders:
+		case order = <-t.ownOrders:
 		}
-		checks = true
+		switch {
+		case order == nil:
+			checks = ticks != nil
+		case order.Op == "finish":
+			return nil
+		case order.Op == "fail":
+			return errWorkFailed
+		case order.Op == "stall":
+			ticks, checks = nil, false
+		default:
+			time.Sleep(milliseconds(order.MS))
+			checks = true
+		}
 	}
 }
 
@@ -95,17 +146,25 @@ func (t *tenure) step(ctx context.Context) error {
 	return nil
 }
 
-func (t *tenure) interrupt(ctx context.Context, by string, cause error) {
+func (t *tenure) interrupt(ctx context.Context, by string, cause error) error {
 	keys := object{"by": by, "reason": nil}
 	var loss *leasehold.Error
-	if errors.As(cause, &loss) && loss.Code == leasehold.ErrLost {
+	if errors.As(cause, &loss) && slices.ContainsFunc(t.leases, func(l leasehold.Lease) bool { return isClosed(l.Lost()) }) {
 		keys["reason"] = loss.Reason
 	}
 	t.emit("interrupted", keys)
 	time.Sleep(milliseconds(t.CleanupMS))
+	return t.finish(ctx)
+}
+
+func (t *tenure) finish(ctx context.Context) error {
 	if t.SaveAtEnd != nil {
 		_ = t.leases[0].Save(context.WithoutCancel(ctx), []byte(*t.SaveAtEnd))
 	}
+	if t.FailAtEnd {
+		return errWorkFailed
+	}
+	return nil
 }
 
 // serve is the work of a service member.

@@ -1,0 +1,157 @@
+package leasehold
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+)
+
+const (
+	day                = 24 * time.Hour
+	maxOccurrenceBytes = 64
+)
+
+// A Period divides the calendar into occurrences. Use [Every], [Day], [Week] or [Month].
+type Period string
+
+// Periods of the calendar.
+const (
+	Day   Period = "day"
+	Week  Period = "week" // It begins on Monday, as in ISO 8601.
+	Month Period = "month"
+)
+
+// Every returns a period of whole minutes that divides a day. The first occurrence of each day begins at midnight.
+func Every(d time.Duration) Period { return Period(d.String()) }
+
+// length returns how long an occurrence lasts, or 0 if the period is invalid.
+func (p Period) length() time.Duration {
+	switch d, _ := time.ParseDuration(string(p)); {
+	case p == Month:
+		return 31 * day
+	case p == Week || d == 7*day:
+		return 7 * day
+	case p == Day:
+		return day
+	case d > 0 && d%time.Minute == 0 && day%d == 0:
+		return d
+	}
+	return 0
+}
+
+// occurrence names the period around a local time. It never converts one back, because that can be ambiguous.
+func (p Period) occurrence(local time.Time) string {
+	length := p.length()
+	switch {
+	case p == Month:
+		return local.Format("2006-01")
+	case length > day:
+		year, week := local.ISOWeek()
+		return fmt.Sprintf("%04d-W%02d", year, week)
+	case length == day:
+		return local.Format(time.DateOnly)
+	}
+	minute := 60*local.Hour() + local.Minute()
+	minute -= minute % int(length/time.Minute)
+	text := fmt.Sprintf("%sT%02d:%02d", local.Format(time.DateOnly), minute/60, minute%60)
+	if length <= time.Hour {
+		text += local.Format("Z07:00") // An hour repeats at the end of daylight saving time.
+	}
+	return text
+}
+
+// A Job says which occurrence a run belongs to. Set exactly one of OncePer and OnceFor.
+type Job struct {
+	// OncePer derives the occurrence from the time at which the call starts.
+	OncePer Period
+	// Zone is the time zone of OncePer, such as "Europe/Berlin". The default is UTC. Name the zone of the scheduler.
+	Zone string
+	// OnceFor names the occurrence in up to 64 bytes, such as "2026-Q4".
+	OnceFor string
+	// MaxAttempts limits the failed runs of the occurrence on all machines, up to 65,535. By default, there is no limit.
+	MaxAttempts int
+	// Force runs the work whatever has happened before. Such a run is neither a success nor an attempt of the occurrence.
+	Force bool
+}
+
+// A JobResult says whether the work of a job has run.
+type JobResult struct {
+	Occurrence string
+	// Ran is true if this call has started the work.
+	Ran bool
+	// DoneBy is the earlier run that has completed the occurrence, if the work was skipped. Otherwise it is nil.
+	DoneBy *JobRun
+}
+
+// A JobRun is a run that has succeeded.
+type JobRun struct {
+	// Holder is the label of its client.
+	Holder string
+	Token  uint64
+	// GrantedAt and EndedAt are from the clock of the leader.
+	GrantedAt, EndedAt time.Time
+}
+
+// RunJob runs work as in [Client.WithLease], unless its occurrence has already succeeded on any machine. A skip is no
+// error. Options.Capacity and OnError do not apply.
+//
+// A run succeeds if work returns nil before it was asked to stop. Otherwise RunJob fails, and a waiting call runs next.
+// The default wait is one period, or one day with OnceFor. After job.MaxAttempts, RunJob fails with
+// [ErrAttemptsExhausted]. If the cluster does not confirm a success, RunJob logs a warning, and the job may run again.
+func (c *Client) RunJob(ctx context.Context, name string, job Job, options Options, work func(context.Context, Lease) error) (JobResult, error) {
+	options.Wait = cmp.Or(options.Wait, job.OncePer.length(), day)
+	spec, err := newClaimSpec(options, name)
+	if err = cmp.Or(err, options.refuse("RunJob", "Capacity", "OnError")); err != nil {
+		return JobResult{}, err
+	}
+	if spec.job, err = job.toJSON(time.Now()); err != nil {
+		return JobResult{}, err
+	}
+	result := JobResult{Occurrence: spec.job.Occurrence}
+	err = c.runOnce(ctx, []string{name}, spec, func(workCtx context.Context, leases []*tenure) error {
+		result.Ran = true
+		// Work that uses ctx itself can return before the stop has reached its lease.
+		return cmp.Or(work(workCtx, leases[0]), contextError(ctx))
+	})
+	if codeOf(err) == errAlreadyDone {
+		result.DoneBy, err = err.(*Error).doneBy, nil
+	}
+	return result, err
+}
+
+type jobJSON struct {
+	Occurrence  string `json:"occurrence,omitempty"`
+	Period      string `json:"period,omitempty"`
+	MaxAttempts int    `json:"max_attempts,omitempty"`
+	Force       bool   `json:"force,omitempty"`
+}
+
+func (j Job) toJSON(now time.Time) (jobJSON, error) {
+	body := jobJSON{Occurrence: j.OnceFor, MaxAttempts: j.MaxAttempts, Force: j.Force}
+	switch {
+	case (j.OncePer == "") == (j.OnceFor == ""):
+		return body, newError(ErrUsage, "set exactly one of Job.OncePer and Job.OnceFor")
+	case j.MaxAttempts < 0 || j.MaxAttempts > math.MaxUint16:
+		return body, newError(ErrUsage, "Job.MaxAttempts is from 1 to %d, or 0 for no limit", math.MaxUint16)
+	case len(j.OnceFor) > maxOccurrenceBytes || !utf8.ValidString(j.OnceFor) || strings.ContainsFunc(j.OnceFor, unicode.IsControl):
+		return body, newError(ErrUsage, "Job.OnceFor has 1 to %d bytes of UTF-8 without control characters", maxOccurrenceBytes)
+	case j.OnceFor != "" && j.Zone != "":
+		return body, newError(ErrUsage, "Job.Zone does not apply to Job.OnceFor; leave it out")
+	case j.OnceFor != "":
+		return body, nil
+	case j.OncePer.length() == 0:
+		return body, newError(ErrUsage, "the period %s does not fit the calendar; use whole minutes that divide a day, Week or Month", j.OncePer)
+	}
+	zone, err := time.LoadLocation(j.Zone)
+	// Machines can disagree about their local zone.
+	if err != nil || j.Zone == "Local" || j.Zone == "localtime" {
+		return body, newError(ErrUsage, "the time zone %q is unknown; use a name such as Europe/Berlin, and install tzdata", j.Zone)
+	}
+	body.Occurrence, body.Period = j.OncePer.occurrence(now.In(zone)), formatDuration(j.OncePer.length())
+	return body, nil
+}

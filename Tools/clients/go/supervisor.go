@@ -1,0 +1,145 @@
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	reasonHung = "hung"
+	// lostExitStatus is also the status of "leasehold run" after a loss.
+	lostExitStatus = 79
+)
+
+// ExitProcess is an action for a [LossPolicy]. It ends the process with the status 79, and runs no deferred functions.
+func ExitProcess(loss *Error) {
+	time.AfterFunc(logFlushTimeout, func() { os.Exit(lostExitStatus) }) // The write can block.
+	fmt.Fprintf(os.Stderr, "%v; exiting, because the work has not returned\n", loss)
+	os.Exit(lostExitStatus)
+}
+
+// A supervisor has the two signals of one run of work, and notices when that work hangs.
+type supervisor struct {
+	client *Client
+	spec   *claimSpec
+	leases []*tenure
+	// stopping asks the work to finish, and ends with the context of the caller. workCtx interrupts it.
+	stopping, workCtx context.Context
+	stop, cancelWork  context.CancelCauseFunc
+	// losses carries the first loss to monitor.
+	losses chan *Error
+	// isCooperative is set once the work has asked for stopping.
+	isCooperative atomic.Bool
+	progressAt    atomic.Int64
+}
+
+func (c *Client) newSupervisor(ctx context.Context, spec *claimSpec) *supervisor {
+	s := &supervisor{client: c, spec: spec, losses: make(chan *Error, 1)}
+	s.stopping, s.stop = context.WithCancelCause(ctx)
+	s.workCtx, s.cancelWork = context.WithCancelCause(context.WithoutCancel(ctx))
+	return s
+}
+
+// interrupt sets both signals.
+func (s *supervisor) interrupt(cause error) {
+	s.cancelWork(cause)
+	s.stop(cause)
+}
+
+func (s *supervisor) handleLoss(loss *Error) {
+	s.interrupt(loss)
+	select {
+	case s.losses <- loss:
+	default:
+	}
+}
+
+func (s *supervisor) recordProgress() {
+	if s.spec.ProgressTimeout > 0 {
+		s.progressAt.Store(int64(s.client.now()))
+	}
+}
+
+// repeatsSignal reports whether an error of the work says only that it was stopped.
+func (s *supervisor) repeatsSignal(err error) bool {
+	return s.stopping.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.Cause(s.stopping)) ||
+		slices.ContainsFunc(s.leases, func(lease *tenure) bool { return errors.Is(err, lease.err()) }))
+}
+
+// A workFunc is work under all leases of a call.
+type workFunc func(context.Context, []*tenure) error
+
+// run calls work on this goroutine.
+func (s *supervisor) run(work workFunc) error {
+	// The channel has no buffer, so no hang is reported after run has returned.
+	returned := make(chan struct{})
+	s.recordProgress()
+	go s.monitor(returned)
+	defer func() { returned <- struct{}{} }()
+	outer, _ := s.workCtx.Value(heldLeasesKey{}).([]*tenure)
+	return work(context.WithValue(s.workCtx, heldLeasesKey{}, slices.Concat(outer, s.leases)), s.leases)
+}
+
+// monitor applies the grace, the progress timeout and the loss policy until the work has returned.
+func (s *supervisor) monitor(returned <-chan struct{}) {
+	var (
+		stopping, losses         = s.stopping.Done(), s.losses
+		grace, progress, overdue <-chan time.Time
+		loss                     *Error
+	)
+	if s.spec.ProgressTimeout > 0 {
+		progress = time.After(s.spec.ProgressTimeout)
+	}
+	for {
+		select {
+		case <-returned:
+			return
+		case <-stopping:
+			stopping, grace = nil, time.After(s.spec.Grace)
+			// The lost lease can be that of a surrounding call.
+			if cause := context.Cause(s.stopping); !s.isCooperative.Load() || codeOf(cause) == ErrLost {
+				s.cancelWork(cause)
+			}
+		case <-grace:
+			s.handleHang()
+		case <-progress:
+			if idle := s.client.now() - instant(s.progressAt.Load()); idle < s.spec.ProgressTimeout {
+				progress = time.After(s.spec.ProgressTimeout - idle)
+			} else if !slices.ContainsFunc(s.leases, func(lease *tenure) bool { return lease.err() != nil }) {
+				s.handleHang() // After a loss, only the grace counts: the whole process may have been paused.
+			}
+		case loss = <-losses:
+			losses, overdue = nil, time.After(s.spec.OnLoss.After)
+		case <-overdue:
+			if s.spec.OnLoss.Action != nil {
+				go s.spec.OnLoss.Action(loss)
+			}
+			s.client.log.warn("the work is still running after a loss", "name", loss.Name, "reason", loss.Reason)
+		}
+	}
+}
+
+// handleHang ends the renewals. The leases are released only when the work has returned.
+func (s *supervisor) handleHang() {
+	for _, lease := range s.leases {
+		if loss := lease.end(reasonHung, true); s.spec.onHang != nil {
+			s.spec.onHang(loss)
+		}
+	}
+}
+
+// heldLeasesKey is the key under which the context of work has its leases, and those of all surrounding calls.
+type heldLeasesKey struct{}
+
+// callerHolds ignores capacities, because even a reader can wait for its own read, behind a writer.
+func callerHolds(ctx context.Context, cluster, name string) bool {
+	held, _ := ctx.Value(heldLeasesKey{}).([]*tenure)
+	return slices.ContainsFunc(held, func(lease *tenure) bool {
+		return lease.cluster == cluster && lease.Name() == name && lease.err() == nil
+	})
+}

@@ -1,0 +1,232 @@
+package leasehold
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+)
+
+// A tenure is a Lease that the cluster has granted.
+type tenure struct {
+	client      *Client
+	claim       claimJSON
+	cluster     string
+	token       uint64
+	ttl         time.Duration
+	isExclusive bool
+	renewal     *renewal
+	supervisor  *supervisor
+	// held ends with the tenure.
+	held       context.Context
+	cancelHeld context.CancelCauseFunc
+	lost       chan struct{}
+	// Writes take turns, so that their request numbers are in order. A save also names the version before it.
+	saveTurn, updateTurn semaphore
+	// transferInFlight keeps the release from overtaking a transfer.
+	transferInFlight sync.WaitGroup
+
+	mu         sync.Mutex
+	validUntil instant
+	diagnosis  diagnosis
+	// ending is set once, at the loss or when the work has returned.
+	ending *Error
+	isLost bool
+	record Record
+}
+
+func (l *tenure) Name() string          { return l.claim.Name }
+func (l *tenure) Token() uint64         { return l.token }
+func (l *tenure) Occurrence() string    { return l.supervisor.spec.job.Occurrence }
+func (l *tenure) Lost() <-chan struct{} { return l.lost }
+
+func (l *tenure) Stopping() <-chan struct{} {
+	l.supervisor.isCooperative.Store(true)
+	return l.supervisor.stopping.Done()
+}
+
+func (l *tenure) Check() error {
+	l.supervisor.recordProgress()
+	return l.err()
+}
+
+// err is like Check, but does not count as progress.
+func (l *tenure) err() error {
+	if _, err := l.validity(); err != nil {
+		return err
+	}
+	return nil
+}
+
+func (l *tenure) ValidFor() time.Duration {
+	remaining, _ := l.validity()
+	return remaining
+}
+
+func (l *tenure) Update(ctx context.Context, value []byte) error {
+	if err := checkValue(value); err != nil {
+		return err
+	}
+	r := &request{message: post("update", struct {
+		claimJSON
+		Value []byte `json:"value_base64,omitempty"`
+	}{l.claim, value}), parse: decodeInto(new(claimJSON), func(c *claimJSON) bool { return *c == l.claim })}
+	return l.inTurn(ctx, l.updateTurn, func(ctx context.Context) error { return l.change(ctx, r) })
+}
+
+func (l *tenure) Transfer(claim uint64) error {
+	if err := l.beginTransfer(); err != nil {
+		return err
+	}
+	defer l.transferInFlight.Done()
+	return l.sendChange(l.client.running, &request{message: post("transfer", struct {
+		claimJSON
+		To uint64 `json:"to,string"`
+	}{l.claim, claim}), parse: decodeInto(new(claimJSON), func(c *claimJSON) bool { return c.Name == l.Name() })})
+}
+
+func (l *tenure) beginTransfer() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.expireLocked(l.client.now()); l.ending != nil {
+		return l.ending
+	}
+	l.transferInFlight.Add(1)
+	l.endLocked(lostError(l.Name(), "transferred"), false)
+	l.supervisor.interrupt(l.ending)
+	return nil
+}
+
+// inTurn calls f after the earlier users of turn, with a context that also ends with the tenure.
+func (l *tenure) inTurn(ctx context.Context, turn semaphore, f func(context.Context) error) error {
+	ctx, cancel := untilDone(ctx, l.held)
+	defer cancel()
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+	}
+	if err := cmp.Or(l.err(), contextError(ctx)); err != nil {
+		return err
+	}
+	return f(ctx)
+}
+
+// change sends a request under the claim. If the cluster reports that the claim has ended, the lease is lost.
+func (l *tenure) change(ctx context.Context, r *request) error {
+	err := l.sendChange(ctx, r)
+	if reason := endReason(err); reason != "" {
+		l.end(reason, true)
+	}
+	if err == nil || codeOf(err) == ErrOutcomeUnknown {
+		return err
+	}
+	return cmp.Or(l.err(), err)
+}
+
+func (l *tenure) sendChange(ctx context.Context, r *request) error {
+	r.isChange, r.onlyCluster, r.slots, r.silence = true, l.cluster, l.client.requestSlots, silenceFor(l.ttl)
+	return l.client.send(ctx, r)
+}
+
+// validity returns the remaining time, or why the lease has ended. It signals a loss that it finds.
+func (l *tenure) validity() (time.Duration, *Error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.client.now()
+	if l.expireLocked(now); l.ending != nil {
+		return 0, l.ending
+	}
+	return l.validUntil - now, nil
+}
+
+// extend records a renewal, unless it comes too late. It returns the end of the validity, which is at most one TTL
+// away, whatever a node reports.
+func (l *tenure) extend(validUntil instant) instant {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.client.now()
+	if l.expireLocked(now); l.ending == nil {
+		l.validUntil = max(l.validUntil, min(validUntil, now+l.ttl))
+		if validUntil != 0 {
+			l.diagnosis = diagnosis{activeAt: nextRenewal(l.validUntil, now, l.ttl)}
+		}
+	}
+	return l.validUntil
+}
+
+// end ends the tenure, unless it has ended before. It returns the loss, if the first ending was one.
+func (l *tenure) end(reason string, isLoss bool) *Error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.expireLocked(l.client.now())
+	if l.endLocked(lostError(l.claim.Name, reason), isLoss); l.isLost {
+		return l.ending
+	}
+	return nil
+}
+
+func (l *tenure) expireLocked(now instant) {
+	if now >= l.validUntil && l.ending == nil {
+		l.endLocked(l.diagnosis.expiration(l.claim.Name, l.ttl, now), true)
+	}
+}
+
+// endLocked runs no code of the user: package context calls functions on other goroutines, and so does the log.
+func (l *tenure) endLocked(ending *Error, isLoss bool) {
+	if l.ending != nil {
+		return
+	}
+	l.ending, l.isLost = ending, isLoss
+	if isLoss {
+		close(l.lost)
+		l.supervisor.handleLoss(ending)
+		l.client.log.warn("lost a lease", "name", l.claim.Name, "token", l.token, "reason", ending.Reason, "error", ending)
+	}
+	l.cancelHeld(ending)
+	l.client.renewer.remove(l.renewal)
+	l.client.renewer.leaseCount.Add(-1)
+}
+
+// startRenewing keeps the lease alive until it ends.
+func (l *tenure) startRenewing() {
+	l.renewal = &renewal{
+		claim: l.claim, cluster: l.cluster, ttl: l.ttl, index: -1,
+		handle: l.handleRenewal, expire: func() { l.validity() }, onFailure: l.recordFailure,
+	}
+	l.diagnosis.activeAt = nextRenewal(l.validUntil, l.client.now(), l.ttl)
+	l.client.renewer.leaseCount.Add(1)
+	l.client.renewer.schedule(l.renewal, l.diagnosis.activeAt, l.validUntil)
+}
+
+func (l *tenure) renewNow() { l.client.renewer.schedule(l.renewal, l.client.now(), l.extend(0)) }
+
+func (l *tenure) recordFailure(attempt *FailedAttempt) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.diagnosis.record(attempt, l.client.now())
+}
+
+// handleRenewal applies the result of a renewal, and schedules the next one.
+func (l *tenure) handleRenewal(status claimStatus) {
+	if reason := endReason(status.err); reason != "" {
+		l.end(reason, true)
+		return
+	}
+	if codeOf(status.err) == ErrDenied {
+		l.end("unauthorized", true)
+		return
+	}
+	validUntil, now := l.extend(status.validUntil), l.client.now()
+	dueAt := nextRenewal(validUntil, now, l.ttl)
+	if status.token == 0 {
+		l.recordFailure(nil)
+		dueAt = now + backoff(1, silenceFor(l.ttl), maxSilence)
+	}
+	l.client.renewer.schedule(l.renewal, dueAt, validUntil)
+}
+
+// nextRenewal returns the time at which two thirds of the TTL are left. It is never at once, whatever a node reports.
+func nextRenewal(validUntil, now instant, ttl time.Duration) instant {
+	return max(validUntil-ttl*2/3, now+ttl/20)
+}

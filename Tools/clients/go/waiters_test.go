@@ -1,0 +1,75 @@
+//go:build go1.25
+
+package leasehold
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+)
+
+func waitingClaim(name string, claim uint64) string {
+	return fmt.Sprintf(`{"name": %q, "claim": "%d", "position": 1}`, name, claim)
+}
+
+func TestContendedLeaseIsGrantedWithoutDelayBesideManyStandbys(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		// The claims on "hot" are granted in order, each 1 ms after its own poll. All others wait.
+		var last, granted uint64
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.route == "acquire" && r.Name == "hot":
+				last++
+				return &fakeReply{202, waitingClaim(r.Name, last), time.Duration(last)}
+			case r.route == "acquire":
+				return &fakeReply{status: 202, body: waitingClaim(r.Name, 7)}
+			case r.route != "renew":
+				return nil
+			case r.Claims != nil:
+				return &fakeReply{}
+			case r.Name == "hot" && r.Claim == granted+1:
+				granted++
+				return &fakeReply{200, grantTo(r.claimJSON), time.Millisecond}
+			}
+			return &fakeReply{202, waitingClaim(r.Name, r.Claim), maxHold}
+		})
+		for i := range maxPolls + maxFirstPolls {
+			go c.Lead(t.Context(), fmt.Sprint(i), Options{}, noWork)
+		}
+		time.Sleep(4 * time.Second)
+		var calls sync.WaitGroup
+		for range 200 {
+			calls.Go(func() { expectError(t, c.WithLease(t.Context(), "hot", Options{Wait: time.Minute}, noWork), nil) })
+		}
+		calls.Wait()
+		expect(t, "time", f.elapsed().Truncate(time.Millisecond), 4200*time.Millisecond)
+	})
+}
+
+func TestWaitersBehindTheCapacityShareRequests(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		// Only the shared request gets grants.
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.route == "acquire":
+				return &fakeReply{status: 202, body: waitingClaim("x", uint64(len(f.requests)))}
+			case r.route == "renew" && r.Claims == nil:
+				return &fakeReply{202, waitingClaim("x", r.Claim), maxHold}
+			}
+			return nil
+		})
+		results := make([]Code, 5)
+		var calls sync.WaitGroup
+		for i := range results {
+			calls.Go(func() {
+				results[i] = codeOf(c.WithLease(t.Context(), "x", Options{Wait: 2 * time.Second, Capacity: 2}, noWork))
+			})
+			time.Sleep(time.Millisecond)
+		}
+		calls.Wait()
+		expect(t, "results", fmt.Sprintf("%q", results), `["held" "held" "" "" ""]`)
+		expect(t, "renewals", len(f.received("renew")), 3)
+		expect(t, "remaining queues", len(c.waiters.byName), 0)
+	})
+}

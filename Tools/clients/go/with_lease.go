@@ -1,0 +1,216 @@
+package leasehold
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+)
+
+const maxNames = 100
+
+// WithLease acquires a lease, runs work once, and releases the lease when work has returned or panicked. It returns the
+// error of work. Options.OnError does not apply.
+//
+// The end of ctx and [Client.Close] stop the work in order. After a loss, WithLease fails with [ErrLost], even if work
+// returns nil. A release that fails is no error, because the lease then expires.
+//
+// If another client has the lease at the end of options.Wait, WithLease fails with [ErrHeld]. If it would wait for a
+// lease whose work has passed it ctx, it fails with [ErrDeadlock].
+func (c *Client) WithLease(ctx context.Context, name string, options Options, work func(context.Context, Lease) error) error {
+	return c.WithLeases(ctx, []string{name}, options, func(ctx context.Context, leases []Lease) error {
+		return work(ctx, leases[0])
+	})
+}
+
+// WithLeases is like [Client.WithLease] for 1 to 100 leases. Work gets them in the order of names, and the loss of one
+// interrupts it.
+//
+// The leases are acquired in the byte order of their names, so that two calls cannot deadlock. A name that is listed
+// twice is acquired once. One wait covers all leases.
+func (c *Client) WithLeases(ctx context.Context, names []string, options Options, work func(context.Context, []Lease) error) error {
+	if len(names) == 0 {
+		return newError(ErrUsage, "give at least one name")
+	}
+	sorted := slices.Compact(slices.Sorted(slices.Values(names)))
+	if len(sorted) > maxNames {
+		return newError(ErrTooManyNames, "there are %d names; give at most %d", len(sorted), maxNames)
+	}
+	spec, err := newClaimSpec(options, sorted...)
+	if err = cmp.Or(err, options.refuse("WithLease or WithLeases", "OnError")); err != nil {
+		return err
+	}
+	return c.runOnce(ctx, sorted, spec, func(ctx context.Context, leases []*tenure) error {
+		ordered := make([]Lease, len(names))
+		for i, name := range names {
+			index, _ := slices.BinarySearch(sorted, name)
+			ordered[i] = leases[index]
+		}
+		return work(ctx, ordered)
+	})
+}
+
+// runOnce is a call whose work never runs again.
+func (c *Client) runOnce(ctx context.Context, names []string, spec *claimSpec, work workFunc) error {
+	ctx, end, err := c.begin(ctx, spec.Grace)
+	if err != nil {
+		return err
+	}
+	defer end()
+	for {
+		switch result := c.runTenure(ctx, names, spec, work); {
+		case result.loss == nil && ctx.Err() == context.DeadlineExceeded && errors.Is(result.err, context.Canceled):
+			// The context of the work has no deadline of its own.
+			return fmt.Errorf("%w: %w", result.err, ctx.Err())
+		case result.loss == nil:
+			return result.err
+		case result.hasRun && result.err != nil:
+			return errors.Join(result.loss, result.err)
+		case result.hasRun || !spec.isWaiting():
+			return result.loss
+		}
+		// An earlier lease was lost during the wait for a later one.
+		if err := sleep(ctx, backoff(1, minPause, maxPause)); err != nil {
+			return err
+		}
+	}
+}
+
+// An AcquiredLease is a lease without work. Its owner has to watch for a loss, and to release it.
+type AcquiredLease interface {
+	Lease
+	// Release ends the lease. Stop using the resource first. It fails with [ErrLost] if the lease was lost before, and
+	// later calls return the same. If ctx has ended, it still sends the release, and waits at most 1 s.
+	Release(ctx context.Context) error
+}
+
+// Acquire is like [Client.WithLease] for a lease that outlives a function. ctx limits only the wait. The lease is
+// renewed until its release. [Client.Close] releases it at once.
+//
+// Options.Grace, ProgressTimeout, OnLoss and OnError do not apply.
+func (c *Client) Acquire(ctx context.Context, name string, options Options) (AcquiredLease, error) {
+	spec, err := newClaimSpec(options, name)
+	if err = cmp.Or(err, options.refuse("Acquire", "Grace", "ProgressTimeout", "OnLoss", "OnError")); err != nil {
+		return nil, err
+	}
+	ctx, end, err := c.begin(ctx, spec.Grace)
+	if err != nil {
+		return nil, err
+	}
+	s := c.newSupervisor(c.open, spec)
+	abandoned, err := s.acquire(ctx, name)
+	if err != nil {
+		s.interrupt(nil)
+		abandoned.wait(ctx, time.Time{})
+		end()
+		return nil, err
+	}
+	lease := &acquiredLease{tenure: s.leases[0]}
+	stop := context.AfterFunc(c.open, func() { defer end(); lease.release(c.open) })
+	lease.endCall = func() { stop(); end() }
+	return lease, nil
+}
+
+type acquiredLease struct {
+	*tenure
+	endCall func()
+	once    sync.Once
+	result  error
+}
+
+func (l *acquiredLease) Release(ctx context.Context) error {
+	defer l.endCall()
+	ctx, cancel := untilDone(ctx, l.client.open)
+	defer cancel()
+	l.release(ctx)
+	return l.result
+}
+
+func (l *acquiredLease) release(ctx context.Context) {
+	l.once.Do(func() {
+		if loss := l.supervisor.releaseAll(ctx, true, false); loss != nil {
+			l.result = loss
+		}
+	})
+}
+
+type tenureResult struct {
+	hasRun bool
+	// loss is set if one of the leases was lost.
+	loss *Error
+	// err is the error of an acquire or of the work. It is nil if that only repeats the loss.
+	err error
+}
+
+// runTenure acquires leases in the order of names, runs work once, and cleans up on every path.
+func (c *Client) runTenure(ctx context.Context, names []string, spec *claimSpec, work workFunc) (result tenureResult) {
+	s := c.newSupervisor(ctx, spec)
+	var abandoned *cleanup
+	var completesJob bool
+	defer func() {
+		repeatsSignal := s.repeatsSignal(result.err)
+		result.loss = s.releaseAll(ctx, result.hasRun && spec.Capacity != Unlimited, completesJob)
+		if result.loss != nil && repeatsSignal {
+			result.err = nil
+		}
+		abandoned.wait(ctx, time.Time{})
+	}()
+
+	for _, name := range names {
+		if abandoned, result.err = s.acquire(s.stopping, name); result.err != nil {
+			return result
+		}
+	}
+	for _, lease := range s.leases {
+		if result.err = lease.err(); result.err != nil {
+			return result
+		}
+	}
+	result.hasRun = true
+	if result.err = s.run(work); result.err == nil && spec.job.Occurrence != "" {
+		// Work that was asked to stop may have returned before it was complete.
+		result.err = cmp.Or(s.leases[0].err(), contextError(s.stopping))
+		completesJob = result.err == nil
+	}
+	return result
+}
+
+// releaseAll signals the work, ends the leases together, and returns the first loss. If isPatient, it waits for the
+// releases of leases that are still valid for up to the timeout of a request.
+func (s *supervisor) releaseAll(ctx context.Context, isPatient, completesJob bool) (loss *Error) {
+	c, patience := s.client, s.client.config.RequestTimeout
+	for _, lease := range s.leases {
+		patience = min(patience, lease.ValidFor())
+		loss = cmp.Or(loss, lease.end("released", false))
+	}
+	// This reaches the goroutines that the work has left behind.
+	s.interrupt(nil)
+	completesJob = completesJob && loss == nil
+	var deadline time.Time
+	if isPatient {
+		deadline = time.Now().Add(patience)
+	}
+	releases := make([]*cleanup, len(s.leases))
+	for i, lease := range s.leases {
+		lease.transferInFlight.Wait()
+		releases[i] = c.release(lease.claim, lease.cluster, lease.ttl, completesJob)
+	}
+	for i, lease := range s.leases {
+		release := releases[i]
+		switch isAnswered := release.wait(ctx, deadline) && release.isAnswered; {
+		case isAnswered && release.reason == "":
+		case completesJob:
+			c.log.warn("the success of a job was not confirmed, so it may run again", "name", lease.Name())
+		case isAnswered && loss == nil && endReason(lease.err()) == "released":
+			// Only the release has revealed this loss. If the lease has expired during a slow release, the work was safe.
+			hasExpired := release.reason == "expired" || release.reason == "claim_unknown"
+			if !hasExpired || release.endedAt < lease.extend(0) {
+				loss = lostError(lease.Name(), release.reason)
+			}
+		}
+	}
+	return loss
+}

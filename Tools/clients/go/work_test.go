@@ -1,0 +1,152 @@
+//go:build go1.25
+
+package leasehold
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	errWork  = errors.New("the work has failed")
+	assigned = fakeReply{status: 200, body: `{"assigned": [0], "version": "1", "index": 7}`}
+)
+
+func endingAfter(t *testing.T, d time.Duration) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), d)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func TestOptionsThatDoNotApplyAreRefused(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		ctx := t.Context()
+		_, acquireErr := c.Acquire(ctx, "x", Options{OnLoss: LossPolicy{Action: ExitProcess}})
+		_, jobErr := c.RunJob(ctx, "x", Job{OncePer: Day}, Options{Capacity: 2}, nil)
+		for _, err := range []error{
+			acquireErr, jobErr,
+			c.WithLease(ctx, "x", Options{OnError: StopOnError}, nil),
+			c.Lead(ctx, "x", Options{Wait: NoWait}, nil),
+			c.RunPartitions(ctx, "x", 1, Options{Capacity: Shared}, nil),
+			c.Register(ctx, "x", Options{Grace: time.Second}, nil),
+		} {
+			expectError(t, err, ErrUsage)
+		}
+		expectError(t, c.WithLease(ctx, "x", Options{Capacity: Unlimited, Wait: NoWait}, noWork), nil)
+	})
+}
+
+func TestDeadlineOfTheCallerIsReported(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		expectError(t, c.WithLease(endingAfter(t, time.Second), "x", Options{}, workUntilCancelled), context.DeadlineExceeded)
+	})
+}
+
+func TestLossOfASurroundingLeaseGetsNoGrace(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		expectError(t, c.WithLease(t.Context(), "x", Options{ProgressTimeout: time.Second}, func(ctx context.Context, _ Lease) error {
+			return c.WithLease(ctx, "y", Options{}, func(ctx context.Context, lease Lease) error {
+				<-lease.Stopping()
+				return workUntilCancelled(ctx, lease)
+			})
+		}), ErrLost)
+		expect(t, "time", f.elapsed(), time.Second)
+	})
+}
+
+func TestCloseFromTheWorkEndsAfterTheGraceAndReleasesNothing(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		err := c.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error { return c.Close() })
+		expect(t, "reason", endReason(err), "hung")
+		expect(t, "time", f.elapsed().Truncate(time.Second), defaultGrace)
+		expect(t, "releases", len(f.received("release")), 0)
+	})
+}
+
+func TestPauseOfALeaderIsLimitedAndStartsAgainAfterALongRun(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		runs := 0
+		expectError(t, c.Lead(t.Context(), "x", Options{}, func(context.Context, Lease) error {
+			if runs++; runs == 13 {
+				return nil
+			} else if runs == 12 {
+				time.Sleep(30 * time.Second)
+			}
+			panic("bad message")
+		}), nil)
+		if got := gaps(f.received("acquire")); got[10] < 15*time.Second || got[10] > 30*time.Second || got[11] > 30200*time.Millisecond {
+			t.Errorf("times between runs: %v", got)
+		}
+	})
+}
+
+func TestPanicOfAPartitionIsAFailureWithItsStack(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("assignments", assigned)
+		err := c.RunPartitions(t.Context(), "x", 1, Options{OnError: StopOnError}, func(context.Context, Partition) error { panic("bug") })
+		expect(t, "has the stack", strings.Contains(fmt.Sprint(err), "work_test.go"), true)
+		expect(t, "releases", len(f.received("release")), 2)
+	})
+}
+
+func TestMoveHasACauseAndItsErrorEndsNoWorker(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("assignments", assigned)
+		var cause error
+		err := c.RunPartitions(endingAfter(t, 5*time.Second), "x", 1, Options{OnError: StopOnError}, func(ctx context.Context, _ Partition) error {
+			f.on("assignments", fakeReply{status: 200, body: `{"assigned": [], "version": "2", "index": 8}`})
+			<-ctx.Done()
+			cause = context.Cause(ctx)
+			return errWork
+		})
+		expectError(t, err, nil)
+		expectError(t, cause, ErrMoved)
+	})
+}
+
+func TestSaveRetriesForOneTTLUnderOneID(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("records", noLeader)
+		save := func(ctx context.Context, lease Lease) error { return lease.Save(ctx, nil) }
+		expect(t, "is an outage", classOf(c.WithLease(t.Context(), "x", Options{}, save)).isOutage(), true)
+		expect(t, "time", f.elapsed(), defaultTTL)
+		saves := f.received("records")
+		expect(t, "last ID", saves[len(saves)-1].header.Get("Leasehold-Request"), saves[0].header.Get("Leasehold-Request"))
+	})
+}
+
+func TestOnlyAnUndisturbedJobIsASuccess(t *testing.T) {
+	for name, disturb := range map[string]func(Lease){
+		"undisturbed": func(Lease) {},
+		"stopped":     func(lease Lease) { <-lease.Stopping() },
+		"transferred": func(lease Lease) { lease.Transfer(8) },
+		"panicked":    func(Lease) { panic("bug") },
+	} {
+		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+			err := recovering(func() error {
+				_, err := c.RunJob(endingAfter(t, time.Second), "x", Job{OncePer: Day}, Options{}, func(_ context.Context, lease Lease) error {
+					disturb(lease)
+					return nil
+				})
+				return err
+			})
+			expect(t, name+": result", err == nil, name == "undisturbed")
+			expect(t, name+": release", f.received("release")[0].Succeeded, name == "undisturbed")
+		})
+	}
+}
+
+func TestReleaseWaitsForATransferInFlight(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("transfer", fakeReply{200, grant("x"), time.Millisecond})
+		expectError(t, c.Lead(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
+			go lease.Transfer(8)
+			return workUntilCancelled(ctx, lease)
+		}), nil)
+		expect(t, "time of the release", f.received("release")[0].at, time.Millisecond)
+	})
+}

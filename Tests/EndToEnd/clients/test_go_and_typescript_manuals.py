@@ -37,6 +37,9 @@ def build_go(module):
     run_tool(["sh", "-ec", setup.replace("/path/to/this/folder", str(LIBRARIES / "go"))], module)
     commands = {}
     for heading, source in examples("go").items():
+        if heading == "Test your code":
+            (module / "consume-partitions/main_test.go").write_text(source)
+            continue
         folder = module / heading.lower().replace(" ", "-")
         folder.mkdir()
         (folder / "main.go").write_text(source)
@@ -177,6 +180,32 @@ def test_watch_follows_the_list(start, line):
     line.value(None, "acquire", "deploys/new")
     watcher.wait_for("granted deploys/new")
     watcher.stop()
+
+
+only_go = pytest.mark.parametrize("language", ["go"], indirect=True)
+
+
+@only_go
+def test_second_run_of_a_job_in_go_is_skipped(start):
+    first, second = (start("Run a scheduled job").result() for _ in range(2))
+    occurrence = re.fullmatch(r"writing the report for (\d{4}-\d\d)\n", first)[1]
+    # The month can end between the runs.
+    assert second.startswith(f"{occurrence} was done by") or second > first
+
+
+@only_go
+def test_acquired_lease_in_go_is_checked_observed_and_released(start, line):
+    assert start("Acquire, check and observe").result() == "the token is current: true\nthe primary is at 10.0.0.7:5432\n"
+    assert not holders(line, "databases/primary")
+
+
+@only_go
+def test_tests_in_go_pass_with_the_fake_and_the_real_server(commands):
+    module = commands["Consume partitions"][0].parents[1]
+    path = f"{os.path.dirname(os.environ['LEASEHOLD'])}:{libraries.tool_environment()['PATH']}"
+    tested = ["./consume-partitions", "leasehold.invalid/leasehold/leaseholdtest"]
+    output = run_tool(["go", "test", "-v", "-vet=off", "-count=1", "-tags=server", *tested], module, PATH=path)
+    assert "PASS: TestConsumerReturnsAfterALoss" in output and "PASS: TestRealLeaseFollowsTheRules" in output
 
 
 @pytest.mark.nightly

@@ -45,7 +45,7 @@ func main() {
 	}
 	defer client.Close()
 	ctx := context.Background()
-	err = client.Hold(ctx, os.Args[1], leasehold.Options{}, func(ctx context.Context, lease *leasehold.Lease) error {
+	err = client.WithLease(ctx, os.Args[1], leasehold.Options{}, func(ctx context.Context, lease leasehold.Lease) error {
 		fmt.Println(lease.Token())
 		return lease.Save(ctx, []byte(fmt.Sprint(lease.Token())))
 	})
@@ -133,6 +133,7 @@ def test_go_uses_the_unpacked_archive(project, files, line):
     project.install("go", next(files.glob("*-go.zip")))
     (project.folder / "main.go").write_text(GO_PROGRAM)
     assert_held_and_released(line, "packages/go", project.run("go", "run", ".", "packages/go"))
+    assert project.run("go", "test", f"{GO_MODULE}/leaseholdtest").startswith("ok")
 
 
 def test_go_gets_the_archive_from_a_module_proxy(project, files, line, tmp_path):

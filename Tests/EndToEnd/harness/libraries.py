@@ -62,6 +62,18 @@ def _built(name, build):
     return folder
 
 
+def node_modules():
+    """Returns a folder with the package of the TypeScript library."""
+    return _built("typescript", _build_typescript) / "node_modules"
+
+
+def run_node(*arguments, **variables):
+    """Runs Node.js with that package in reach of `require`. Returns its exit status and all its output."""
+    command = [packages.installed("languages") / "bin/node", *arguments]
+    status, output, error = processes.run(command, 300, env=os.environ | {"NODE_PATH": str(node_modules())} | variables)
+    return status, output + error
+
+
 @functools.cache
 def library(name):
     """Returns a library of `NAMES`, or `run`, or with `other` the one whose driver is the command in CONFORMANCE_DRIVER."""

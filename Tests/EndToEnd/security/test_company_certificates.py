@@ -11,7 +11,7 @@ import sys
 
 import pytest
 
-from harness import processes
+from harness import libraries, processes
 from harness.access import new_token
 from harness.certificates import AUTHORITY, concatenate, issue, reason, signer, uris
 from harness.client import Connection
@@ -123,6 +123,18 @@ def site(request):
 def test_intermediate_identifies_nodes_and_administrators(site):
     site.line.table("rights", "show")
     python_acquires(f"https://{site.node.http_address}", site.admin)
+
+
+def test_typescript_trusts_the_intermediate_alone(company, without_root):
+    def read(address):
+        program = (
+            "new (require('leasehold').Client)().get('a').then(() => console.log('read'), (error) => console.log(error.code))"
+        )
+        return libraries.run_node("-e", program, LEASE_HTTP_ENDPOINTS=address, LEASE_TLS=without_root.admin)
+
+    assert read(without_root.node.http_address) == (0, "read\n")
+    with Impostor(company.poser) as impostor:
+        assert read(impostor.address) == (0, "untrusted_node\n")
 
 
 def test_client_sends_nothing_to_a_node_of_the_sibling(binary, company, site):

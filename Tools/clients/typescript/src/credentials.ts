@@ -41,8 +41,10 @@ export class CertificateFolder {
     if (!ca.includes("-----BEGIN CERTIFICATE-----")) throw unusable(file("ca.crt"), "it contains no certificate");
     const identity = existsSync(file("tls.crt")) ? { cert: read(file("tls.crt")), key: read(file("tls.key")) } : {};
     const files = JSON.stringify([ca, identity]);
+    // `ca.crt` can have only an intermediate authority. To add its root would widen the trust.
+    const options = { ca, ...identity, allowPartialTrustChain: true };
     try {
-      if (this.#cached?.files !== files) this.#cached = { files, context: createSecureContext({ ca, ...identity }) };
+      if (this.#cached?.files !== files) this.#cached = { files, context: createSecureContext(options) };
     } catch (error) {
       throw unusable(this.#path, messageOf(error));
     }

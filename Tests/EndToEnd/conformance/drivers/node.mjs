@@ -19,8 +19,10 @@ function emit(event, keys = {}) {
 function describe(error) {
   const { message } = error;
   if (error instanceof WorkFailed) return { code: "work_failed", message };
-  if (error instanceof LeaseLostError) return { code: error.code, message, reason: error.reason };
-  if (error instanceof LeaseholdError) return { code: error.code === "stopped" ? "cancelled" : error.code, message };
+  if (error instanceof LeaseholdError) {
+    const { code, errorClass, reason, holder } = error;
+    return { code: code === "stopped" ? "cancelled" : code, class: errorClass, message, reason, holder };
+  }
   if (error.name === "AbortError") return { code: "cancelled", message };
   if (error instanceof TypeError || error instanceof RangeError) return { code: "usage", message };
   throw error;
@@ -28,7 +30,7 @@ function describe(error) {
 
 let hasLogged = false;
 
-function onWarning(message) {
+function onWarning({ message }) {
   const isBlocked = process.env.DRIVER_LOG === "blocked";
   if (!isBlocked || !hasLogged) emit("log", { message });
   hasLogged = true;
@@ -37,10 +39,12 @@ function onWarning(message) {
 
 /** The running commands by ID: `controller` cancels one, and `works` has its running work. */
 const calls = new Map();
+/** The latest lease or registration of each command, also after its end. */
+const handles = new Map();
 
 /** One run of the work, which other commands can reach. */
 class Work {
-  /** Resolves to `finish`, `fail`, or undefined after an interruption. */
+  /** Resolves to `finish`, `fail`, `stop`, or undefined after an interruption. */
   ended = new Promise((resolve) => {
     this.resolve = resolve;
   });
@@ -62,7 +66,8 @@ class Work {
   }
 
   interrupt(by, error) {
-    if (!this.hasEnded) this.emit("interrupted", { by, reason: error instanceof LeaseLostError ? error.reason : null });
+    const isLoss = error instanceof LeaseLostError && this.leases.some((lease) => lease.isLost);
+    if (!this.hasEnded) this.emit("interrupted", { by, reason: isLoss ? error.reason : null });
     this.end();
   }
 
@@ -86,7 +91,7 @@ class Work {
   async step() {
     const { handle: lease, command } = this;
     let offset = Number(lease.record?.text ?? 0);
-    while (!this.hasEnded && this.check()) {
+    while (!this.hasEnded && !this.isStalled && this.check()) {
       if (command.command) {
         const [program, ...words] = [...command.command, lease.name, String(lease.token), String(offset)];
         const [status] = await once(spawn(program, words, { stdio: ["ignore", "ignore", "inherit"] }), "exit");
@@ -96,60 +101,127 @@ class Work {
     }
   }
 
+  /** Reacts to `stopping`: goes on for a while, and then ends. */
+  finishSoon() {
+    if (this.hasEnded || this.leases.some((lease) => lease.validForMs === 0)) return;
+    this.emit("stopping");
+    this.timer = setTimeout(() => this.end("stop"), this.command.finish_ms);
+  }
+
   async run() {
     const { handle: lease, leases, command } = this;
     const { works } = calls.get(command.id);
     const { signal } = lease;
     works.add(this);
+    handles.set(command.id, lease);
+    if (command.finish_ms !== undefined) lease.stopping.addEventListener("abort", () => this.finishSoon());
     this.emit("started", {
       tokens: leases.map(({ token }) => String(token)),
       records: leases.map(({ record }) => record?.text ?? null),
     });
     signal.addEventListener("abort", () => this.isChecking || this.interrupt("signal", signal.reason));
+    if (command.fail_names?.includes(lease.name)) this.end("fail");
     if (command.steps !== false) await this.step();
     const order = await this.ended;
-    if (!order) {
-      if (command.cleanup_ms) await sleep(command.cleanup_ms);
-      if (command.save_at_end !== undefined) await lease.save(command.save_at_end).catch(() => {});
-    }
+    const wasStopped = !order || order === "stop";
+    clearTimeout(this.timer);
+    if (!order && command.cleanup_ms) await sleep(command.cleanup_ms);
+    if (wasStopped && command.save_at_end !== undefined) await lease.save(command.save_at_end).catch(() => {});
     works.delete(this);
     this.emit("stopped");
-    if (order === "fail") throw new WorkFailed("the work has failed");
+    if (order === "fail" || (wasStopped && command.fail_at_end)) throw new WorkFailed("the work has failed");
   }
 }
 
-function workOf({ target }) {
-  const [work] = calls.get(target)?.works ?? [];
+function workOf({ target, name }) {
+  const work = [...(calls.get(target)?.works ?? [])].find(({ handle }) => !name || handle.name === name);
   if (!work) throw new TypeError(`command ${target} has no running work`);
   return work;
 }
 
-function valueOptions(command, signal) {
-  return { ttlMs: command.ttl_ms, value: command.value ?? undefined, signal };
+const OPTIONS = {
+  capacity: "capacity",
+  count: "count",
+  force: "force",
+  grace_ms: "graceMs",
+  lock_delay_ms: "lockDelayMs",
+  loss_after_ms: "onLossAfterMs",
+  max_attempts: "maxAttempts",
+  on_error: "onError",
+  on_loss: "onLoss",
+  once_for: "onceFor",
+  once_per: "oncePer",
+  progress_timeout_ms: "progressTimeoutMs",
+  ttl_ms: "ttlMs",
+  value: "value",
+  wait_ms: "waitMs",
+  zone: "zone",
+};
+
+function optionsOf(command, signal) {
+  const options = { signal };
+  for (const [key, value] of Object.entries(command))
+    if (key in OPTIONS && value !== null) options[OPTIONS[key]] = value;
+  if (options.waitMs === "forever") options.waitMs = Infinity;
+  if (options.onLoss === "call") options.onLoss = ({ reason }) => emit("loss_handled", { id: command.id, reason });
+  return options;
 }
 
-function leaseOptions(command, signal) {
-  const waitMs = command.wait_ms === "forever" ? Infinity : command.wait_ms;
-  return { ...valueOptions(command, signal), waitMs, capacity: command.capacity };
-}
+const workFor = (command) => (leases) => new Work(command, [leases].flat()).run();
+const describeHolder = ({ token, valueText }) => ({ token: String(token), value: valueText });
 
 const operations = {
   hold(command, signal) {
     const { names } = command;
-    const options = leaseOptions(command, signal);
-    if (names.length === 1) return client.withLease(names[0], options, (lease) => new Work(command, [lease]).run());
-    return client.withLeases(names, options, (leases) => new Work(command, leases).run());
+    if (names.length === 1) return client.withLease(names[0], optionsOf(command, signal), workFor(command));
+    return client.withLeases(names, optionsOf(command, signal), workFor(command));
   },
-  lead: (command, signal) =>
-    client.lead(command.name, valueOptions(command, signal), (lease) => new Work(command, [lease]).run()),
-  partitions: (command, signal) =>
-    client.partitions(command.name, { count: command.count, ttlMs: command.ttl_ms, signal }, (lease) =>
-      new Work(command, [lease]).run(),
-    ),
+  lead: (command, signal) => client.lead(command.name, optionsOf(command, signal), workFor(command)),
+  partitions: (command, signal) => client.runPartitions(command.name, optionsOf(command, signal), workFor(command)),
+  async job(command, signal) {
+    const work = (lease) => workFor(command)(lease).then(() => "result");
+    const { earlierRun, ...result } = await client.runJob(command.name, optionsOf(command, signal), work);
+    return { ...result, token: earlierRun?.token.toString() };
+  },
+  async acquire(command, signal) {
+    const lease = await client.acquire(command.name, optionsOf(command, signal));
+    handles.set(command.id, lease);
+    return { token: String(lease.token) };
+  },
+  release: ({ target }) => handles.get(target).release(),
+  async transfer({ target, claim }) {
+    await handles.get(target).transfer(BigInt(claim));
+  },
+  async inspect({ target }) {
+    const { check, validForMs, stopping, signal } = handles.get(target);
+    const [{ status }] = await Promise.allSettled([Promise.resolve().then(check)]);
+    return {
+      is_valid: status === "fulfilled",
+      valid_for_ms: validForMs,
+      stopping: stopping.aborted,
+      interrupted: signal.aborted,
+    };
+  },
+  async check({ name, token }, signal) {
+    return { is_current: (await client.check(name, BigInt(token), { signal })).isCurrent };
+  },
+  async observe({ id, name }, signal) {
+    for await (const holders of client.observe(name, { signal })) {
+      emit("holders", { id, holders: holders.map(describeHolder) });
+    }
+  },
+  stall(command) {
+    workOf(command).isStalled = true;
+  },
+  recover({ target }) {
+    calls.get(target).command.fail_names = [];
+  },
+  close: () => client.close(),
   register: (command, signal) =>
-    client.register(command.name, valueOptions(command, signal), async (registration) => {
+    client.register(command.name, optionsOf(command, signal), async (registration) => {
       const work = new Work(command, [registration]);
       calls.get(command.id).works.add(work);
+      handles.set(command.id, registration);
       registration.signal.addEventListener("abort", () => work.end());
       emit("started", { id: command.id, name: command.name });
       if ((await work.ended) === "fail") throw new WorkFailed("the work has failed");
@@ -167,14 +239,14 @@ const operations = {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, command.ms);
     work.check();
   },
-  save: (command, signal) => workOf(command).handle.save(command.content, { signal }),
+  save: (command, signal) => handles.get(command.target).save(command.content, { signal }),
   async update(command, signal) {
-    await workOf(command).handle.update(command.value, { signal });
+    await handles.get(command.target).update(command.value, { signal });
   },
   async get({ name }, signal) {
     const { holders, waiterCount } = await client.get(name, { signal });
     return {
-      holders: holders.map(({ token, valueText }) => ({ token: String(token), value: valueText })),
+      holders: holders.map(describeHolder),
       waiter_count: waiterCount,
     };
   },
@@ -195,11 +267,13 @@ const operations = {
     return { version: String(await client.putRecord(name, content, options)) };
   },
   delete_record: ({ name, version }, signal) => client.deleteRecord(name, { version: BigInt(version), signal }),
-  async cycle({ prefix, workers, ms }) {
+  async cycle({ prefix, workers, ms, contended }) {
     const end = performance.now() + ms;
     let pairs = 0;
     const cycle = async (_, number) => {
-      for (; performance.now() < end; pairs++) await client.withLease(`${prefix}${number}`, () => {});
+      const [name, waitMs] = contended ? [prefix, Infinity] : [`${prefix}${number}`, 0];
+      const count = () => performance.now() < end && pairs++;
+      while (performance.now() < end) await client.withLease(name, { waitMs }, count);
     };
     await Promise.all(Array.from({ length: workers }, cycle));
     return { pairs };
@@ -209,7 +283,7 @@ const operations = {
 async function perform(command) {
   const { id, op } = command;
   const controller = new AbortController();
-  calls.set(id, { controller, works: new Set() });
+  calls.set(id, { command, controller, works: new Set() });
   try {
     emit("done", { id, result: (await operations[op](command, controller.signal)) ?? {} });
   } catch (error) {

@@ -1,23 +1,34 @@
 import type { TokenMark } from "./cluster.js";
 import { HeldError, LeaseholdError } from "./errors.js";
-import { backoff, codeOf, endReason, isOutage, messageOf, silenceFor } from "./policy.js";
+import type { QueueEntry } from "./local-queues.js";
+import { backoff, codeOf, endReason, endsStandby, isOutage, silenceFor } from "./policy.js";
+import { findHolder } from "./reads.js";
 import { RENEWAL_TIMEOUT_MS } from "./renewer.js";
 import { CLEANUP_WAIT_MS, type Session } from "./session.js";
 import { pause, waitFor } from "./signals.js";
 import type { Claim } from "./tenure.js";
-import type { LeaseRecord } from "./types.js";
+import type { LeaseHolder, LeaseRecord } from "./types.js";
 import type { PollResult } from "./waiters.js";
 import { formatDuration, parseBody, parseStatus } from "./wire.js";
+import { isHeldByCaller } from "./work.js";
 
 /** The longest time for which a node holds the renewal of a waiter. A silent node is noticed only afterwards. */
 const MAX_HOLD_MS = 3000;
 const MAX_PAUSE_MS = 2000;
-/** How often a waiter tries again when its credentials stop working. Their files may have new ones in a moment. */
-const CREDENTIAL_RETRIES = 5;
+/** How long a wait that has timed out looks for the holder. */
+const HOLDER_LOOKUP_MS = 1000;
 /** A longer wait counts as unlimited. It is about 30 years. */
 const MAX_WAIT_MS = 1e12;
 
-export interface AcquireOptions {
+/** What the acquire of a job adds to its body. */
+export interface JobKeys {
+  readonly occurrence: string;
+  readonly period: string | undefined;
+  readonly max_attempts: number | undefined;
+  readonly force: boolean | undefined;
+}
+
+export interface ClaimOptions {
   readonly ttlMs: number;
   readonly waitMs: number;
   readonly capacity: number | "shared" | "unlimited";
@@ -25,8 +36,11 @@ export interface AcquireOptions {
   /** Returns the present value in Base64. */
   readonly value?: (() => string | undefined) | undefined;
   readonly worker?: { worker: string; partition_count: number } | undefined;
-  /** Whether the caller waits through an outage even before the cluster has accepted a claim. */
+  readonly job?: JobKeys;
+  /** Whether the caller waits until a cluster that was rolled back is restored (rule 23). */
   readonly isStandby?: boolean;
+  /** Whether the cluster has accepted an earlier claim of this call. */
+  readonly wasAccepted?: boolean;
 }
 
 export interface Grant {
@@ -43,71 +57,75 @@ export class Acquisition {
   cleanup: Promise<unknown> | undefined;
   readonly #session: Session;
   readonly #name: string;
-  readonly #options: AcquireOptions;
+  readonly #options: ClaimOptions;
   readonly #waitUntil: number;
   readonly #signal: AbortSignal;
-  readonly #isHeldByCaller: (claim: Claim) => boolean;
+  /** All acquisitions of one call share it. */
+  readonly #call: { wasAccepted: boolean };
   #claim: Claim | undefined;
   /** The highest token before the acquire of the claim. */
   #mark: TokenMark | undefined;
-  #wasAccepted = false;
+  #entry: QueueEntry | undefined;
+  #isFirstRequest = true;
   #failures = 0;
-  #refusals = 0;
 
   constructor(
     session: Session,
     name: string,
-    options: AcquireOptions,
-    call: { waitUntil: number; signal: AbortSignal; isHeldByCaller: (claim: Claim) => boolean },
+    options: ClaimOptions,
+    call: { waitUntil: number; wasAccepted: boolean },
+    signal: AbortSignal,
   ) {
     this.#session = session;
     this.#name = name;
     this.#options = options;
     this.#waitUntil = call.waitUntil;
-    this.#signal = call.signal;
-    this.#isHeldByCaller = call.isHeldByCaller;
+    this.#signal = signal;
+    this.#call = call;
   }
 
   async run(): Promise<Grant> {
     const { clock } = this.#session;
     for (;;) {
       try {
-        return await this.#tryOnce();
+        return await this.#tryOnce().finally(() => this.#entry?.leave());
       } catch (error) {
-        const reason = endReason(error);
-        const isGone = reason !== undefined && !("remaining_ms" in (error as LeaseholdError).details);
-        if (isGone || this.#claim?.cluster !== this.#session.requests.cluster.id) this.#claim = undefined;
-        const canRetry = !this.#signal.aborted && this.#canRetry(error);
-        if (reason || !canRetry || codeOf(error) === "cluster_rolled_back") this.#leaveQueue();
-        this.#signal.throwIfAborted();
-        if (reason === "cancelled" && this.#waitUntil < Infinity) throw this.#heldError();
-        if (!canRetry) throw error;
-        this.#session.warn(`waiting for ${this.#name}: ${messageOf(error)}`);
-        const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#options.ttlMs / 5 : Infinity);
-        const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
-        await pause(clock, pauseMs, this.#signal);
-        // A new claim must not queue behind the old one.
-        if (this.cleanup) await waitFor(clock, this.cleanup, clock.now() + CLEANUP_WAIT_MS, this.#signal);
+        await this.#handleFailure(error);
       }
+      [this.#entry, this.#isFirstRequest] = [undefined, false];
+      const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#options.ttlMs / 5 : Infinity);
+      const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
+      await pause(clock, pauseMs, this.#signal);
+      // A new claim must not queue behind the old one.
+      if (this.cleanup) await waitFor(clock, this.cleanup, clock.now() + CLEANUP_WAIT_MS, this.#signal);
     }
   }
 
-  #canRetry(error: unknown): boolean {
-    if (this.#session.clock.now() >= this.#waitUntil) return false;
-    const { isStandby = false } = this.#options;
-    const code = codeOf(error);
-    const reason = endReason(error);
-    if (reason) return isStandby || ["expired", "claim_unknown", "restored"].includes(reason);
-    if (code === "cluster_rolled_back") return isStandby;
-    if (code === "unauthenticated" || code === "certificate_invalid") {
-      return this.#wasAccepted && ++this.#refusals <= CREDENTIAL_RETRIES;
+  /** Throws unless the wait continues (rule 26). */
+  async #handleFailure(error: unknown): Promise<void> {
+    const { clock, requests } = this.#session;
+    const [code, reason] = [codeOf(error), endReason(error)];
+    const isRollback = code === "cluster_rolled_back";
+    const wasQueued = this.#claim !== undefined && this.#options.waitMs > 0;
+    const isGone = reason !== undefined && !("remaining_ms" in (error as LeaseholdError).details);
+    if (isGone || code === "already_done" || this.#claim?.cluster !== requests.cluster.id) this.#claim = undefined;
+    const isHopeless = isRollback ? !this.#options.isStandby : endsStandby(error, this.#call.wasAccepted);
+    const isOver = clock.now() >= this.#waitUntil;
+    if (reason || isRollback || isHopeless || isOver || this.#signal.aborted) this.#leaveQueue();
+    this.#signal.throwIfAborted();
+    if (isHopeless || (isOver && !wasQueued)) throw error;
+    if (isOver) {
+      if (isOutage(error)) throw Object.assign(this.#heldError(), { cause: error });
+      throw this.#heldError(await findHolder(requests, this.#name, clock.now() + HOLDER_LOOKUP_MS, this.#signal));
     }
-    return (isStandby || this.#wasAccepted) && isOutage(code);
+    // The cluster cancels a claim at the end of its wait, which can be a moment before the client's.
+    if (code === "held" || reason === "cancelled") return;
+    this.#session.warn("request_failed", this.#name, `waiting for ${this.#name}`, error);
   }
 
   /** Follows the claim until its grant. Creates one first if there is none. */
   async #tryOnce(): Promise<Grant> {
-    const { clock, requests, waiters } = this.#session;
+    const { clock, requests } = this.#session;
     const { ttlMs } = this.#options;
     let status: PollResult | undefined;
     if (!this.#claim) {
@@ -117,7 +135,7 @@ export class Acquisition {
       this.#mark = requests.cluster.mark;
       const answer = await this.#sendAcquire();
       this.#claim = { name: this.#name, claim: answer.value.claim, cluster: answer.cluster, ttlMs };
-      this.#wasAccepted = true;
+      this.#call.wasAccepted = true;
       status = answer;
     }
     const claim = this.#claim;
@@ -134,7 +152,7 @@ export class Acquisition {
         // The response was delayed. A renewal gives a whole TTL (rule 1).
         if (!isGranted) giveUpAt = Math.max(this.#waitUntil, clock.now()) + requests.timeoutMs;
         isGranted = true;
-      } else if (status && this.#isHeldByCaller(claim)) {
+      } else if (status && isHeldByCaller(claim)) {
         const message = `the caller already holds ${this.#name}, and would wait for itself; pass the lease on instead`;
         throw new LeaseholdError("deadlock", message);
       } else if (status && clock.now() >= this.#waitUntil) {
@@ -143,21 +161,29 @@ export class Acquisition {
       // A node may answer before the wait has passed.
       const earliest = status && polls > 0 ? status.sentAt + 20 : 0;
       if (clock.now() < earliest) await pause(clock, earliest - clock.now(), this.#signal);
-      const now = clock.now();
-      const holdMs = Math.max(1, Math.min(MAX_HOLD_MS, ttlMs / 3, this.#waitUntil - now));
-      status = await waiters.poll(
-        claim,
-        holdMs,
-        Math.min(giveUpAt, now + holdMs + 2 * RENEWAL_TIMEOUT_MS),
-        this.#signal,
-      );
-      this.#failures = this.#refusals = 0;
+      status = await this.#poll(claim, giveUpAt, isGranted ? undefined : status?.sentAt);
+      this.#failures = 0;
     }
+  }
+
+  /** Renews the claim once. `queuedAt` is the time of the last renewal, if that has found the claim in the queue. */
+  async #poll(claim: Claim, giveUpAt: number, queuedAt: number | undefined): Promise<PollResult> {
+    const { clock, queues, waiters } = this.#session;
+    const intervalMs = Math.min(MAX_HOLD_MS, claim.ttlMs / 3);
+    if (this.#options.capacity === 1) this.#entry ??= queues.join(claim);
+    if (queuedAt !== undefined && this.#entry?.isAtFront() === false) {
+      // Waiters that wake at the same time share a request.
+      const renewAt = queuedAt + intervalMs - (queuedAt % (intervalMs / 4));
+      await this.#entry.alarm.wait(Math.min(renewAt, this.#waitUntil), this.#signal);
+    }
+    const now = clock.now();
+    const holdMs = this.#entry?.isAtFront() === false ? 1 : Math.max(1, Math.min(intervalMs, this.#waitUntil - now));
+    return waiters.poll(claim, holdMs, Math.min(giveUpAt, now + holdMs + 2 * RENEWAL_TIMEOUT_MS), this.#signal);
   }
 
   #sendAcquire() {
     const { clock, requests, holder } = this.#session;
-    const { ttlMs, capacity, lockDelayMs, value, worker } = this.#options;
+    const { ttlMs, capacity, lockDelayMs, value, worker, job } = this.#options;
     const name = this.#name;
     const now = clock.now();
     const waitMs = this.#waitUntil - now;
@@ -171,13 +197,14 @@ export class Acquisition {
       lock_delay: lockDelayMs ? formatDuration(lockDelayMs) : undefined,
       value_base64: value?.() || undefined,
       ...worker,
+      ...job,
     };
     return requests.send({
       method: "POST",
       path: "acquire",
       body: JSON.stringify(body),
       change: "once",
-      deadline: now + Math.min(requests.timeoutMs, this.#wasAccepted ? Math.max(waitMs, 1000) : Infinity),
+      deadline: now + Math.min(requests.timeoutMs, this.#isFirstRequest ? Infinity : Math.max(waitMs, 1000)),
       silenceMs: silenceFor(ttlMs),
       ttlMs,
       signal: this.#signal,
@@ -194,8 +221,11 @@ export class Acquisition {
     this.#claim = undefined;
   }
 
-  #heldError(): HeldError {
-    const message = `${this.#name} was not granted within ${this.#options.waitMs} ms; try again later, or wait longer`;
-    return new HeldError(message, { name: this.#name });
+  #heldError(holder?: LeaseHolder): HeldError {
+    const name = this.#name;
+    const state = holder ? `is held by ${holder.label} under token ${holder.token}, and ` : "";
+    const message = `${name} ${state}was not granted within ${this.#options.waitMs} ms; try again later, or wait longer`;
+    const details = holder && { holder: holder.label, token: String(holder.token), remaining_ms: holder.remainingMs };
+    return new HeldError(message, { name, ...details });
   }
 }

@@ -1,66 +1,83 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { hostname } from "node:os";
-import type { AcquireOptions } from "./acquire.js";
 import { SystemClock } from "./clock.js";
 import { HTTPEndpoint } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
+import { resolveSchedule, runJob } from "./job.js";
+import { lead } from "./lead.js";
 import { logWarning } from "./log.js";
+import { observe } from "./observe.js";
+import { DAY_MS } from "./occurrence.js";
 import { PartitionWorker } from "./partition-worker.js";
 import { shuffled } from "./policy.js";
-import { getLease, getMembers, listLeases, listRecords } from "./reads.js";
+import { checkToken, getLease, getMembers, listLeases, listRecords } from "./reads.js";
 import { readRecord, writeRecord } from "./records.js";
 import { register } from "./registration.js";
-import { hold, holdOne, isInsideWork, lead } from "./scope.js";
+import { type HoldOptions, hold, holdOne, withScope } from "./scope.js";
 import { CLEANUP_WAIT_MS, Session } from "./session.js";
-import { checkInteger, checkName, checkNumber, checkOptions, checkPrefix, resolveSettings } from "./settings.js";
-import { ChildController, doNothing } from "./signals.js";
+import {
+  checkBigInt,
+  checkInteger,
+  checkName,
+  checkNumber,
+  checkOptions,
+  checkPrefix,
+  DEFAULT_TTL_MS,
+  resolveSettings,
+} from "./settings.js";
+import { ChildController, Completion, doNothing, onAbort, waitFor } from "./signals.js";
 import type {
+  AcquiredLease,
+  AcquireOptions,
   CallOptions,
   ClientOptions,
   Data,
   DeleteRecordOptions,
+  JobOptions,
+  JobResult,
+  LeadOptions,
   Lease,
   LeaseHolder,
   LeaseOptions,
   LeaseRecord,
   LeaseStatus,
+  ObservedHolder,
+  Partition,
   PartitionOptions,
   PutRecordOptions,
   Registration,
+  RetryOptions,
+  TokenStatus,
   ValueOptions,
   WatchEvent,
   WatchOptions,
   WorkArguments,
+  WorkOptions,
 } from "./types.js";
 import { follow } from "./watch.js";
 import { encodeContent, encodeValue, formatDuration } from "./wire.js";
+import { checkWork, DEFAULT_GRACE_MS, waitForOtherWork } from "./work.js";
 
-const DAY_MS = 86_400_000;
 const MAX_NAMES = 100;
 const VALUE_KEYS = ["ttlMs", "value", "signal"] as const;
-const LEASE_KEYS = ["waitMs", "capacity", "lockDelayMs", ...VALUE_KEYS] as const;
+const ACQUIRE_KEYS = ["waitMs", "capacity", "lockDelayMs", ...VALUE_KEYS] as const;
+const WORK_KEYS = ["graceMs", "progressTimeoutMs", "onLoss", "onLossAfterMs"] as const;
+const LEASE_KEYS = [...ACQUIRE_KEYS, ...WORK_KEYS] as const;
+const JOB_KEYS = ["oncePer", "onceFor", "zone", "maxAttempts", "force", "waitMs", "ttlMs", "signal"] as const;
 
-/**
- * A client of one Leasehold cluster. Create one, and share it. It keeps the process alive only while a call runs.
- *
- * A call rejects with a `LeaseholdError`, with a `TypeError` or `RangeError` for a wrong argument or an unknown
- * option, with the reason of its `signal`, or with the error of its work.
- */
-export class Client {
+/** The implementation of `Client`. */
+export class ClusterClient {
   readonly #session: Session;
   /** Aborts when `close` is called. */
   readonly #stop = new AbortController();
-  readonly #calls = new Set<Promise<unknown>>();
+  /** The running calls, with their grace. */
+  readonly #calls = new Map<Promise<unknown>, number>();
   #closed: Promise<void> | undefined;
 
-  /**
-   * Creates a client. It connects at its first call.
-   * @throws `TypeError` or `RangeError` for a wrong setting; `tls_required` if a bearer token would travel unencrypted.
-   */
-  constructor(options: ClientOptions = {}) {
+  constructor(options: ClientOptions = {}, environment: Record<string, string | undefined> = process.env) {
     checkOptions(options, ["endpoints", "tls", "bearerTokenFile", "timeoutMs", "holder", "onWarning"]);
-    const settings = resolveSettings(options, process.env);
+    const settings = resolveSettings(options, environment);
     // Clients spread over the nodes, also when one fails.
     const endpoints = shuffled(settings.endpoints).map((url) => new HTTPEndpoint(url, settings));
     this.#session = new Session(new SystemClock(), endpoints, {
@@ -79,13 +96,13 @@ export class Client {
     const [options, work] = splitArguments(rest);
     checkOptions(options, LEASE_KEYS);
     return await this.#call(options, (signal) =>
-      holdOne(this.#session, checkName(name), acquireOptions(options), signal, work),
+      holdOne(this.#session, checkName(name), holdOptions(options), signal, work),
     );
   }
 
   /**
    * Holds 1 to 100 leases, as `withLease` holds one. They are acquired in an order that cannot deadlock, within one
-   * wait. The work gets them in the order of `names`. They share one signal, which aborts at the loss of any of them.
+   * wait. The work gets them in the order of `names`. They share their signals, which abort at the loss of any of them.
    */
   async withLeases<const Names extends readonly string[], T>(
     names: Names,
@@ -97,44 +114,79 @@ export class Client {
     if (names.length > MAX_NAMES)
       throw new LeaseholdError("too_many_names", `a call holds at most ${MAX_NAMES} leases`);
     return await this.#call(options, (signal) =>
-      hold(this.#session, names.map(checkName), acquireOptions(options), signal, work as (leases: unknown) => T),
+      hold(this.#session, names.map(checkName), holdOptions(options), signal, work as (leases: unknown) => T),
+    );
+  }
+
+  /**
+   * Acquires a lease without a block. Stop your work before you call its `release`.
+   * @throws `HeldError` if the wait ends without a grant.
+   */
+  async acquire(name: string, options: AcquireOptions = {}): Promise<AcquiredLease> {
+    checkOptions(options, ACQUIRE_KEYS);
+    return this.#call(options, (signal) =>
+      withScope(this.#session, [checkName(name)], holdOptions(options), signal, async (scope) => {
+        let released: Promise<void> | undefined;
+        const release = () => {
+          unsubscribe();
+          released ??= scope.release().then(doNothing);
+          return released;
+        };
+        const unsubscribe = onAbort(this.#stop.signal, release);
+        return Object.assign(scope.lease(name), { release, [Symbol.asyncDispose]: release });
+      }),
     );
   }
 
   /**
    * Runs the work whenever this process is the leader. It waits through every outage, and campaigns again after a loss.
+   * If the work fails or hangs, it logs that, lets a standby go first, and tries again after a pause.
    * @returns The result of work that has ended without a loss. Undefined if a cancellation or `close` ends the call.
    */
   async lead<T>(
     name: string,
-    ...rest: WorkArguments<ValueOptions, (lease: Lease) => T>
+    ...rest: WorkArguments<LeadOptions, (lease: Lease) => T>
   ): Promise<Awaited<T> | undefined> {
     const [options, work] = splitArguments(rest);
-    checkOptions(options, VALUE_KEYS);
-    const { ttlMs, value } = options;
+    checkOptions(options, [...VALUE_KEYS, "lockDelayMs", "onError", ...WORK_KEYS]);
     return await this.#call(options, (signal) =>
-      lead(this.#session, checkName(name), acquireOptions({ ttlMs, value }), signal, work),
+      lead(this.#session, checkName(name), holdOptions(options), signal, work),
     );
   }
 
   /**
    * Joins a group of workers, and runs the work for each partition that this process owns.
    *
-   * When a partition moves, its signal aborts with the code `moved`, and `save` still works. Work that returns or loses
-   * its lease runs again while the partition is assigned. The call resolves after a cancellation or `close`.
-   * @throws The first error of the work, after all partitions are given up; `partition_count_mismatch`.
+   * A move is an orderly stop with the code `moved`. Work that ends runs again while the partition is assigned. If it
+   * hangs or keeps failing, another worker gets the partition. The call resolves after a cancellation or `close`.
+   * @throws `partition_count_mismatch`; with `onError: "stop"`, the first error of the work.
    */
-  async partitions(
+  async runPartitions(
     group: string,
     options: PartitionOptions,
-    work: (lease: Lease, partition: number) => unknown,
+    work: (partition: Partition) => unknown,
   ): Promise<void> {
-    splitArguments([options, work]);
-    checkOptions(options, ["count", "ttlMs", "signal"]);
+    checkWork(work);
+    checkOptions(options, ["count", "ttlMs", "signal", "onError", ...WORK_KEYS]);
     checkName(`${checkName(group)}/members`);
     const count = checkInteger("count", options.count, 1, 4096);
-    const { ttlMs } = acquireOptions(options);
-    await this.#call(options, (signal) => new PartitionWorker(this.#session, group, count, ttlMs, signal, work).run());
+    await this.#call(options, (signal) =>
+      new PartitionWorker(this.#session, group, count, holdOptions(options), signal, work).run(),
+    );
+  }
+
+  /**
+   * Runs a scheduled job under a lease, unless a run of the same occurrence has succeeded. If the work fails, or is
+   * stopped or interrupted, the call rejects, and the next caller runs the job.
+   * @throws `attempts_exhausted`, and the errors of `withLease`.
+   */
+  async runJob<T>(name: string, options: JobOptions, work: (lease: Lease) => T): Promise<JobResult<Awaited<T>>> {
+    checkWork(work);
+    checkOptions(options, [...JOB_KEYS, ...WORK_KEYS]);
+    const { job, waitMs } = resolveSchedule(options, Date.now());
+    return this.#call(options, (signal) =>
+      runJob(this.#session, checkName(name), { ...holdOptions({ ...options, waitMs }), job }, signal, work),
+    );
   }
 
   /**
@@ -150,7 +202,7 @@ export class Client {
     const [options, work] = splitArguments(rest);
     checkOptions(options, VALUE_KEYS);
     return await this.#call(options, (signal) =>
-      register(this.#session, checkName(service), acquireOptions(options), signal, work),
+      register(this.#session, checkName(service), holdOptions(options), signal, work),
     );
   }
 
@@ -179,19 +231,33 @@ export class Client {
   async *watch(prefix = "", options: WatchOptions = {}): AsyncGenerator<WatchEvent, void, undefined> {
     checkOptions(options, ["after", "signal"]);
     const { after, signal } = options;
-    try {
-      const progress = this.#iterate({ signal }, (stop) => follow(this.#session, checkPrefix(prefix), after, stop));
-      for await (const { event } of progress) if (event) yield event;
-    } catch (error) {
-      if (!signal?.aborted && !this.#stop.signal.aborted) throw error;
-    }
+    const progress = this.#follow({ signal }, (stop) =>
+      follow(this.#session, { prefix: checkPrefix(prefix) }, after, stop),
+    );
+    for await (const { event } of progress) if (event) yield event;
+  }
+
+  /**
+   * Follows a leader or the members of a service. It yields the present holders, and then the holders after each change,
+   * in the order of their tokens. It waits through outages. The iteration ends at a cancellation or `close`.
+   */
+  observe(name: string, options: CallOptions = {}): AsyncGenerator<ObservedHolder[], void, undefined> {
+    return this.#follow(options, (signal) => observe(this.#session, checkName(name), signal));
+  }
+
+  /** Asks the cluster whether a fencing token belongs to a present holder. A stale token is no error. */
+  async check(name: string, token: bigint, options: CallOptions = {}): Promise<TokenStatus> {
+    checkOptions(options, ["signal"]);
+    checkBigInt("token", token);
+    return this.#call(options, (signal) => checkToken(this.#session.requests, checkName(name), token, signal));
   }
 
   /** Returns the present position in the changes of a prefix. To miss nothing, call it, `list`, and `watch` after it. */
   async position(prefix = "", options: CallOptions = {}): Promise<string> {
     checkOptions(options, ["signal"]);
     return this.#call(options, async (signal) => {
-      for await (const { position } of follow(this.#session, checkPrefix(prefix), undefined, signal)) return position;
+      for await (const { position } of follow(this.#session, { prefix: checkPrefix(prefix) }, undefined, signal))
+        return position;
       throw signal.reason;
     });
   }
@@ -217,7 +283,7 @@ export class Client {
     const write = {
       name: checkName(name),
       content: encodeContent(content),
-      version: checkVersion(version ?? 0n),
+      version: checkBigInt("version", version ?? 0n),
       ttl: ttlMs === undefined ? undefined : formatDuration(checkNumber("ttlMs", ttlMs, 0, 366 * DAY_MS)),
     };
     return this.#call(options, (signal) => writeRecord(this.#session.requests, write, { signal }));
@@ -226,19 +292,22 @@ export class Client {
   /** Deletes the record of a lease that nobody holds. It fails as `putRecord` does. */
   async deleteRecord(name: string, options: DeleteRecordOptions): Promise<void> {
     checkOptions(options, ["version", "signal"]);
-    const write = { name: checkName(name), version: checkVersion(options.version) };
+    const write = { name: checkName(name), version: checkBigInt("version", options.version) };
     await this.#call(options, (signal) => writeRecord(this.#session.requests, write, { signal }));
   }
 
   /**
-   * Cancels all calls with the code `stopped`, and waits until their work has returned. Their leases are renewed until
-   * then. It waits at most 1 s for the releases, and never rejects. Inside work, it does not wait.
+   * Stops all calls in order, with the code `stopped`. It waits for their work, for its grace at most, and then at most
+   * 1 s for the releases. It never rejects. Inside work, it waits only for the other work.
    */
   close(): Promise<void> {
-    const cleanupEnd = this.#session.clock.now() + CLEANUP_WAIT_MS;
-    this.#closed ??= Promise.allSettled(this.#calls).then(() => this.#session.close(cleanupEnd));
+    const { clock } = this.#session;
+    const cleanupEnd = clock.now() + CLEANUP_WAIT_MS;
+    const waitForCalls = () => [...this.#calls].map(([done, graceMs]) => waitFor(clock, done, cleanupEnd + graceMs));
+    this.#closed ??= Promise.all(waitForCalls()).then(() => this.#session.close(cleanupEnd));
     this.#stop.abort(new LeaseholdError("stopped", "the client was closed"));
-    return isInsideWork(this.#session) ? Promise.resolve() : this.#closed;
+    const others = waitForOtherWork(this.#session);
+    return others ? Promise.race([others, this.#closed]).then(doNothing) : this.#closed;
   }
 
   /** Closes the client at the end of an `await using` block. */
@@ -247,13 +316,11 @@ export class Client {
   }
 
   /** Runs a call with a signal that aborts at its cancellation and at `close`. */
-  async #call<T>(options: CallOptions, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  async #call<T>(options: WorkOptions, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const graceMs = checkNumber("graceMs", options.graceMs ?? DEFAULT_GRACE_MS, 0, DAY_MS);
     const child = options.signal && new ChildController(options.signal, this.#stop.signal);
-    let markDone = doNothing;
-    const done = new Promise<void>((resolve) => {
-      markDone = resolve;
-    });
-    this.#calls.add(done);
+    const { promise: done, resolve: markDone } = new Completion();
+    this.#calls.set(done, graceMs);
     try {
       return await run((child ?? this.#stop).signal);
     } finally {
@@ -273,21 +340,33 @@ export class Client {
       child.detach();
     }
   }
+
+  /** Runs an endless iteration, for which a cancellation or `close` is the normal end. */
+  async *#follow<T>(options: CallOptions, run: (signal: AbortSignal) => AsyncIterable<T>): AsyncGenerator<T, void> {
+    checkOptions(options, ["signal"]);
+    try {
+      yield* this.#iterate(options, run);
+    } catch (error) {
+      if (!options.signal?.aborted && !this.#stop.signal.aborted) throw error;
+    }
+  }
 }
 
 function splitArguments<Options, Work>(rest: WorkArguments<Options, Work>): [Partial<Options>, Work] {
   const [options, work] = rest.length === 1 ? [{}, rest[0]] : rest;
-  if (typeof work !== "function") throw new TypeError("the last argument must be the function that does the work");
+  checkWork(work);
   return [options ?? {}, work];
 }
 
-function checkVersion(version: bigint): bigint {
-  if (typeof version !== "bigint") throw new TypeError("version must be a bigint");
-  return version;
-}
-
-function acquireOptions(options: LeaseOptions): AcquireOptions {
-  const { ttlMs = 15_000, waitMs = 0, capacity = 1, lockDelayMs = 0 } = options;
+function holdOptions(options: LeaseOptions & RetryOptions): HoldOptions & RetryOptions {
+  const { ttlMs = DEFAULT_TTL_MS, waitMs = 0, capacity = 1, lockDelayMs = 0 } = options;
+  const { graceMs, progressTimeoutMs, onLoss = "wait", onLossAfterMs, onError = "retry" } = options;
+  if (progressTimeoutMs !== undefined) checkNumber("progressTimeoutMs", progressTimeoutMs, 1, Infinity);
+  if (onLossAfterMs !== undefined) checkNumber("onLossAfterMs", onLossAfterMs, 0, DAY_MS);
+  if (onLoss !== "wait" && onLoss !== "exit" && typeof onLoss !== "function") {
+    throw new TypeError('onLoss must be "wait", "exit" or a function');
+  }
+  if (onError !== "retry" && onError !== "stop") throw new TypeError('onError must be "retry" or "stop"');
   const value = options.value === undefined ? undefined : encodeValue(options.value);
   return {
     // The cluster checks the range that it allows.
@@ -296,5 +375,10 @@ function acquireOptions(options: LeaseOptions): AcquireOptions {
     capacity: capacity === "shared" ? capacity : checkInteger("capacity", capacity, 1, 2 ** 32 - 3),
     lockDelayMs: checkNumber("lockDelayMs", lockDelayMs, 0, DAY_MS),
     value: () => value,
+    graceMs,
+    progressTimeoutMs,
+    onLoss,
+    onLossAfterMs,
+    onError,
   };
 }

@@ -1,4 +1,5 @@
 import { Heap } from "./heap.js";
+import { clearTimeout, monotonicNow, setTimeout, wallNow } from "./real-time.js";
 
 /** Cancels a timer or a subscription. A second call does nothing. */
 export type Cancel = () => void;
@@ -49,7 +50,7 @@ export class SystemClock implements Clock {
   #timeout: NodeJS.Timeout | undefined;
   #wakesAt = Infinity;
 
-  constructor(now = includingSuspension(performance.now.bind(performance), Date.now)) {
+  constructor(now = includingSuspension(monotonicNow, wallNow)) {
     this.now = now;
   }
 

@@ -2,6 +2,7 @@ import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
 import tls from "node:tls";
+import type { ErrorCode } from "./codes.js";
 import { CertificateFolder, readBearerToken } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
 import { keepingAddresses } from "./lookup.js";
@@ -117,7 +118,7 @@ export class HTTPEndpoint implements Endpoint {
     if (error instanceof LeaseholdError) return error;
     // After failed connections to all addresses of a name, the message is empty.
     const text = messageOf(error).trim() || String((error as NodeJS.ErrnoException).code);
-    const failure = (code: string, problem: string) =>
+    const failure = (code: ErrorCode, problem: string) =>
       new LeaseholdError(code, `${this.address} ${problem}`, { cause: error });
     if (socket instanceof tls.TLSSocket && socket.authorizationError) {
       return failure("untrusted_node", `is not trusted: ${text}; check the endpoints and the TLS folder`);

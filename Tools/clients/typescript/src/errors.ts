@@ -1,14 +1,38 @@
-/** A call failed. It changed nothing, unless the code is `outcome_unknown`. */
+import type { ErrorClass, ErrorCode, LossReason } from "./codes.js";
+
+/** The errors that the client creates itself, unless they are final. Those of the cluster bring their class. */
+const OWN_CLASSES: Partial<Record<ErrorCode, ErrorClass>> = {
+  certificate_invalid: "access",
+  tls_not_spoken: "access",
+  tls_required: "access",
+  unauthenticated: "access",
+  untrusted_node: "access",
+  cluster_rolled_back: "busy",
+  held: "busy",
+  unreachable: "unavailable",
+  wrong_cluster: "unavailable",
+  outcome_unknown: "unknown",
+  lost: "ended",
+};
+
+/** A call failed. It changed nothing, unless the class is `unknown`. */
 export class LeaseholdError extends Error {
   override name = "LeaseholdError";
   /** The stable code, such as `unreachable` or `denied`. */
-  readonly code: string;
+  readonly code: ErrorCode;
+  /** What a caller can do about the error. */
+  readonly errorClass: ErrorClass;
   /** Further keys of the cluster's response, such as `remaining_ms`. */
   readonly details: Readonly<Record<string, unknown>>;
 
-  constructor(code: string, message: string, options: { details?: Record<string, unknown>; cause?: unknown } = {}) {
+  constructor(
+    code: ErrorCode,
+    message: string,
+    options: { errorClass?: ErrorClass; details?: Record<string, unknown>; cause?: unknown } = {},
+  ) {
     super(message, options);
     this.code = code;
+    this.errorClass = options.errorClass ?? OWN_CLASSES[code] ?? "final";
     this.details = options.details ?? {};
   }
 }
@@ -17,7 +41,7 @@ export class LeaseholdError extends Error {
 export class HeldError extends LeaseholdError {
   override name = "HeldError";
   declare readonly code: "held";
-  /** The label of the holder. It is unknown after a wait. */
+  /** The label of the holder, if it is known. */
   readonly holder: string | undefined;
 
   constructor(message: string, details: Record<string, unknown> = {}) {
@@ -29,6 +53,7 @@ export class HeldError extends LeaseholdError {
 const LOSS_EXPLANATIONS = new Map([
   ["expired_locally", "no renewal was confirmed before the TTL had passed"],
   ["process_paused", "the process was paused or its event loop was blocked, so it was not renewed in time"],
+  ["hung", "its work has hung: it made no progress in time, or has outlasted its grace"],
   ["expired", "the cluster received no renewal before the TTL had passed"],
   ["released", "it was released"],
   ["revoked", "an administrator has revoked it"],
@@ -63,13 +88,13 @@ export class LeaseLostError extends LeaseholdError {
   /** The name of the lease. */
   readonly leaseName: string;
   /** Why it was lost, such as `expired_locally`, `process_paused`, `revoked` or `broken`. */
-  readonly reason: string;
+  readonly reason: LossReason;
   /** Why the renewals have failed, if the reason is `expired_locally`. */
   readonly lastAttempt: FailedAttempt | undefined;
 
   constructor(
     leaseName: string,
-    reason: string,
+    reason: LossReason,
     options?: { cause?: unknown; lastAttempt?: FailedAttempt | undefined },
   ) {
     const last = options?.lastAttempt;

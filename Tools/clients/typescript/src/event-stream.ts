@@ -1,5 +1,5 @@
 import type { LeaseChange, WatchEvent } from "./types.js";
-import { asBigInt, asObject, asString, decodeText, optional, parseBytes, parseError } from "./wire.js";
+import { asBigInt, asObject, asString, decodeText, optional, parseBytes, parseError, serializable } from "./wire.js";
 
 /** An event has a value of 4 KiB and a few labels, even with every byte escaped. */
 const MAX_LINE_LENGTH = 256 * 1024;
@@ -46,7 +46,7 @@ function parseEvent(data: unknown): WatchEvent {
   const position = asPosition(event.position);
   if (event.event === "resync_required") return { kind: "resync_required", position };
   const value = parseBytes(event, "value");
-  return {
+  return serializable({
     kind: asString(event.event) as LeaseChange["kind"],
     position,
     name: asString(event.name),
@@ -55,5 +55,5 @@ function parseEvent(data: unknown): WatchEvent {
     label: optional(event.holder, asString),
     value,
     valueText: decodeText(value),
-  };
+  });
 }

@@ -2,7 +2,7 @@ import type { Cancel, Clock } from "./clock.js";
 import type { ClusterView } from "./cluster.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
 import { type FailedAttempt, LeaseholdError } from "./errors.js";
-import { backoff, classify, codeOf, isOutage, messageOf, silenceBackoff } from "./policy.js";
+import { backoff, classify, messageOf, silenceBackoff } from "./policy.js";
 import { doNothing, onAbort } from "./signals.js";
 import { asBigInt, asString, optional, parseBody, parseError, type Response } from "./wire.js";
 
@@ -153,8 +153,8 @@ export class Exchange<T> {
       const id = optional(response.headers["leasehold-cluster"], asString);
       const logTime = optional(response.headers["leasehold-log-time"], asBigInt);
       const isOwn = !id || cluster.recordResponse(flight.index, id, logTime, clock.now());
-      const refusal = response.status < 300 ? undefined : parseError(parseBody(response));
-      this.mayTakeEffect ||= refusal ? ["outcome_unknown", "internal"].includes(refusal.code) : !isOwn;
+      const refusal = response.status < 300 ? undefined : parseError(parseBody(response), response.status);
+      this.mayTakeEffect ||= refusal ? refusal.errorClass === "unknown" : !isOwn;
       if (!isOwn) {
         error = new LeaseholdError("wrong_cluster", `${address} belongs to another cluster than ${cluster.id}`);
       } else if (refusal) {
@@ -174,7 +174,7 @@ export class Exchange<T> {
   }
 
   #handleError(flight: Flight, error: LeaseholdError, status: number): void {
-    const kind = classify(error.code, status);
+    const kind = classify(error, status);
     if (kind === "conclusive" || kind === "final") {
       this.#report(flight, error);
       this.#fail(error);
@@ -190,8 +190,6 @@ export class Exchange<T> {
     if (error.code === "unreachable" || error.code === "outcome_unknown") {
       // The node's advice is for callers that retry by hand.
       this.#retry(flight, new LeaseholdError("unreachable", `${address} has no answer from a leader`), true);
-    } else if (status >= 500 && !isOutage(error.code)) {
-      this.#retry(flight, new LeaseholdError("unreachable", `${address} fails with ${error.code}: ${error.message}`));
     } else {
       this.#retry(flight, error);
     }
@@ -207,7 +205,7 @@ export class Exchange<T> {
     this.#report(flight, error, isLeaderless);
     const { clock, cluster, endpoints } = this.#network;
     cluster.recordFailure(flight.index);
-    const isRefusal = classify(error.code) === "endpoint";
+    const isRefusal = classify(error) === "endpoint";
     // An old connection may have presented a certificate that has been replaced since.
     const isStale = error.code === "unauthenticated" && flight.attempt.isReused;
     if (isRefusal && !isStale) this.#refusals.add(flight.index);
@@ -217,7 +215,7 @@ export class Exchange<T> {
       return;
     }
     // An outage of some endpoints explains a timeout better than the refusal of another.
-    if (!isRefusal || classify(codeOf(this.#lastError)) !== "transient") this.#lastError = error;
+    if (!isRefusal || !this.#lastError || classify(this.#lastError) !== "transient") this.#lastError = error;
     if (flight !== this.#latest) return;
     const rounds = ++this.#failures / endpoints.length;
     if (Number.isInteger(rounds)) this.#schedule(clock.now() + backoff(rounds, 50, this.#options.silenceMs));

@@ -1,11 +1,13 @@
+import type { ClaimOptions } from "./acquire.js";
 import { Lane } from "./lane.js";
 import { codeOf, endReason, silenceFor } from "./policy.js";
 import { readRecord, writeRecord } from "./records.js";
 import type { Requests } from "./requests.js";
-import { checkOptions } from "./settings.js";
+import type { Scope } from "./scope.js";
+import { checkBigInt, checkOptions } from "./settings.js";
 import type { Tenure } from "./tenure.js";
 import type { CallOptions, Data, Lease, LeaseRecord } from "./types.js";
-import { encodeContent, encodeValue, makeRecord, parseBody } from "./wire.js";
+import { asBigInt, encodeContent, encodeValue, makeRecord, parseBody, toJSON } from "./wire.js";
 
 /** How often the only holder of a lease writes its record if the version has changed. */
 const SAVE_ATTEMPTS = 3;
@@ -16,33 +18,48 @@ export class HeldLease implements Lease {
   readonly token: bigint;
   readonly claimID: bigint;
   readonly signal: AbortSignal;
+  readonly occurrence: string | undefined;
   record: LeaseRecord | undefined;
   readonly #requests: Requests;
   readonly #tenure: Tenure;
+  readonly #scope: Scope;
   readonly #isExclusive: boolean;
   /** Requests under the lease take turns, because each save names the version before it (rule 15). */
   #turns: Lane | undefined;
 
-  constructor(requests: Requests, tenure: Tenure, signal: AbortSignal, isExclusive: boolean) {
+  constructor(requests: Requests, tenure: Tenure, scope: Scope, options: ClaimOptions) {
     this.name = tenure.claim.name;
     this.token = tenure.token;
     this.claimID = BigInt(tenure.claim.claim);
-    this.signal = signal;
+    this.signal = scope.signals.interruption;
+    this.occurrence = options.job?.occurrence;
     this.#requests = requests;
     this.#tenure = tenure;
-    this.#isExclusive = isExclusive;
+    this.#scope = scope;
+    this.#isExclusive = options.capacity === 1;
   }
 
-  get remainingMs(): number {
+  get stopping(): AbortSignal {
+    return this.#scope.signals.observeStopping();
+  }
+
+  get isLost(): boolean {
+    return !this.#tenure.isHeld() && this.#tenure.loss !== undefined;
+  }
+
+  get validForMs(): number {
     return this.#tenure.isHeld() ? Math.max(0, this.#tenure.validUntil - this.#requests.clock.now()) : 0;
   }
 
-  readonly check = (): void => this.#tenure.check();
+  readonly check = (): void => {
+    this.#scope.recordProgress();
+    this.#tenure.check();
+  };
 
   readonly save = async (data: Data, options?: CallOptions): Promise<void> => {
     const content = encodeContent(data);
     const { name, claim } = this.#tenure.claim;
-    await this.#inTurn(options, async (request) => {
+    await this.#inTurn("save", options, async (request) => {
       for (let attempt = 1; ; attempt++) {
         try {
           const write = { name, claim, content, version: this.record?.version };
@@ -58,7 +75,7 @@ export class HeldLease implements Lease {
   };
 
   readonly reload = (options?: CallOptions): Promise<LeaseRecord | undefined> =>
-    this.#inTurn(options, async (request) => {
+    this.#inTurn("other", options, async (request) => {
       this.record = await readRecord(this.#requests, this.name, request);
       return this.record;
     });
@@ -66,28 +83,54 @@ export class HeldLease implements Lease {
   readonly update = async (value: Data, options?: CallOptions): Promise<void> => {
     const { name, claim } = this.#tenure.claim;
     const body = JSON.stringify({ name, claim, value_base64: encodeValue(value) });
-    await this.#inTurn(options, (request) =>
+    await this.#inTurn("other", options, (request) =>
       this.#requests.send({ ...request, method: "POST", path: "update", body, change: "once", parse: parseBody }),
     );
   };
 
-  async #inTurn<T>(options: CallOptions | undefined, send: (request: CallOptions) => Promise<T>): Promise<T> {
+  readonly transfer = async (claimID: bigint): Promise<bigint> => {
+    const { name, claim, cluster, ttlMs } = this.#tenure.claim;
+    const body = JSON.stringify({ name, claim, to: String(checkBigInt("claimID", claimID)) });
+    this.#tenure.check();
+    const answer = await this.#scope.transfer(this.#tenure, () =>
+      this.#requests.send({
+        method: "POST",
+        path: "transfer",
+        body,
+        change: "once",
+        cluster,
+        silenceMs: silenceFor(ttlMs),
+        parse: (response) => asBigInt(parseBody(response).token),
+      }),
+    );
+    return answer.value;
+  };
+
+  toJSON(): object {
+    return toJSON.call(this);
+  }
+
+  /** A save retries for one TTL (rule 15). Each attempt counts as progress: an outage is no fault of the work. */
+  async #inTurn<T>(
+    kind: "save" | "other",
+    options: CallOptions | undefined,
+    send: (request: CallOptions) => Promise<T>,
+  ): Promise<T> {
     checkOptions(options ?? {}, ["signal"]);
     const { clock, timeoutMs } = this.#requests;
     const { cluster, ttlMs } = this.#tenure.claim;
-    const [deadline, signal] = [clock.now() + timeoutMs, options?.signal];
-    const request = { deadline, signal, cluster, silenceMs: silenceFor(ttlMs), beforeAttempt: this.check };
-    this.check();
+    const [deadline, signal] = [clock.now() + (kind === "save" ? ttlMs : timeoutMs), options?.signal];
+    const beforeAttempt = kind === "save" ? this.check : () => this.#tenure.check();
+    const request = { deadline, signal, cluster, ttlMs, silenceMs: silenceFor(ttlMs), beforeAttempt };
+    beforeAttempt();
     this.#turns ??= new Lane(clock, 1);
     await this.#turns.enter(deadline, signal);
     try {
       return await send(request);
     } catch (error) {
       const reason = endReason(error);
-      if (reason) {
-        this.#tenure.lose(reason);
-        this.check();
-      }
+      if (reason) this.#tenure.lose(reason);
+      if (codeOf(error) !== "outcome_unknown") this.#tenure.check();
       throw error;
     } finally {
       this.#turns.leave();

@@ -1,4 +1,5 @@
 import { write } from "node:fs";
+import type { Warning } from "./types.js";
 
 /** Further lines are dropped until standard error accepts the earlier ones. */
 const MAX_QUEUED_LINES = 100;
@@ -7,7 +8,7 @@ const MAX_QUEUED_LINES = 100;
 const lines: string[] = [];
 
 /** Writes a warning to standard error. Unlike `console.warn`, it does not block the event loop at a full pipe. */
-export function logWarning(message: string): void {
+export function logWarning({ message }: Warning): void {
   if (lines.length < MAX_QUEUED_LINES && lines.push(`leasehold: ${message}\n`) === 1) writeNext();
 }
 

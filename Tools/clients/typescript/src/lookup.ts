@@ -1,5 +1,6 @@
 import dns from "node:dns";
 import type { LookupFunction } from "node:net";
+import { clearTimeout, setTimeout } from "./real-time.js";
 
 /** How long a connection waits for the name server if earlier addresses are known. */
 const LOOKUP_TIMEOUT_MS = 200;

@@ -1,10 +1,14 @@
-import { backoff } from "./policy.js";
+import { backoff, failurePause, HEALTHY_ATTEMPT_MS } from "./policy.js";
 
 /** Owners give nothing up until the members have been unchanged for this long. */
 const QUIET_PERIOD_MS = 1000;
 /** Members that keep changing delay a move by no more than this. */
 const MAX_MOVE_DELAY_MS = 5000;
 const MAX_PAUSE_MS = 5000;
+/** After this many failures in a row, the worker asks the cluster to assign the partition to another one. */
+const FAILURES_TO_DECLINE = 3;
+const DECLINE_PER_FAILURE_MS = 20_000;
+const MAX_DECLINE_MS = 180_000;
 
 export interface Action {
   /** `stop` abandons an acquire, or asks the work to return. */
@@ -18,21 +22,29 @@ interface Partition {
   isAssigned: boolean;
   startedAt: number;
   retryAt: number;
+  /** The attempts in a row that have ended early without a failure of the work. */
+  restarts: number;
+  /** The attempts in a row whose work has failed or hung. */
   failures: number;
+  /** Whether the present attempt is one of them. */
+  hasFailed: boolean;
+  declinedUntil: number | undefined;
 }
 
 /**
- * The decisions of a partition worker: what to acquire, what to give up, and when to retry (rule 18).
+ * The decisions of a partition worker: what to acquire, give up and decline, and when to retry (rules 18 and 30).
  *
  * Call `nextActions` after each event and at `deadline`, and report the end of every acquire with `handleEnd`.
  * The plan decides nothing about safety. That comes from the lease of each partition.
  */
 export class PartitionPlan {
+  /** Has a bit for each declined partition. It is current after `nextActions`. */
+  declined = 0n;
   readonly #partitions: Partition[];
   readonly #random: () => number;
   /** The partitions with an event since the last actions. */
   readonly #changed = new Set<Partition>();
-  /** When the pause of some partition ends. */
+  /** When the pause or the decline of some partition ends. */
   #nextRetryAt = Infinity;
   #membersVersion: string | undefined;
   /** When the members first changed after the last round of moves, and when the next round begins. */
@@ -48,7 +60,10 @@ export class PartitionPlan {
       isAssigned: false,
       startedAt: Infinity,
       retryAt: -Infinity,
+      restarts: 0,
       failures: 0,
+      hasFailed: false,
+      declinedUntil: undefined,
     }));
   }
 
@@ -59,19 +74,20 @@ export class PartitionPlan {
 
   /** Records an assignment with a new version. */
   handleAssignment(assigned: readonly number[], membersVersion: string, now: number): void {
+    const target = new Set(assigned);
+    const changed = this.#partitions.filter(({ number, isAssigned }) => isAssigned !== target.has(number));
     if (membersVersion !== this.#membersVersion) {
       this.#membersVersion = membersVersion;
       const since = this.#pendingMoves?.since ?? now;
       this.#pendingMoves = { since, at: Math.min(now + QUIET_PERIOD_MS, since + MAX_MOVE_DELAY_MS) };
-    } else if (now >= this.#acquiresResumeAt) {
+    } else if (changed.length > 0 && now >= this.#acquiresResumeAt) {
       // A grant under an older assignment has changed the target. Workers that followed each such change at once
       // would cause the next one with their own acquires, without end.
       this.#pauseCount = now - this.#acquiresResumeAt > MAX_PAUSE_MS ? 1 : this.#pauseCount + 1;
       this.#acquiresResumeAt = now + backoff(this.#pauseCount, 20, MAX_PAUSE_MS, this.#random);
     }
-    const target = new Set(assigned);
-    for (const partition of this.#partitions) {
-      if (partition.isAssigned !== target.has(partition.number)) this.#changed.add(partition);
+    for (const partition of changed) {
+      this.#changed.add(partition);
       partition.isAssigned = target.has(partition.number);
     }
   }
@@ -82,17 +98,37 @@ export class PartitionPlan {
     if (!partition) return false;
     partition.phase = partition.phase === "acquiring" && partition.isAssigned ? "running" : "stopping";
     partition.startedAt = now;
-    return partition.phase === "running";
+    if (partition.phase !== "running") return false;
+    if (now < (partition.declinedUntil ?? now)) this.#decline(partition, now + HEALTHY_ATTEMPT_MS);
+    return true;
+  }
+
+  /** Records that the work has returned or failed by itself, or that it hangs. */
+  handleWork(number: number, event: "returned" | "failed" | "hung", now: number): void {
+    const partition = this.#partitions[number];
+    if (!partition) return;
+    if (event === "returned" || now - partition.startedAt >= HEALTHY_ATTEMPT_MS) partition.failures = 0;
+    if (event === "returned") return;
+    partition.hasFailed = true;
+    partition.failures = Math.max(partition.failures + 1, event === "hung" ? FAILURES_TO_DECLINE : 0);
+    if (event === "hung") this.#decline(partition, Infinity);
   }
 
   /** Records that the worker has neither a claim nor work for a partition any more. */
   handleEnd(number: number, now: number): void {
     const partition = this.#partitions[number];
     if (!partition) return;
-    if (now - partition.startedAt > MAX_PAUSE_MS) partition.failures = 0;
-    if (partition.phase !== "stopping") {
-      partition.retryAt = now + backoff(++partition.failures, 100, MAX_PAUSE_MS, this.#random);
+    const { failures, hasFailed, startedAt } = partition;
+    if (now - startedAt > MAX_PAUSE_MS) partition.restarts = 0;
+    if (now - startedAt >= HEALTHY_ATTEMPT_MS && !hasFailed) partition.failures = 0;
+    if (hasFailed) {
+      partition.retryAt = now + failurePause(failures, this.#random);
+      const declineMs = Math.min(failures * DECLINE_PER_FAILURE_MS, MAX_DECLINE_MS);
+      if (failures >= FAILURES_TO_DECLINE) this.#decline(partition, now + declineMs);
+    } else if (partition.phase !== "stopping") {
+      partition.retryAt = now + backoff(++partition.restarts, 100, MAX_PAUSE_MS, this.#random);
     }
+    partition.hasFailed = false;
     partition.phase = "idle";
     partition.startedAt = Infinity;
     this.#changed.add(partition);
@@ -105,6 +141,7 @@ export class PartitionPlan {
     if (this.#pendingMoves && now >= this.#pendingMoves.at) this.#pendingMoves = undefined;
     const actions: Action[] = [];
     for (const partition of isDue ? this.#partitions : this.#changed) {
+      this.#expireDecline(partition, now);
       const kind = this.#nextAction(partition, now);
       if (!kind) continue;
       partition.phase = kind === "acquire" ? "acquiring" : "stopping";
@@ -112,6 +149,22 @@ export class PartitionPlan {
     }
     this.#changed.clear();
     return actions;
+  }
+
+  #decline(partition: Partition, until: number): void {
+    partition.declinedUntil = until;
+    this.declined |= 1n << BigInt(partition.number);
+    this.#changed.add(partition);
+  }
+
+  #expireDecline(partition: Partition, now: number): void {
+    if (partition.declinedUntil === undefined) return;
+    if (now < partition.declinedUntil) {
+      this.#nextRetryAt = Math.min(this.#nextRetryAt, partition.declinedUntil);
+    } else {
+      partition.declinedUntil = undefined;
+      this.declined &= ~(1n << BigInt(partition.number));
+    }
   }
 
   #nextAction({ phase, isAssigned, retryAt }: Partition, now: number): Action["kind"] | undefined {

@@ -1,19 +1,31 @@
-import type { AcquireOptions } from "./acquire.js";
 import { LeaseholdError } from "./errors.js";
 import { PartitionPlan } from "./partition-plan.js";
-import { backoff, codeOf, isInvalid, messageOf, silenceFor } from "./policy.js";
-import { stayRegistered } from "./registration.js";
+import { backoff, codeOf, silenceFor } from "./policy.js";
+import { MemberValue, stayRegistered } from "./registration.js";
+import { renewal } from "./renewer.js";
 import { randomID } from "./requests.js";
-import { holdOne, isLossOf } from "./scope.js";
+import { type HoldOptions, type Scope, withScope } from "./scope.js";
 import type { Session } from "./session.js";
-import { Alarm, ChildController, isAbortOf, pause, waitFor } from "./signals.js";
-import type { Lease } from "./types.js";
-import { asArray, asBigInt, asDigits, asInteger, formatDuration, parseBody, type Response, withQuery } from "./wire.js";
+import { Alarm, ChildController, doNothing, pause, waitFor } from "./signals.js";
+import type { Lease, Partition, RetryOptions } from "./types.js";
+import {
+  asArray,
+  asBigInt,
+  asDigits,
+  asInteger,
+  formatDuration,
+  optional,
+  parseBody,
+  type Response,
+  withQuery,
+} from "./wire.js";
 
 /** How long a worker that stops waits for the release of its registration before it gives up its partitions. */
 const DEPARTURE_WAIT_MS = 150;
+/** The shortest time between two updates of the declined partitions. */
+const DECLINE_INTERVAL_MS = 1000;
 
-export type PartitionWork = (lease: Lease, partition: number) => unknown;
+export type PartitionWork = (partition: Partition) => unknown;
 
 function parseAssignment(response: Response) {
   const body = parseBody(response);
@@ -21,6 +33,7 @@ function parseAssignment(response: Response) {
     assigned: asArray(body.assigned).map(asInteger),
     membersVersion: asDigits(body.members_version),
     version: asDigits(body.version),
+    rollCall: optional(body.roll_call, asDigits),
     index: asBigInt(body.index),
   };
 }
@@ -29,21 +42,31 @@ function parseAssignment(response: Response) {
 export class PartitionWorker {
   readonly #session: Session;
   readonly #group: string;
-  readonly #options: Required<Pick<AcquireOptions, "ttlMs" | "worker">>;
+  readonly #options: HoldOptions & RetryOptions;
   readonly #work: PartitionWork;
   readonly #plan: PartitionPlan;
   readonly #event: Alarm;
   readonly #stop: ChildController;
   readonly #active = new Map<number, { controller: AbortController; done: Promise<void> }>();
+  /** The value of the registration. */
+  readonly #declines: MemberValue;
   #reader: AbortController | undefined;
   #failure: { error: unknown } | undefined;
 
-  constructor(session: Session, group: string, count: number, ttlMs: number, signal: AbortSignal, work: PartitionWork) {
+  constructor(
+    session: Session,
+    group: string,
+    count: number,
+    options: HoldOptions & RetryOptions,
+    signal: AbortSignal,
+    work: PartitionWork,
+  ) {
     this.#session = session;
     this.#group = group;
-    this.#options = { ttlMs, worker: { worker: String(randomID()), partition_count: count } };
+    this.#options = { ...options, worker: { worker: String(randomID()), partition_count: count } };
     this.#work = work;
     this.#plan = new PartitionPlan(count);
+    this.#declines = new MemberValue(session, "");
     this.#event = new Alarm(session.clock);
     this.#stop = new ChildController(signal);
   }
@@ -52,10 +75,14 @@ export class PartitionWorker {
     const { clock } = this.#session;
     const { signal } = this.#stop;
     const membership = this.#stayMember().catch((error) => this.#fail(error));
-    while (!signal.aborted) {
+    for (let declined = 0n; !signal.aborted; ) {
       for (const { kind, partition } of this.#plan.nextActions(clock.now())) {
         if (kind === "acquire") this.#start(partition);
         else this.#active.get(partition)?.controller.abort(new LeaseholdError("moved", "the partition has moved"));
+      }
+      if (declined !== this.#plan.declined) {
+        declined = this.#plan.declined;
+        void this.#declines.set(declined.toString(16));
       }
       await this.#event.wait(this.#plan.deadline, signal);
     }
@@ -78,19 +105,29 @@ export class PartitionWorker {
       // The reader outlives a lost registration, so that the worker hands over what it no longer should own.
       this.#reader?.abort();
       this.#reader = new AbortController();
-      void this.#followAssignment(lease.claimID, this.#reader.signal);
-      return pause(this.#session.clock, Infinity, lease.signal);
+      void this.#followAssignment(lease, this.#reader.signal);
+      return this.#declines.publish(lease, DECLINE_INTERVAL_MS);
     };
     const name = `${this.#group}/members`;
-    return stayRegistered(this.#session, name, this.#options, this.#stop.signal, whileRegistered, isInvalid);
+    const { ttlMs, worker } = this.#options;
+    const member = { ttlMs, worker, value: () => this.#declines.takeLatest() };
+    return stayRegistered(this.#session, name, member, this.#stop.signal, whileRegistered);
   }
 
-  async #followAssignment(claimID: bigint, signal: AbortSignal): Promise<void> {
+  /** Shows the cluster that this worker is alive. After a failure, the next regular renewal does that. */
+  #answerRollCall({ name, claimID, signal }: Lease): void {
+    const { requests } = this.#session;
+    const claim = { name, claim: String(claimID), cluster: requests.cluster.id, ttlMs: this.#options.ttlMs };
+    requests.send({ ...renewal([claim]), signal }).catch(doNothing);
+  }
+
+  async #followAssignment(registration: Lease, signal: AbortSignal): Promise<void> {
     const { clock, requests } = this.#session;
     const { ttlMs, worker } = this.#options;
     // A silent node is noticed only after the wait, so a short TTL gets a short wait.
     const holdMs = Math.max(1000, Math.min(20_000, ttlMs / 3));
-    let minIndex = claimID;
+    let minIndex = registration.claimID;
+    let rollCall: string | undefined;
     let version: string | undefined;
     for (let failures = 0; !signal.aborted; ) {
       const query = { name: this.#group, worker: worker?.worker, min_index: String(minIndex) };
@@ -109,6 +146,8 @@ export class PartitionWorker {
         failures = 0;
         if (value.index >= minIndex && value.version !== version && !signal.aborted) {
           [minIndex, version] = [value.index, value.version];
+          if (value.rollCall && value.rollCall !== rollCall) this.#answerRollCall(registration);
+          rollCall = value.rollCall ?? rollCall;
           this.#plan.handleAssignment(value.assigned, value.membersVersion, clock.now());
           this.#event.wake();
         } else {
@@ -116,7 +155,7 @@ export class PartitionWorker {
         }
       } catch (error) {
         if (signal.aborted) return;
-        this.#session.warn(`cannot read the assignment of ${this.#group}: ${messageOf(error)}`);
+        this.#session.warn("request_failed", this.#group, `cannot read the assignment of ${this.#group}`, error);
         await pause(clock, backoff(++failures, 100, 2000), signal);
       }
     }
@@ -134,17 +173,40 @@ export class PartitionWorker {
 
   async #own(partition: number, signal: AbortSignal): Promise<void> {
     const name = `${this.#group}/${partition}`;
-    const options = { ...this.#options, capacity: 1, waitMs: Infinity, isStandby: true };
-    let hasStarted = false;
+    const options = { ...this.#options, waitMs: Infinity, isStandby: true, wasAccepted: true };
     try {
-      await holdOne(this.#session, name, options, signal, (lease) => {
-        hasStarted = !this.#stop.signal.aborted && this.#plan.handleGrant(partition, this.#session.clock.now());
-        return hasStarted ? this.#work(lease, partition) : undefined;
+      await withScope(this.#session, [name], options, signal, async (scope) => {
+        if (!this.#stop.signal.aborted && this.#plan.handleGrant(partition, this.#session.clock.now())) {
+          await this.#runAttempt(scope, Object.assign(scope.lease(name), { number: partition }));
+        }
+        await scope.release();
       });
     } catch (error) {
-      if (isAbortOf(signal, error) || isLossOf(name, error)) return;
-      if (hasStarted || isInvalid(codeOf(error))) this.#fail(error);
-      else this.#session.warn(`cannot acquire ${name}: ${messageOf(error)}`);
+      if (signal.aborted) return;
+      // A service with the name of one partition must not stop the others.
+      if (codeOf(error) !== "capacity_mismatch") this.#fail(error);
+      else this.#session.warn("request_failed", name, `cannot acquire ${name}`, error);
     }
+  }
+
+  async #runAttempt(scope: Scope, partition: Partition): Promise<void> {
+    const report = (event: "returned" | "failed" | "hung") => {
+      this.#plan.handleWork(partition.number, event, this.#session.clock.now());
+      this.#event.wake();
+    };
+    const applyErrorPolicy = (error: unknown) => {
+      if (this.#options.onError === "stop" && !this.#stop.signal.aborted) this.#fail(error);
+    };
+    const handleHang = () => {
+      report("hung");
+      if (scope.loss?.reason === "hung") applyErrorPolicy(scope.loss);
+    };
+    // The grant can have moved the end of a decline.
+    this.#event.wake();
+    const outcome = await scope.run(() => this.#work(partition), handleHang);
+    if (outcome.kind === "failed") this.#session.warnOfFailure(partition.name, outcome.error);
+    if (outcome.wasStopped || scope.loss) return;
+    report(outcome.kind === "returned" ? "returned" : "failed");
+    if (outcome.kind === "failed") applyErrorPolicy(outcome.error);
   }
 }

@@ -1,47 +1,13 @@
 // What an error means, and when to try again. The rules are those of the manual's page "Write a client".
 
-import { LeaseholdError } from "./errors.js";
+import { inspect } from "node:util";
+import type { ErrorCode, LossReason } from "./codes.js";
+import { LeaseholdError, LeaseLostError } from "./errors.js";
 
-/** The content of the request is wrong, so every attempt fails. */
-const INVALID = new Set([
-  "usage",
-  "name_invalid",
-  "name_reserved",
-  "holder_invalid",
-  "value_too_long",
-  "record_too_long",
-  "version_required",
-]);
-/** The cluster stores these results under the request ID. */
-const STORED = new Set([
-  "held",
-  "ended",
-  "claim_unknown",
-  "version_mismatch",
-  "capacity_mismatch",
-  "partition_count_mismatch",
-]);
-const TRANSIENT = new Set([
-  "unreachable",
-  "not_ready",
-  "overloaded",
-  "too_many_connections",
-  "request_timeout",
-  "outcome_unknown",
-]);
-/** An endpoint does not accept the client's settings, or the client does not accept the endpoint. */
-const SETTINGS = new Set([
-  "host_unknown",
-  "tls_required",
-  "tls_not_spoken",
-  "untrusted_node",
-  "certificate_invalid",
-  "unauthenticated",
-]);
 /** How far the time for an attempt grows while all nodes are silent. */
 const MAX_SILENCE_BACKOFF_MS = 4000;
-/** Every node reports these, although their status is 503. */
-const CLUSTER_STATES = new Set(["disk_low", "state_full", "quarantined"]);
+/** After an attempt of this length, the failures of work count from the start (rule 28). */
+export const HEALTHY_ATTEMPT_MS = 30_000;
 
 /**
  * What follows from the error of one attempt:
@@ -50,45 +16,38 @@ const CLUSTER_STATES = new Set(["disk_low", "state_full", "quarantined"]);
  * - `endpoint`: try the other endpoints, and fail if all refuse (rule 20).
  * - `final`: fail. An earlier attempt may still take effect.
  */
-export function classify(code: string, status = 0): "conclusive" | "transient" | "endpoint" | "final" {
-  if (INVALID.has(code) || STORED.has(code)) return "conclusive";
-  if (SETTINGS.has(code) || code === "wrong_cluster") return "endpoint";
-  return TRANSIENT.has(code) || (status >= 500 && !CLUSTER_STATES.has(code)) ? "transient" : "final";
+export function classify(error: LeaseholdError, status = 0): "conclusive" | "transient" | "endpoint" | "final" {
+  const { code, errorClass } = error;
+  if (code === "held" || errorClass === "ended" || (errorClass === "final" && status < 500)) return "conclusive";
+  // All nodes have the same rights, but each has its own settings.
+  if ((errorClass === "access" && code !== "denied") || code === "wrong_cluster") return "endpoint";
+  return isOutage(error) ? "transient" : "final";
 }
 
-/** Returns the stable code of an error, or an empty string if it has none. */
-export function codeOf(error: unknown): string {
-  return error instanceof LeaseholdError ? error.code : "";
+export function codeOf(error: unknown): ErrorCode | undefined {
+  return error instanceof LeaseholdError ? error.code : undefined;
 }
 
-/** Returns the message of anything that was thrown. */
+/** Returns the message of anything that was thrown. Under Jest, the errors of Node.js are no instances of `Error`. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  const message = (error as Partial<Error> | undefined)?.message ?? error;
+  return typeof message === "string" ? message : inspect(error);
 }
 
-/** Whether a request has failed because of an outage, which a waiter sits out. */
-export function isOutage(code: string): boolean {
-  return (
-    TRANSIENT.has(code) ||
-    CLUSTER_STATES.has(code) ||
-    ["wrong_cluster", "wrong_identity", "request_expired", "internal"].includes(code)
-  );
+export function isOutage(error: unknown): boolean {
+  return error instanceof LeaseholdError && (error.errorClass === "unavailable" || error.errorClass === "unknown");
 }
 
-/** Whether no retry can make a request succeed. */
-export function isInvalid(code: string): boolean {
-  return INVALID.has(code) || code === "ttl_out_of_range" || code === "partition_count_mismatch";
+/** Whether waiting cannot help (rule 26). Credentials that the cluster has accepted before may soon be replaced. */
+export function endsStandby(error: unknown, wasAccepted: boolean): boolean {
+  if (!(error instanceof LeaseholdError)) return true;
+  return error.errorClass === "final" || (error.errorClass === "access" && !wasAccepted);
 }
 
-/** Whether the cluster refuses the client's identity or settings. */
-export function isRefusal(code: string): boolean {
-  return SETTINGS.has(code) || code === "denied";
-}
-
-/** Returns why a claim has ended, or undefined if the error says nothing about that. */
-export function endReason(error: unknown): string | undefined {
-  if (!(error instanceof LeaseholdError) || (error.code !== "ended" && error.code !== "claim_unknown")) return;
-  return typeof error.details.reason === "string" ? error.details.reason : error.code;
+/** Returns why the cluster has ended a claim, or undefined if the error says nothing about that. */
+export function endReason(error: unknown): LossReason | undefined {
+  if (!(error instanceof LeaseholdError) || error.errorClass !== "ended" || error instanceof LeaseLostError) return;
+  return (typeof error.details.reason === "string" ? error.details.reason : error.code) as LossReason;
 }
 
 /** For how long a node may be silent before the next one is tried (rule 5). */
@@ -99,6 +58,11 @@ export function silenceFor(ttlMs: number): number {
 /** Returns a random pause that doubles with each failure (rule 6). */
 export function backoff(failures: number, shortestMs: number, longestMs: number, random = Math.random): number {
   return Math.min(longestMs, shortestMs * 2 ** (failures - 1)) * (0.5 + random() / 2);
+}
+
+/** Returns the pause after work has failed or hung (rule 28). */
+export function failurePause(failures: number, random = Math.random): number {
+  return backoff(failures, 200, 30_000, random);
 }
 
 /** Returns for how long an attempt may be silent after that time has doubled, up to a tenth of the TTL (rule 6). */

@@ -1,7 +1,7 @@
 // Reads leases, services and records. Each read follows `next` to the last page (rule 16).
 
 import type { Requests } from "./requests.js";
-import type { LeaseHolder, LeaseRecord, LeaseStatus } from "./types.js";
+import type { LeaseHolder, LeaseRecord, LeaseStatus, TokenStatus } from "./types.js";
 import {
   asArray,
   asDigits,
@@ -20,7 +20,7 @@ async function* pages<T>(
   requests: Requests,
   route: string,
   query: Record<string, string>,
-  signal: AbortSignal,
+  signal: AbortSignal | undefined,
   parsePage: (body: JSONObject) => T,
 ): AsyncGenerator<T> {
   let after: string | undefined;
@@ -51,11 +51,50 @@ function parseLease(value: unknown): LeaseStatus {
   };
 }
 
-export async function getLease(requests: Requests, name: string, signal: AbortSignal): Promise<LeaseStatus> {
+export async function getLease(requests: Requests, name: string, signal?: AbortSignal): Promise<LeaseStatus> {
   const parts: LeaseStatus[] = [];
   for await (const page of pages(requests, "leases", { name }, signal, parseLease)) parts.push(page);
   // The position is that of the first page, so that a watch misses no change of any page.
   return { ...(parts[0] as LeaseStatus), holders: parts.flatMap((part) => part.holders) };
+}
+
+/** Reads the first holder of a lease. Returns undefined if there is none, or if the read fails. */
+export async function findHolder(
+  requests: Requests,
+  name: string,
+  deadline: number,
+  signal: AbortSignal,
+): Promise<LeaseHolder | undefined> {
+  const answer = await requests
+    .send({
+      method: "GET",
+      path: withQuery("leases", { name }),
+      deadline,
+      signal,
+      parse: (response) => parseLease(parseBody(response)),
+    })
+    .catch(() => undefined);
+  return answer?.value.holders[0];
+}
+
+export async function checkToken(
+  requests: Requests,
+  name: string,
+  token: bigint,
+  signal: AbortSignal,
+): Promise<TokenStatus> {
+  const { value, sentAt } = await requests.send({
+    method: "POST",
+    path: "check",
+    body: JSON.stringify({ name, token: String(token) }),
+    signal,
+    parse(response) {
+      const body = parseBody(response);
+      if (typeof body.current !== "boolean") throw new TypeError("expected a boolean");
+      return { isCurrent: body.current, validForMs: optional(body.valid_ms_from_request, asInteger) ?? 0 };
+    },
+  });
+  return { ...value, validForMs: Math.max(0, sentAt + value.validForMs - requests.clock.now()) };
 }
 
 export async function getMembers(requests: Requests, name: string, signal: AbortSignal): Promise<LeaseHolder[]> {

@@ -1,24 +1,25 @@
-import type { AcquireOptions } from "./acquire.js";
-import { backoff, codeOf, isInvalid, isRefusal, messageOf } from "./policy.js";
-import { holdOne, runWork } from "./scope.js";
+import type { ClaimOptions } from "./acquire.js";
+import { LeaseholdError } from "./errors.js";
+import { backoff, codeOf, endsStandby } from "./policy.js";
+import { holdOne } from "./scope.js";
 import type { Session } from "./session.js";
 import { Alarm, ChildController, isAbortOf, pause } from "./signals.js";
 import type { Data, Lease, Registration } from "./types.js";
 import { encodeValue } from "./wire.js";
+import { runWork } from "./work.js";
 
 const MAX_PAUSE_MS = 2000;
 
 /**
  * Keeps a member registered until the signal aborts. `whileRegistered` must return when its lease's signal aborts.
- * It rejects if no retry can change the first registration, or with a later error for which `isFatal` holds.
+ * It rejects if no retry can change the first registration, or any registration of a partition worker.
  */
 export async function stayRegistered(
   session: Session,
   name: string,
-  options: Pick<AcquireOptions, "ttlMs" | "value" | "worker">,
+  options: Pick<ClaimOptions, "ttlMs" | "value" | "worker">,
   signal: AbortSignal,
   whileRegistered: (lease: Lease) => Promise<void>,
-  isFatal: (code: string) => boolean = () => false,
 ): Promise<void> {
   let wasRegistered = false;
   let failures = 0;
@@ -30,17 +31,15 @@ export async function stayRegistered(
       });
     } catch (error) {
       if (signal.aborted) return;
-      const code = codeOf(error);
-      const isHopeless = isInvalid(code) || isRefusal(code) || code === "capacity_mismatch";
-      if (wasRegistered ? isFatal(code) : isHopeless) throw error;
-      if (code !== "lost") session.warn(`cannot register in ${name}: ${messageOf(error)}`);
+      if (endsStandby(error, wasRegistered) && (!wasRegistered || options.worker)) throw error;
+      if (codeOf(error) !== "lost") session.warn("request_failed", name, `cannot register in ${name}`, error);
       await pause(session.clock, backoff(++failures, 100, MAX_PAUSE_MS), signal);
     }
   }
 }
 
 /** The latest value of a member, and its way into the cluster. */
-class MemberValue {
+export class MemberValue {
   readonly #session: Session;
   readonly #changed: Alarm;
   /** In Base64. */
@@ -69,22 +68,25 @@ class MemberValue {
     return this.#isRegistered && new Promise((resolve) => this.#callers.push(resolve));
   }
 
-  /** Publishes each new value until the lease's signal aborts. */
-  async publish(lease: Lease): Promise<void> {
+  /** Publishes each new value until the lease's signal aborts, with a pause between two updates. */
+  async publish(lease: Lease, intervalMs = 0): Promise<void> {
     const { clock } = this.#session;
     const { signal } = lease;
     this.#isRegistered = true;
     for (let failures = 0; !signal.aborted; ) {
       const [value, callers] = [this.#latest, this.#callers.splice(0)];
+      const isNew = value !== this.#published;
       try {
-        if (value !== this.#published) await lease.update(Uint8Array.from(Buffer.from(value, "base64")), { signal });
+        if (isNew) await lease.update(Uint8Array.from(Buffer.from(value, "base64")), { signal });
         [this.#published, failures] = [value, 0];
       } catch (error) {
         [this.#published, failures] = [undefined, failures + 1];
-        if (!signal.aborted) this.#session.warn(`cannot update the value in ${lease.name}: ${messageOf(error)}`);
+        if (!signal.aborted)
+          this.#session.warn("request_failed", lease.name, `cannot update the value in ${lease.name}`, error);
       }
       for (const resolve of callers) resolve(failures === 0);
-      if (failures > 0) await pause(clock, backoff(failures, 100, MAX_PAUSE_MS), signal);
+      const pauseMs = Math.max(isNew ? intervalMs : 0, failures > 0 ? backoff(failures, 100, MAX_PAUSE_MS) : 0);
+      if (pauseMs > 0) await pause(clock, pauseMs, signal);
       else if (this.#callers.length === 0) await this.#changed.wait(Infinity, signal);
     }
     this.#isRegistered = false;
@@ -96,7 +98,7 @@ class MemberValue {
 export async function register<T>(
   session: Session,
   name: string,
-  options: AcquireOptions,
+  options: ClaimOptions,
   signal: AbortSignal,
   work: (registration: Registration) => T,
 ): Promise<Awaited<T> | undefined> {
@@ -119,6 +121,7 @@ export async function register<T>(
   } catch (error) {
     if (!isAbortOf(stopWork.signal, error)) throw error;
   } finally {
+    stopWork.abort(new LeaseholdError("stopped", "the work has returned"));
     deregister.abort();
     await registered;
     deregister.detach();

@@ -1,8 +1,9 @@
 import type { Cancel } from "./clock.js";
 import { type FailedAttempt, LeaseholdError } from "./errors.js";
 import { Heap } from "./heap.js";
-import { backoff, codeOf, endReason, messageOf, silenceFor } from "./policy.js";
+import { backoff, codeOf, endReason, silenceFor } from "./policy.js";
 import type { Requests } from "./requests.js";
+import type { Session } from "./session.js";
 import { doNothing } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";
 import { asArray, asObject, type ClaimStatus, parseBody, parseError, parseStatus, type Response } from "./wire.js";
@@ -66,13 +67,13 @@ export function halves<T>(batch: readonly T[]): T[][] {
 /** Renews the leases of a client together. Each event takes O(log n). */
 export class Renewer {
   readonly #requests: Requests;
-  readonly #warn: (message: string) => void;
+  readonly #warn: Session["warn"];
   /** Each lease, with the function that unschedules its next renewal. */
   readonly #tenures = new Map<Tenure, Cancel>();
   /** The leases without a renewal in flight, by the time from which they join the renewal of another. */
   readonly #upcoming = new Heap<Tenure>();
 
-  constructor(requests: Requests, warn: (message: string) => void) {
+  constructor(requests: Requests, warn: Session["warn"]) {
     this.#requests = requests;
     this.#warn = warn;
   }
@@ -151,7 +152,7 @@ export class Renewer {
         const now = clock.now();
         for (const tenure of held) retry(tenure, now);
         const others = held.length > 1 ? ` and ${held.length - 1} more leases` : "";
-        this.#warn(`cannot renew ${first.claim.name}${others}: ${messageOf(error)}`);
+        this.#warn("request_failed", first.claim.name, `cannot renew ${first.claim.name}${others}`, error);
       } else if (batch.length === 1) {
         first.lose("unauthorized");
       } else {

@@ -78,7 +78,7 @@ export class Requests implements Network {
   }
 
   /** Finds an endpoint of the client's cluster that answers, and reads the log time. */
-  async probe(options: Pick<Request<unknown>, "deadline" | "signal" | "silenceMs" | "isBackground">) {
+  async probe(options: Pick<Request<unknown>, "deadline" | "signal" | "silenceMs" | "isBackground" | "beforeAttempt">) {
     const answer = await this.send({
       ...options,
       method: "GET",
@@ -100,9 +100,9 @@ export class Requests implements Network {
   }
 
   async #change<T>(request: Request<T>, deadline: number, isRenumbered = false): Promise<Answer<T>> {
-    const { signal, silenceMs, isBackground, undo } = request;
+    const { signal, silenceMs, isBackground, beforeAttempt, undo } = request;
     if (!this.cluster.hasFreshLogTime(this.clock.now()))
-      await this.probe({ deadline, signal, silenceMs, isBackground });
+      await this.probe({ deadline, signal, silenceMs, isBackground, beforeAttempt });
     const number = ++this.#lastNumber;
     const id = `${this.#instance}-${number}`;
     const cluster = request.cluster ?? this.cluster.id;
@@ -120,7 +120,8 @@ export class Requests implements Network {
     } catch (error) {
       const { mayTakeEffect } = exchange;
       // A grant that an administrator is ending blocks the lease until it is given up.
-      const isEnding = error instanceof LeaseholdError && error.code === "ended" && "remaining_ms" in error.details;
+      const isEnding =
+        error instanceof LeaseholdError && error.errorClass === "ended" && "remaining_ms" in error.details;
       if (undo && (mayTakeEffect || isEnding)) void undo(id, cluster).then(() => this.#unanswered.delete(number));
       else this.#unanswered.delete(number);
       if (codeOf(error) === "request_expired" && !isRenumbered && (!mayTakeEffect || request.change === "repeatable")) {

@@ -1,47 +1,28 @@
-// Runs work under leases: acquires them, signals a loss, and releases them after the work has returned.
+// Runs work under leases: acquires them, signals a stop or a loss, and releases them after the work has returned.
 
-import { AsyncLocalStorage } from "node:async_hooks";
-import { type AcquireOptions, Acquisition } from "./acquire.js";
-import { LeaseLostError } from "./errors.js";
+import { Acquisition, type ClaimOptions } from "./acquire.js";
+import type { Cancel } from "./clock.js";
+import { LeaseholdError, LeaseLostError } from "./errors.js";
 import { HeldLease } from "./lease.js";
-import { backoff, codeOf, isOutage, messageOf } from "./policy.js";
+import { backoff, codeOf, endsStandby, isOutage } from "./policy.js";
 import { CLEANUP_WAIT_MS, type Session } from "./session.js";
-import { ChildController, isAbortOf, pause, waitFor } from "./signals.js";
-import { type Claim, Tenure } from "./tenure.js";
-import type { Lease } from "./types.js";
+import { doNothing, isAbortOf, onAbort, pause, waitFor } from "./signals.js";
+import { Tenure } from "./tenure.js";
+import type { Lease, WorkOptions } from "./types.js";
+import { Watchdog } from "./watchdog.js";
+import { DEFAULT_GRACE_MS, runWork, WorkSignals } from "./work.js";
 
-interface Frame {
-  readonly session: Session;
-  readonly tenures: readonly Tenure[];
-  isRunning: boolean;
-}
+const DEFAULT_LOSS_DELAY_MS = 10_000;
+/** The same as that of `leasehold run`. */
+const EXIT_STATUS_LOST = 79;
 
-/** The work that surrounds the running code, of all clients. */
-const frames = new AsyncLocalStorage<readonly Frame[]>();
+export type HoldOptions = ClaimOptions & Omit<WorkOptions, "ttlMs" | "signal">;
 
-function runningFrames(): Frame[] {
-  return frames.getStore()?.filter((frame) => frame.isRunning) ?? [];
-}
-
-/** Runs the caller's work, so that calls inside it know that it waits for them. */
-export async function runWork<T>(session: Session, tenures: readonly Tenure[], work: () => T): Promise<Awaited<T>> {
-  const frame = { session, tenures, isRunning: true };
-  try {
-    return await frames.run([...runningFrames(), frame], work);
-  } finally {
-    frame.isRunning = false;
-  }
-}
-
-export function isInsideWork(session: Session): boolean {
-  return runningFrames().some((frame) => frame.session === session);
-}
-
-/** Capacities do not matter: even a reader can wait for its own read, behind a writer. */
-function isHeldByCaller({ name, cluster }: Claim): boolean {
-  const isSame = (tenure: Tenure) => tenure.claim.name === name && tenure.claim.cluster === cluster && tenure.isHeld();
-  return runningFrames().some((frame) => frame.tenures.some(isSame));
-}
+/** How work has ended. It is `aborted` if its error only reports its own signal or loss. */
+export type Outcome<T> = ({ kind: "returned"; value: T } | { kind: "failed" | "aborted"; error: unknown }) & {
+  /** Whether `stopping` had aborted before. */
+  wasStopped: boolean;
+};
 
 /** Removes duplicates, and sorts by UTF-8 bytes (rule 13). That is the order of code points. */
 export function inByteOrder(names: readonly string[]): string[] {
@@ -50,157 +31,231 @@ export function inByteOrder(names: readonly string[]): string[] {
 }
 
 /** One try to hold some leases. */
-class Scope {
-  readonly #session: Session;
-  readonly #cancellation: AbortSignal;
-  /** Aborts at the cancellation, and at the loss of any lease. */
-  readonly #stop: ChildController;
-  readonly #tenures: Tenure[] = [];
-  readonly #leases = new Map<string, Lease>();
-  #acquisition: Acquisition | undefined;
+export class Scope {
+  readonly signals = new WorkSignals();
   /** The first loss. */
   loss: LeaseLostError | undefined;
+  readonly #session: Session;
+  readonly #options: HoldOptions;
+  readonly #cancellation: AbortSignal;
+  readonly #tenures: Tenure[] = [];
+  readonly #leases = new Map<string, Lease>();
+  readonly #transfers = new Map<Tenure, Promise<unknown>>();
+  /** The subscriptions and timers that end with the work. */
+  readonly #cancels: Cancel[] = [];
+  #acquisition: Acquisition | undefined;
+  /** Set while work runs. */
+  #watchdog: Watchdog | undefined;
 
-  constructor(session: Session, cancellation: AbortSignal) {
+  constructor(session: Session, options: HoldOptions, cancellation: AbortSignal) {
     this.#session = session;
+    this.#options = options;
     this.#cancellation = cancellation;
-    this.#stop = new ChildController(cancellation);
+    this.#cancels.push(onAbort(cancellation, () => this.signals.stop(cancellation.reason)));
   }
 
-  async acquire(names: readonly string[], options: AcquireOptions, waitUntil: number): Promise<void> {
+  async acquire(names: readonly string[], call: { waitUntil: number; wasAccepted: boolean }): Promise<void> {
     const { clock, requests, renewer } = this.#session;
-    const { signal } = this.#stop;
+    const signal = this.signals.interruption;
     for (const name of names.length > 1 ? inByteOrder(names) : names) {
-      this.#acquisition = new Acquisition(this.#session, name, options, { waitUntil, signal, isHeldByCaller });
-      const grant = await this.#acquisition.run();
-      const tenure = new Tenure(clock, grant.claim, grant.token, grant.validUntil, (loss) => {
-        this.loss ??= loss;
-        this.#stop.abort(loss);
-        renewer.remove(tenure);
-        this.#session.warn(loss.message);
-      });
+      this.#acquisition = new Acquisition(this.#session, name, this.#options, call, signal);
+      const { claim, token, validUntil, record } = await this.#acquisition.run();
+      const tenure: Tenure = new Tenure(clock, claim, token, validUntil, (loss) => this.#handleLoss(tenure, loss));
       this.#tenures.push(tenure);
       renewer.add(tenure);
-      const lease = new HeldLease(requests, tenure, signal, options.capacity === 1);
+      const lease = new HeldLease(requests, tenure, this, this.#options);
       this.#leases.set(name, lease);
-      lease.record = grant.record === undefined ? await lease.reload({ signal }) : (grant.record ?? undefined);
+      lease.record = record === undefined ? await lease.reload({ signal }) : (record ?? undefined);
     }
+  }
+
+  lease(name: string): Lease {
+    return this.#leases.get(name) as Lease;
   }
 
   /** Throws if the work must not start. Do not await between this and `run`: other work could block the event loop. */
   check(): void {
     for (const tenure of this.#tenures) tenure.check();
-    this.#stop.signal.throwIfAborted();
+    this.signals.stopping.throwIfAborted();
   }
 
-  async run<T>(names: readonly string[], work: (leases: Lease[]) => T): Promise<Awaited<T>> {
-    const { signal } = this.#stop;
-    const leases = names.flatMap((name) => this.#leases.get(name) ?? []);
-    let result: Awaited<T>;
+  /** Runs the work, and makes the leases unusable. It never rejects. Call `release` afterwards. */
+  async run<T>(work: () => T, onHang = doNothing): Promise<Outcome<Awaited<T>>> {
+    const { graceMs = DEFAULT_GRACE_MS, progressTimeoutMs = Infinity } = this.#options;
+    const { stopping } = this.signals;
+    this.#watchdog = new Watchdog(this.#session.clock, progressTimeoutMs, () => {
+      const hadLoss = this.loss !== undefined;
+      for (const tenure of this.#tenures) if (tenure.isHeld()) tenure.lose("hung");
+      // A pause of the process that has cost the lease is no fault of the work.
+      if (hadLoss || this.loss?.reason !== "process_paused") onHang();
+      else this.#cancels.push(this.#session.clock.at(this.#session.clock.now() + graceMs, onHang));
+    });
+    this.#cancels.push(onAbort(stopping, () => this.#watchdog?.startGrace(graceMs)));
     try {
-      result = await runWork(this.#session, this.#tenures, () => work(leases));
+      const value = await runWork(this.#session, this.#tenures, work);
+      return { kind: "returned", value, wasStopped: stopping.aborted };
     } catch (error) {
-      await this.release(true);
-      const isStop = isAbortOf(signal, error) || (error !== undefined && error === this.loss);
-      // The reason of the signal would hide that a cancelled write may still take effect (rule 10).
-      const isAbort = isStop && codeOf(error) !== "outcome_unknown";
-      if (!this.loss) throw isAbort ? signal.reason : error;
-      const { leaseName, reason, lastAttempt } = this.loss;
-      throw isAbort ? this.loss : new LeaseLostError(leaseName, reason, { cause: error, lastAttempt });
+      return { kind: this.#isAbort(error) ? "aborted" : "failed", error, wasStopped: stopping.aborted };
+    } finally {
+      this.#finish();
     }
-    await this.release(true);
-    if (this.loss) throw this.loss;
-    return result;
   }
 
-  /** Releases the leases. It waits for the cluster only briefly, unless work has ended by itself (rule 12). */
-  async release(hasWorked: boolean): Promise<void> {
-    const { clock, requests, renewer } = this.#session;
-    const releases = this.#tenures.map(async (tenure) => {
-      tenure.finish();
-      renewer.remove(tenure);
-      const reason = await this.#session.release(tenure.claim);
-      // A repeated release reports `released`. An expiry during a slow release takes nothing from the work.
-      const isLate = (reason === "expired" || reason === "claim_unknown") && clock.now() >= tenure.validUntil;
-      if (reason && reason !== "released" && !isLate) this.loss ??= new LeaseLostError(tenure.claim.name, reason);
+  /** Returns the result of a plain block, or throws. A loss takes precedence (rule 3). */
+  resultOf<T>(outcome: Outcome<T>): T {
+    if (this.loss) {
+      if (outcome.kind !== "failed") throw this.loss;
+      const { leaseName, reason, lastAttempt } = this.loss;
+      throw new LeaseLostError(leaseName, reason, { cause: outcome.error, lastAttempt });
+    }
+    if (outcome.kind === "returned") return outcome.value;
+    throw outcome.kind === "failed" ? outcome.error : this.signals.stopping.reason;
+  }
+
+  recordProgress(): void {
+    this.#watchdog?.recordProgress();
+  }
+
+  /** Makes a lease unusable, and only then sends its transfer (rule 32). */
+  transfer<T>(tenure: Tenure, send: () => Promise<T>): Promise<T> {
+    tenure.finish("transferred");
+    this.#session.renewer.remove(tenure);
+    // A listener of the signal can start the release, which must find this transfer.
+    const answer = Promise.resolve().then(send);
+    this.#transfers.set(tenure, answer.catch(doNothing));
+    this.signals.interrupt(new LeaseholdError("stopped", `${tenure.claim.name} is being transferred`));
+    return answer;
+  }
+
+  /**
+   * Releases the leases, and returns whether the cluster has confirmed that. It waits only briefly, unless work has
+   * ended by itself (rule 12).
+   */
+  async release(use: "unused" | "used" | "succeeded" = "used"): Promise<boolean> {
+    const { clock, requests } = this.#session;
+    this.#finish();
+    const releases = Promise.all(this.#tenures.map((tenure) => this.#releaseOne(tenure, use === "succeeded")));
+    let isConfirmed: boolean | undefined;
+    const done = Promise.all([releases, this.#acquisition?.cleanup]).then(([confirmations]) => {
+      isConfirmed = confirmations.every(Boolean);
     });
-    let isDone = false;
-    const done = Promise.all([...releases, this.#acquisition?.cleanup]).then(() => {
-      isDone = true;
-    });
-    if (hasWorked && !this.loss) await waitFor(clock, done, clock.now() + requests.timeoutMs, this.#cancellation);
-    const isBrief = !hasWorked || this.loss || this.#cancellation.aborted;
-    if (!isDone && isBrief) await waitFor(clock, done, clock.now() + CLEANUP_WAIT_MS);
-    this.#stop.detach();
+    const isBrief = () => use === "unused" || this.loss || this.#cancellation.aborted;
+    if (!isBrief()) await waitFor(clock, done, clock.now() + requests.timeoutMs, this.#cancellation);
+    if (isConfirmed === undefined && isBrief()) await waitFor(clock, done, clock.now() + CLEANUP_WAIT_MS);
+    return isConfirmed ?? false;
   }
 
   /** Ends a scope whose work has not started. In an outage, waiting for the cleanup would only delay the error. */
   async abandon(error: unknown): Promise<void> {
-    if (!this.#cancellation.aborted && isOutage(codeOf(error))) this.#acquisition = undefined;
-    await this.release(false);
+    if (!this.#cancellation.aborted && isOutage(error)) this.#acquisition = undefined;
+    await this.release("unused");
+  }
+
+  async #releaseOne(tenure: Tenure, hasSucceeded: boolean): Promise<boolean> {
+    const transfer = this.#transfers.get(tenure);
+    if (transfer && (await transfer)) return true;
+    const reason = await this.#session.release(tenure.claim, hasSucceeded);
+    if (reason === "released") return true;
+    // An expiry during a slow release takes nothing from the work.
+    const isExpiry = reason === "expired" || reason === "claim_unknown";
+    const isLate = isExpiry && this.#session.clock.now() >= tenure.validUntil;
+    if (reason && !isLate && !transfer) this.loss ??= new LeaseLostError(tenure.claim.name, reason);
+    return false;
+  }
+
+  #isAbort(error: unknown): boolean {
+    // The reason of the signal would hide that a cancelled write may still take effect (rule 10).
+    if (codeOf(error) === "outcome_unknown") return false;
+    const { stopping, interruption } = this.signals;
+    const isOwnLoss = error instanceof LeaseLostError && this.#leases.has(error.leaseName) && stopping.aborted;
+    return isOwnLoss || isAbortOf(stopping, error) || isAbortOf(interruption, error);
+  }
+
+  /** Stops whatever the work has left running, before any release (rule 11). */
+  #finish(): void {
+    this.#watchdog?.end();
+    this.#watchdog = undefined;
+    for (const cancel of this.#cancels.splice(0)) cancel();
+    for (const tenure of this.#tenures) {
+      tenure.finish("released");
+      this.#session.renewer.remove(tenure);
+    }
+    if (this.signals.interruption.aborted) return;
+    this.signals.interrupt(new LeaseholdError("stopped", "the lease is being released"));
+  }
+
+  #handleLoss(tenure: Tenure, loss: LeaseLostError): void {
+    const { clock, renewer } = this.#session;
+    if (!this.loss && this.#watchdog) {
+      this.#watchdog.ignoreProgress();
+      const { onLossAfterMs = DEFAULT_LOSS_DELAY_MS } = this.#options;
+      this.#cancels.push(clock.at(clock.now() + onLossAfterMs, () => this.#applyLossPolicy(loss)));
+    }
+    this.loss ??= loss;
+    renewer.remove(tenure);
+    this.signals.interrupt(loss);
+    this.#session.warn("lost", loss.leaseName, "", loss);
+  }
+
+  #applyLossPolicy(loss: LeaseLostError): void {
+    const { onLoss } = this.#options;
+    if (onLoss === "exit") process.exit(EXIT_STATUS_LOST);
+    if (typeof onLoss === "function") Promise.resolve(loss).then(onLoss).catch(doNothing);
+    this.#session.warn("work_still_running", loss.leaseName, "the work is still running without its lease", loss);
+  }
+}
+
+/** Acquires leases, and calls a function while they are valid. The function must release them. */
+export async function withScope<T>(
+  session: Session,
+  names: readonly string[],
+  options: HoldOptions,
+  signal: AbortSignal,
+  use: (scope: Scope) => Promise<T>,
+): Promise<T> {
+  const { clock } = session;
+  const call = { waitUntil: clock.now() + options.waitMs, wasAccepted: options.wasAccepted ?? false };
+  for (let failures = 1; ; failures++) {
+    const scope = new Scope(session, options, signal);
+    try {
+      await scope.acquire(names, call);
+      scope.check();
+    } catch (error) {
+      await scope.abandon(error);
+      signal.throwIfAborted();
+      const isHopeless = endsStandby(error, call.wasAccepted) || codeOf(error) === "cluster_rolled_back";
+      if (isHopeless || clock.now() >= call.waitUntil) throw error;
+      // A lease was lost, or its record could not be read.
+      if (!scope.loss) session.warn("request_failed", names[0] as string, `waiting for ${names.join(", ")}`, error);
+      await pause(clock, backoff(failures, 100, 2000), signal);
+      continue;
+    }
+    return use(scope);
   }
 }
 
 /** Holds leases while the work runs. The work gets them in the order of `names`. */
-export async function hold<T>(
+export function hold<T>(
   session: Session,
   names: readonly string[],
-  options: AcquireOptions,
+  options: HoldOptions,
   signal: AbortSignal,
   work: (leases: Lease[]) => T,
 ): Promise<Awaited<T>> {
-  const { clock } = session;
-  const waitUntil = clock.now() + options.waitMs;
-  for (let failures = 1; ; failures++) {
-    const scope = new Scope(session, signal);
-    try {
-      await scope.acquire(names, options, waitUntil);
-      scope.check();
-    } catch (error) {
-      const canRetry = scope.loss !== undefined || (options.isStandby && isOutage(codeOf(error)));
-      await scope.abandon(error);
-      signal.throwIfAborted();
-      if (!canRetry || clock.now() >= waitUntil) throw error;
-      await pause(clock, backoff(failures, 100, 2000), signal);
-      continue;
-    }
-    return scope.run(names, work);
-  }
+  return withScope<Awaited<T>>(session, names, options, signal, async (scope): Promise<Awaited<T>> => {
+    const outcome = await scope.run(() => work(names.map((name) => scope.lease(name))));
+    await scope.release();
+    return scope.resultOf(outcome);
+  });
 }
 
 /** Holds one lease while the work runs. */
 export function holdOne<T>(
   session: Session,
   name: string,
-  options: AcquireOptions,
+  options: HoldOptions,
   signal: AbortSignal,
   work: (lease: Lease) => T,
 ): Promise<Awaited<T>> {
   return hold(session, [name], options, signal, (leases) => work(leases[0] as Lease));
-}
-
-/** Whether an error reports the loss of this lease, and not that of a lease inside its work. */
-export function isLossOf(name: string, error: unknown): error is LeaseLostError {
-  return error instanceof LeaseLostError && error.leaseName === name;
-}
-
-/** Runs the work whenever the caller has the lease, until it returns without a loss or the signal aborts. */
-export async function lead<T>(
-  session: Session,
-  name: string,
-  options: AcquireOptions,
-  signal: AbortSignal,
-  work: (lease: Lease) => T,
-): Promise<Awaited<T> | undefined> {
-  while (!signal.aborted) {
-    try {
-      return await holdOne(session, name, { ...options, waitMs: Infinity, isStandby: true }, signal, work);
-    } catch (error) {
-      if (isAbortOf(signal, error)) break;
-      if (!isLossOf(name, error)) throw error;
-      if (error.cause) session.warn(`the work under ${name} has failed after the loss: ${messageOf(error.cause)}`);
-      await pause(session.clock, backoff(1, 100, 100), signal);
-    }
-  }
-  return undefined;
 }

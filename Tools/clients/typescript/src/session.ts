@@ -1,10 +1,14 @@
 import type { Clock } from "./clock.js";
+import type { LossReason } from "./codes.js";
 import type { Endpoint } from "./endpoint.js";
+import { LocalQueues } from "./local-queues.js";
 import { codeOf, endReason, messageOf, silenceFor } from "./policy.js";
+import { setImmediate } from "./real-time.js";
 import { Renewer } from "./renewer.js";
 import { Requests } from "./requests.js";
 import { doNothing, waitFor } from "./signals.js";
 import type { Claim } from "./tenure.js";
+import type { Warning } from "./types.js";
 import { Waiters } from "./waiters.js";
 import { asString, optional, parseBody } from "./wire.js";
 
@@ -18,7 +22,7 @@ const MAX_QUEUED_WARNINGS = 100;
 export interface SessionOptions {
   readonly timeoutMs: number;
   readonly holder: string;
-  readonly onWarning?: ((message: string) => void) | undefined;
+  readonly onWarning?: ((warning: Warning) => void) | undefined;
 }
 
 /** What all calls of a client share: requests, renewals, cleanup and warnings. */
@@ -28,6 +32,8 @@ export class Session {
   readonly requests: Requests;
   readonly renewer: Renewer;
   readonly waiters: Waiters;
+  readonly queues: LocalQueues;
+  readonly runningWork = new Set<Promise<void>>();
   readonly #onWarning: SessionOptions["onWarning"];
   readonly #cleanups = new Set<Promise<unknown>>();
   #queuedWarnings = 0;
@@ -36,26 +42,32 @@ export class Session {
     this.clock = clock;
     this.holder = options.holder;
     this.requests = new Requests(clock, endpoints, options.timeoutMs);
-    this.renewer = new Renewer(this.requests, (message) => this.warn(message));
+    this.renewer = new Renewer(this.requests, this.warn.bind(this));
     this.waiters = new Waiters(this.requests);
+    this.queues = new LocalQueues(clock);
     this.requests.mayChangeCluster = () => this.renewer.isEmpty;
     this.#onWarning = options.onWarning;
   }
 
   /** Calls the handler later, so that it delays no safety action (rule 7). */
-  warn(message: string): void {
+  warn(kind: Warning["kind"], leaseName: string, context: string, error: unknown): void {
     const handler = this.#onWarning;
     if (!handler || this.#queuedWarnings === MAX_QUEUED_WARNINGS) return;
     this.#queuedWarnings++;
     setImmediate(() => {
       this.#queuedWarnings--;
-      Promise.resolve(message).then(handler).catch(doNothing);
+      const message = [context, error === undefined ? "" : messageOf(error)].filter(Boolean).join(": ");
+      Promise.resolve({ kind, leaseName, message, error }).then(handler).catch(doNothing);
     });
   }
 
-  /** Releases a claim in the background. Resolves to the reason if it had ended before, and never rejects. */
-  release(claim: Claim): Promise<string | undefined> {
-    return this.#cleanUp("release", claim, { claim: claim.claim });
+  warnOfFailure(name: string, error: unknown): void {
+    this.warn("work_failed", name, `the work under ${name} has failed`, error);
+  }
+
+  /** Releases a claim in the background. Resolves to the reason of its end, or to undefined after a failure. */
+  release(claim: Claim, hasSucceeded = false): Promise<LossReason | undefined> {
+    return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: hasSucceeded || undefined });
   }
 
   /** Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later. */
@@ -69,7 +81,11 @@ export class Session {
     this.requests.close();
   }
 
-  #cleanUp(path: string, { name, cluster, ttlMs }: Omit<Claim, "claim">, keys: object): Promise<string | undefined> {
+  #cleanUp(
+    path: string,
+    { name, cluster, ttlMs }: Omit<Claim, "claim">,
+    keys: object,
+  ): Promise<LossReason | undefined> {
     const cleanup = this.requests
       .send({
         method: "POST",
@@ -83,7 +99,7 @@ export class Session {
         silenceMs: Math.min(CLEANUP_SILENCE_MS, silenceFor(ttlMs)),
         parse(response) {
           const body = parseBody(response);
-          return body.released === false ? optional(body.reason, asString) : undefined;
+          return (body.released === false ? optional(body.reason, asString) : "released") as LossReason | undefined;
         },
       })
       .then(
@@ -91,7 +107,7 @@ export class Session {
         (error) => {
           const reason = endReason(error);
           if (!reason && codeOf(error) !== "stopped") {
-            this.warn(`the claim on ${name} may stay until its TTL has passed: ${messageOf(error)}`);
+            this.warn("request_failed", name, `the claim on ${name} may stay until its TTL has passed`, error);
           }
           return reason;
         },

@@ -3,6 +3,7 @@
 import { LeaseholdError } from "./errors.js";
 import type { ClientOptions } from "./types.js";
 
+export const DEFAULT_TTL_MS = 15_000;
 const DEFAULT_CLIENT_PORT = 7401;
 const MAX_ENDPOINTS = 32;
 const HTTP_PORT_OFFSET = 200;
@@ -28,6 +29,8 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
     throw new RangeError(`a client needs 1 to ${MAX_ENDPOINTS} endpoints, not ${addresses.length}`);
   }
   const endpoints = addresses.map((address) => parseEndpoint(address, tls ? "https" : "http"));
+  const plain = endpoints.find((url) => url.protocol === "http:");
+  if (tls && plain) throw new TypeError(`${plain} would not use the TLS folder; use https://, or name no TLS folder`);
   const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
   if (bearerTokenFile && exposed) {
     throw new LeaseholdError("tls_required", `the bearer token would be sent to ${exposed} unencrypted; use https://`);
@@ -83,9 +86,18 @@ export function checkInteger(name: string, value: number, min: number, max: numb
   return value;
 }
 
+export function checkBigInt(name: string, value: bigint): bigint {
+  if (typeof value !== "bigint") throw new TypeError(`${name} must be a bigint`);
+  return value;
+}
+
+export function isLabel(text: string, maxBytes: number): boolean {
+  return text !== "" && Buffer.byteLength(text) <= maxBytes && !/[\p{Cc}\p{Cs}]/u.test(text);
+}
+
 export function checkName(name: string): string {
   if (typeof name !== "string") throw new TypeError("a lease name must be a string");
-  if (name === "" || Buffer.byteLength(name) > 255 || /[\p{Cc}\p{Cs}]/u.test(name)) {
+  if (!isLabel(name, 255)) {
     throw new LeaseholdError("name_invalid", "a lease name needs 1 to 255 bytes of UTF-8 without control characters");
   }
   return name;

@@ -49,7 +49,17 @@ export class ChildController extends AbortController {
 export function isAbortOf(signal: AbortSignal, error: unknown): boolean {
   if (!signal.aborted) return false;
   if (error === signal.reason) return true;
-  return error instanceof Error && (error.name === "AbortError" || error.cause === signal.reason);
+  // Under Jest, the errors of Node.js are no instances of `Error`.
+  const { name, cause } = (error ?? {}) as Partial<Error>;
+  return name === "AbortError" || cause === signal.reason;
+}
+
+/** A promise that its owner resolves. */
+export class Completion {
+  resolve = doNothing;
+  readonly promise = new Promise<void>((resolve) => {
+    this.resolve = resolve;
+  });
 }
 
 /** Lets one task sleep until another wakes it. */

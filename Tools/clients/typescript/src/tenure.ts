@@ -1,4 +1,5 @@
 import type { Cancel, Clock } from "./clock.js";
+import type { LossReason } from "./codes.js";
 import { CAUSES, type FailedAttempt, LeaseLostError } from "./errors.js";
 
 /** A claim that the cluster has accepted. */
@@ -23,7 +24,8 @@ export class Tenure {
   #activeAt = Infinity;
   #longestGapMs = 0;
   #lastAttempt: FailedAttempt | undefined;
-  #isFinished = false;
+  /** Set when the holder gives the lease up. */
+  #finishedAs: LossReason | undefined;
   #cancelTimer: Cancel;
 
   constructor(clock: Clock, claim: Claim, token: bigint, validUntil: number, onLoss: (loss: LeaseLostError) => void) {
@@ -38,11 +40,11 @@ export class Tenure {
   /** Reads the clock, because a blocked event loop has run no timers (rule 2). */
   isHeld(): boolean {
     if (this.#clock.now() >= this.validUntil) this.#expire();
-    return !this.loss && !this.#isFinished;
+    return !this.loss && !this.#finishedAs;
   }
 
   check(): void {
-    if (!this.isHeld()) throw this.loss ?? new LeaseLostError(this.claim.name, "released");
+    if (!this.isHeld()) throw this.loss ?? new LeaseLostError(this.claim.name, this.#finishedAs ?? "released");
   }
 
   extend(validUntil: number): void {
@@ -73,17 +75,17 @@ export class Tenure {
     else this.lose("expired_locally", this.#lastAttempt);
   }
 
-  lose(reason: string, lastAttempt?: FailedAttempt): void {
-    if (this.loss || this.#isFinished) return;
+  lose(reason: LossReason, lastAttempt?: FailedAttempt): void {
+    if (this.loss || this.#finishedAs) return;
     this.loss = new LeaseLostError(this.claim.name, reason, { lastAttempt });
     this.#cancelTimer();
     this.#onLoss(this.loss);
   }
 
   /** Records that the work has ended. If the validity has passed by then, that is a loss. */
-  finish(): void {
+  finish(reason: "released" | "transferred"): void {
     this.isHeld();
-    this.#isFinished = true;
+    this.#finishedAs ??= reason;
     this.#cancelTimer();
   }
 

@@ -1,4 +1,8 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
 // The options and results of the public interface. They need no types of Node.js.
+
+import type { LeaseLostError } from "./errors.js";
 
 /** A value or the content of a record. A string is stored as UTF-8. */
 export type Data = string | Uint8Array;
@@ -25,7 +29,19 @@ export interface ClientOptions {
    * Receives losses, and failures that the client retries. Its errors are ignored. Default: a line on standard
    * error, with the prefix `leasehold:`.
    */
-  onWarning?: ((message: string) => void) | undefined;
+  onWarning?: ((warning: Warning) => void) | undefined;
+}
+
+/** A problem that no call reports, or not yet. */
+export interface Warning {
+  /** What has happened. `work_still_running` follows `onLossAfterMs` after a loss. */
+  readonly kind: "lost" | "work_failed" | "work_still_running" | "request_failed" | "success_not_recorded";
+  /** The name of the lease or group, or the prefix of a watch. */
+  readonly leaseName: string;
+  /** A complete description for people. */
+  readonly message: string;
+  /** What the work has thrown, or the `LeaseholdError` behind the warning, if there is one. */
+  readonly error: unknown;
 }
 
 /** The options of every call. */
@@ -34,21 +50,21 @@ export interface CallOptions {
   signal?: AbortSignal | undefined;
 }
 
-/** The options of `partitions`, and of every other call that holds leases. */
+/** The options of every call that holds leases. */
 export interface HolderOptions extends CallOptions {
   /** How long a lease outlives a dead holder: from 500 ms to 24 hours. Default: 15,000. */
   ttlMs?: number | undefined;
 }
 
-/** The options of `lead` and `register`. */
+/** The options of `register`. */
 export interface ValueOptions extends HolderOptions {
   /** Data that others can read, such as an address: at most 4 KiB. */
   value?: Data | undefined;
 }
 
-/** The options of `withLease` and `withLeases`. */
-export interface LeaseOptions extends ValueOptions {
-  /** The longest time in the queue, or `Infinity`. Default: 0. */
+/** The options of `acquire`. Its signal cancels only the wait. */
+export interface AcquireOptions extends ValueOptions {
+  /** The longest time in the queue and in outages, or `Infinity`. Default: 0. */
   waitMs?: number | undefined;
   /** The size of a semaphore, or `"shared"` for a reader. Default: 1, an exclusive lease. */
   capacity?: number | "shared" | undefined;
@@ -56,8 +72,65 @@ export interface LeaseOptions extends ValueOptions {
   lockDelayMs?: number | undefined;
 }
 
-/** The options of `partitions`. */
-export interface PartitionOptions extends HolderOptions {
+/** The options of every call that runs work under a lease. Its signal begins an orderly stop. */
+export interface WorkOptions extends HolderOptions {
+  /** How long the work may take to finish after `stopping`. Then the lease is lost as `hung`. Default: 10,000. */
+  graceMs?: number | undefined;
+  /** The lease is lost as `hung` if the work calls neither `check` nor `save` for this long. Default: no limit. */
+  progressTimeoutMs?: number | undefined;
+  /**
+   * What happens if the work still runs `onLossAfterMs` after a loss: only a warning, a call of this function, or the
+   * exit of the process with status 79. Default: `"wait"`.
+   */
+  onLoss?: "wait" | "exit" | ((loss: LeaseLostError) => unknown) | undefined;
+  /** Default: 10,000. */
+  onLossAfterMs?: number | undefined;
+}
+
+/** The options of the calls that run their work again. */
+export interface RetryOptions {
+  /** Whether work that fails or hangs runs again after a pause, or ends the call. Default: `"retry"`. */
+  onError?: "retry" | "stop" | undefined;
+}
+
+/** The options of `withLease` and `withLeases`. */
+export interface LeaseOptions extends AcquireOptions, WorkOptions {}
+
+/** The options of `lead`. */
+export interface LeadOptions extends Omit<LeaseOptions, "waitMs" | "capacity">, RetryOptions {}
+
+/** A period of the calendar. A number is in milliseconds: whole minutes that divide a day. Weeks begin on Monday. */
+export type JobPeriod = number | "day" | "week" | "month";
+
+/** The options of `runJob`. It needs either `oncePer` or `onceFor`. */
+export interface JobOptions extends WorkOptions {
+  /** The occurrence is the period in which the call starts. */
+  oncePer?: JobPeriod | undefined;
+  /** The time zone of `oncePer`, such as `Europe/Berlin`. Name that of your scheduler. Default: UTC. */
+  zone?: string | undefined;
+  /** The name of the occurrence, such as `2026-Q4`: 1 to 64 bytes. */
+  onceFor?: string | undefined;
+  /** After this many failed runs of the occurrence, calls fail with `attempts_exhausted`. Default: no limit. */
+  maxAttempts?: number | undefined;
+  /** Runs the work whatever has happened before. The run neither completes the occurrence nor counts as an attempt. */
+  force?: boolean | undefined;
+  /** How long to wait for another run, and through outages. Default: one period, or one day with `onceFor`. */
+  waitMs?: number | undefined;
+}
+
+/** The job has run here, or was skipped because an earlier run has succeeded. */
+export type JobResult<T> =
+  | { readonly ran: true; readonly occurrence: string; readonly value: T }
+  | { readonly ran: false; readonly occurrence: string; readonly earlierRun: JobRun };
+
+/** A successful run of a job. */
+export interface JobRun extends Pick<LeaseHolder, "label" | "token" | "claimID"> {
+  readonly grantedAt: Date;
+  readonly endedAt: Date;
+}
+
+/** The options of `runPartitions`. */
+export interface PartitionOptions extends WorkOptions, RetryOptions {
   /** The number of partitions, from 1 to 4,096. All workers must use the same. */
   count: number;
 }
@@ -90,19 +163,32 @@ export interface Lease {
   readonly token: bigint;
   /** Identifies this hold on the lease, as in `leasehold get`. */
   readonly claimID: bigint;
-  /** Aborts when the work must stop. After a loss, its reason is a `LeaseLostError`. */
+  /**
+   * Interrupts the work: at a loss, with a `LeaseLostError` as its reason, and before each release or transfer. In an
+   * orderly stop, it aborts at once unless the work has read `stopping`.
+   */
   readonly signal: AbortSignal;
+  /**
+   * Asks the work to finish: at a move, a cancellation or `close`, and whenever `signal` aborts. Work that has read this
+   * property gets its grace without an interruption.
+   */
+  readonly stopping: AbortSignal;
+  /** Whether the lease was lost. An orderly stop, a release and a transfer are no losses. */
+  readonly isLost: boolean;
+  /** The occurrence, if this is the lease of a job. */
+  readonly occurrence: string | undefined;
   /** The record as of the grant, or of the last `save` or `reload`. */
   readonly record: LeaseRecord | undefined;
-  /** How much longer the lease is valid without a renewal. It is 0 after a loss. */
-  readonly remainingMs: number;
+  /** How much longer the lease is valid without a renewal. It is 0 after a loss or the release. */
+  readonly validForMs: number;
   /**
    * Throws `LeaseLostError` if the lease is lost. It reads the clock, so it also works in code that never yields.
-   * A cancellation is no loss: only `signal` reports it.
+   * It passes in an orderly stop, and counts as progress.
    */
   check(): void;
   /**
-   * Writes the record, at most 16 KiB. Saves take turns, and still work after `signal` has reported a cancellation.
+   * Writes the record, at most 16 KiB. Saves take turns, and still work in an orderly stop. In an outage, a save
+   * retries while the lease is valid, for one TTL at most.
    * @throws `LeaseLostError`; `version_mismatch` if another holder of a shared lease has saved first.
    */
   save(content: Data, options?: CallOptions): Promise<void>;
@@ -113,11 +199,39 @@ export interface Lease {
    * @throws `LeaseLostError`
    */
   update(value: Data, options?: CallOptions): Promise<void>;
+  /**
+   * Gives the lease to a claim in its queue, and returns the new token. Both signals abort first, and the lease stays
+   * unusable even if the transfer fails.
+   * @throws `not_waiting`; `transfer_blocked`; `LeaseLostError`
+   */
+  transfer(claimID: bigint): Promise<bigint>;
+}
+
+/** The lease of one partition of a group. */
+export interface Partition extends Lease {
+  /** From 0 to `count` - 1. */
+  readonly number: number;
+}
+
+/** A lease from `acquire`. It is renewed until `release`, or until the client closes. */
+export interface AcquiredLease extends Lease {
+  /** Aborts both signals, and releases the lease. Call it after a loss too. It can be repeated, and never rejects. */
+  release(): Promise<void>;
+  /** Releases the lease at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** The result of `Client.check`. */
+export interface TokenStatus {
+  /** Whether the token belongs to a present holder. */
+  readonly isCurrent: boolean;
+  /** How much longer its lease is valid without a renewal. */
+  readonly validForMs: number;
 }
 
 /** This process as a member of a service. */
 export interface Registration {
-  /** Aborts when the call is cancelled, or if the cluster refuses the first registration. */
+  /** Aborts when the call is cancelled, if the cluster refuses the first registration, and after the work. */
   readonly signal: AbortSignal;
   /**
    * Changes the member's value, at most 4 KiB. Resolves to whether the cluster has confirmed it. If not, the client
@@ -139,7 +253,7 @@ export interface LeaseRecord {
 }
 
 /** A holder of a lease, or a member of a service. */
-export interface LeaseHolder {
+export interface ObservedHolder {
   /** The holder's label, by default `HOST:PID`. */
   readonly label: string;
   /** The fencing token. */
@@ -150,6 +264,10 @@ export interface LeaseHolder {
   readonly value: Uint8Array;
   /** The value, decoded as UTF-8. */
   readonly valueText: string;
+}
+
+/** A holder at the time of a read. */
+export interface LeaseHolder extends ObservedHolder {
   /** The time until the claim expires without a renewal. */
   readonly remainingMs: number;
 }

@@ -1,7 +1,7 @@
 import type { Endpoint } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { EventStreamParser, type Progress } from "./event-stream.js";
-import { backoff, codeOf, isOutage, messageOf } from "./policy.js";
+import { backoff, endsStandby, messageOf } from "./policy.js";
 import type { Session } from "./session.js";
 import { onAbort, pause } from "./signals.js";
 import { parseBody, parseError, withQuery } from "./wire.js";
@@ -13,12 +13,12 @@ const MAX_OPENING_MS = 3000;
 const REFUSAL_RETRIES = 3;
 
 /**
- * Follows the events of a prefix across failures (rule 16). It reads no faster than the consumer.
+ * Follows the events of a prefix or of one lease across failures (rule 16). It reads no faster than the consumer.
  * Until a node has accepted the watch, an outage ends it after the timeout of a request.
  */
 export async function* follow(
   session: Session,
-  prefix: string,
+  subject: { prefix: string } | { name: string },
   after: string | undefined,
   signal: AbortSignal,
 ): AsyncGenerator<Progress> {
@@ -42,7 +42,7 @@ export async function* follow(
       // A position has no meaning in a cluster that has replaced the old one.
       if (cluster && cluster !== answer.value.id) [position, needsResync] = [undefined, true];
       cluster = answer.value.id;
-      const path = withQuery("watch", { prefix, after: position });
+      const path = withQuery("watch", { ...subject, after: position });
       const openBy = Math.min(deadline, clock.now() + MAX_OPENING_MS);
       for await (const progress of read(
         session,
@@ -61,9 +61,10 @@ export async function* follow(
     } catch (error) {
       signal.throwIfAborted();
       const isRunning = deadline === Infinity;
-      const canRetry = isOutage(codeOf(error)) ? clock.now() < deadline : isRunning && ++refusals <= REFUSAL_RETRIES;
+      const canRetry = endsStandby(error, false) ? isRunning && ++refusals <= REFUSAL_RETRIES : clock.now() < deadline;
       if (!canRetry) throw error;
-      session.warn(`the watch of '${prefix}' is interrupted: ${messageOf(error)}`);
+      const name = "name" in subject ? subject.name : subject.prefix;
+      session.warn("request_failed", name, `the watch of '${name}' is interrupted`, error);
     }
     failures = clock.now() - startedAt > MAX_SILENCE_MS ? 1 : failures + 1;
     await pause(clock, Math.min(backoff(failures, 20, 2000), deadline - clock.now()), signal);
@@ -86,7 +87,7 @@ async function* read(
   let cancelTimer = clock.at(openBy, () => attempt.abort());
   try {
     const response = await attempt.response;
-    if (!response.stream) throw parseError(parseBody(response));
+    if (!response.stream) throw parseError(parseBody(response), response.status);
     onOpen();
     const parser = new EventStreamParser();
     const awaitBytes = () => {

@@ -1,7 +1,9 @@
 // Converts between JSON and the library's types. A parser throws if a response is damaged.
 
+import { types } from "node:util";
+import { ERROR_CLASSES, type ErrorCode } from "./codes.js";
 import { HeldError, LeaseholdError } from "./errors.js";
-import type { Data, LeaseHolder, LeaseRecord } from "./types.js";
+import type { Data, JobRun, LeaseHolder, LeaseRecord } from "./types.js";
 
 export type JSONObject = Record<string, unknown>;
 
@@ -68,9 +70,25 @@ export function parseBody(response: Response): JSONObject {
   return asObject(JSON.parse(decodeText(response.body).replace(/"index":\s*(\d+)/g, '"index":"$1"')));
 }
 
-export function parseError({ error, message, ...details }: JSONObject): LeaseholdError {
+/** Without a known class, the status decides (rule 26). An error inside a successful response has no status. */
+export function parseError({ error, message, class: reported, ...details }: JSONObject, status = 0): LeaseholdError {
   if (error === "held") return new HeldError(asString(message), details);
-  return new LeaseholdError(asString(error), asString(message), { details });
+  const errorClass = ERROR_CLASSES.find((known) => known === reported) ?? (status >= 500 ? "unknown" : "final");
+  return new LeaseholdError(asString(error) as ErrorCode, asString(message), { errorClass, details });
+}
+
+/** Converts the properties of an object for `JSON.stringify`: a `bigint` to decimal digits, and bytes to Base64. */
+export function toJSON(this: object): JSONObject {
+  const convert = (value: unknown) => {
+    if (types.isUint8Array(value)) return Buffer.from(value).toString("base64");
+    return typeof value === "bigint" ? String(value) : value;
+  };
+  return Object.fromEntries(Object.entries(this).map(([key, value]) => [key, convert(value)]));
+}
+
+/** Lets `JSON.stringify` accept a result. Comparisons and copies do not see the method. */
+export function serializable<T extends object>(result: T): T {
+  return Object.defineProperty(result, "toJSON", { value: toJSON });
 }
 
 /** Reads the bytes under a key, or under `KEY_base64` if they are not UTF-8. */
@@ -81,7 +99,7 @@ export function parseBytes(object: JSONObject, key: string): Uint8Array {
 }
 
 export function makeRecord(name: string, content: Uint8Array, version: bigint): LeaseRecord {
-  return { name, content, text: decodeText(content), version };
+  return serializable({ name, content, text: decodeText(content), version });
 }
 
 export function parseRecord(value: unknown): LeaseRecord {
@@ -92,14 +110,24 @@ export function parseRecord(value: unknown): LeaseRecord {
 export function parseHolder(element: unknown): LeaseHolder {
   const holder = asObject(element);
   const value = parseBytes(holder, "value");
-  return {
+  return serializable({
     label: asString(holder.holder),
     token: asBigInt(holder.token),
     claimID: asBigInt(holder.claim),
     value,
     valueText: decodeText(value),
     remainingMs: asInteger(holder.remaining_ms),
-  };
+  });
+}
+
+export function parseJobRun(run: JSONObject): JobRun {
+  return serializable({
+    label: asString(run.holder),
+    token: asBigInt(run.token),
+    claimID: asBigInt(run.claim),
+    grantedAt: new Date(asInteger(run.granted_at_ms)),
+    endedAt: new Date(asInteger(run.ended_at_ms)),
+  });
 }
 
 export function parseStatus(status: JSONObject, name: string): ClaimStatus {

@@ -6,7 +6,7 @@ import { ClusterView } from "../dist/cluster.js";
 import { HTTPEndpoint } from "../dist/endpoint.js";
 import { renewal } from "../dist/renewer.js";
 import { parseBody } from "../dist/wire.js";
-import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.js";
+import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.mjs";
 
 const change = { method: "POST", path: "update", body: "{}", change: "once", parse: parseBody };
 
@@ -80,12 +80,17 @@ test("the backoff of a renewal stays within a tenth of the TTL", async () => {
   }
 });
 
-test("a lasting error of the servers is an outage", async () => {
-  const { clock, session } = fakeSession(() => refusal(503, "tls_unavailable"));
-  const outcome = observe(session.requests.send(change));
-  await clock.advance(10_000);
-  assert.equal(outcome.error.code, "unreachable");
-  assert.match(outcome.error.message, /tls_unavailable/);
+test("without a known class, the status decides", async () => {
+  for (const [status, errorClass] of [
+    [409, "final"],
+    [503, "unknown"],
+  ]) {
+    const { clock, session } = fakeSession(() => refusal(status, "new_code", { class: "new_class" }));
+    const outcome = observe(session.requests.send(change));
+    await clock.advance(10_000);
+    assert.equal(outcome.error.errorClass, errorClass);
+    assert.match(outcome.error.message, /new_code/);
+  }
 });
 
 test("a setting that all endpoints refuse fails at once", async () => {

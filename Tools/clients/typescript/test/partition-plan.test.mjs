@@ -53,3 +53,29 @@ test("work that ends by itself runs again after a growing pause", () => {
     assert.deepEqual(actions(plan, next), ["acquire 0"]);
   }
 });
+
+test("the third failure declines a partition, which still runs while it is assigned", () => {
+  const plan = startedPlan();
+  for (const [end, next, declined] of [
+    [1000, 1200, 0n],
+    [1200, 1600, 0n],
+    [1600, 2400, 1n],
+  ]) {
+    plan.handleWork(0, "failed", end);
+    plan.handleEnd(0, end);
+    assert.deepEqual([actions(plan, end), plan.declined, plan.deadline], [[], declined, next]);
+    assert.deepEqual(actions(plan, next), ["acquire 0"]);
+    plan.handleGrant(0, next);
+  }
+  assert.deepEqual([actions(plan, 2400), plan.deadline], [[], 32_400]);
+  assert.deepEqual([actions(plan, 32_400), plan.declined], [[], 0n]);
+});
+
+test("hanging work declines its partition until a minute after its return", () => {
+  const plan = startedPlan();
+  plan.handleWork(0, "hung", 2000);
+  assert.deepEqual([actions(plan, 500_000), plan.declined], [[], 1n]);
+  plan.handleEnd(0, 500_000);
+  assert.deepEqual([actions(plan, 559_999), plan.declined], [["acquire 0"], 1n]);
+  assert.deepEqual([actions(plan, 560_000), plan.declined], [[], 0n]);
+});

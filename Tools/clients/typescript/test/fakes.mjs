@@ -35,8 +35,17 @@ export class FakeClock {
 export const SILENT = new Promise(() => {});
 export const REFUSED = Symbol("refused");
 
+/** The classes of the errors that tests use, unless the status implies them. */
+const CLASSES = {
+  access: ["denied", "host_unknown", "tls_required", "unauthenticated"],
+  busy: ["disk_low", "held", "request_expired"],
+  unavailable: ["not_ready", "unreachable"],
+  ended: ["ended"],
+};
+
 export function refusal(status, error, details) {
-  return { status, error, message: error, ...details };
+  const errorClass = Object.keys(CLASSES).find((key) => CLASSES[key].includes(error));
+  return { status, error, class: errorClass, message: error, ...details };
 }
 
 let lastToken = 9007199254740993n;
@@ -78,8 +87,17 @@ export function fakeSession(answer = healthy, { nodes = [0, 1, 2], ...options } 
       return { isSent: result !== REFUSED, isReused: false, response, abort() {} };
     },
   }));
-  const session = new Session(clock, endpoints, { timeoutMs: 10_000, holder: "test", ...options });
-  return { clock, sent, closed, session };
+  const warnings = [];
+  const onWarning = (warning) => warnings.push(warning);
+  const session = new Session(clock, endpoints, { timeoutMs: 10_000, holder: "test", onWarning, ...options });
+  return { clock, sent, closed, session, warnings };
+}
+
+export const options = { ttlMs: 3000, waitMs: 0, capacity: 1 };
+export const never = new AbortController().signal;
+
+export function count(sent, wanted) {
+  return sent.filter(({ path }) => path === wanted).length;
 }
 
 /** Returns an object that gets the `value` or the `error` of a promise. */

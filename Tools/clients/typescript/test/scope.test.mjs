@@ -2,18 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { holdOne, inByteOrder } from "../dist/scope.js";
 import { pause } from "../dist/signals.js";
-import { fakeSession, grant, healthy, observe, refusal, SILENT } from "./fakes.js";
-
-const options = { ttlMs: 3000, waitMs: 0, capacity: 1 };
-const never = new AbortController().signal;
+import { count, fakeSession, grant, healthy, never, observe, options, refusal, SILENT } from "./fakes.mjs";
 
 function holdUntilSignalled(session, name, more, signal = never) {
   const work = (lease) => pause(session.clock, Infinity, lease.signal);
   return observe(holdOne(session, name, { ...options, ...more }, signal, work));
-}
-
-function count(sent, wanted) {
-  return sent.filter(({ path }) => path === wanted).length;
 }
 
 test("validity counts from the send time", async () => {
@@ -56,7 +49,7 @@ test("work does not start with a lease that other work has blocked for too long"
   const { clock, session } = fakeSession();
   const remaining = [];
   const work = (lease) => {
-    remaining.push(lease.remainingMs);
+    remaining.push(lease.validForMs);
     clock.time += 3000;
   };
   await Promise.allSettled(["a", "b"].map((name) => holdOne(session, name, options, never, work)));
@@ -75,18 +68,46 @@ test("a cancellation does not hide the unknown outcome of a save", async () => {
   assert.equal(outcome.error.code, "outcome_unknown");
 });
 
-test("an outage does not use up a waiter's retries of its credentials", async () => {
-  let failure = refusal(503, "disk_low");
-  const { clock, session } = fakeSession(({ path }) =>
-    path === "renew" ? failure : { name: "a", claim: "2", position: 1 },
+for (const [errorClass, endsBefore, endsAfter] of [
+  ["final", true, true],
+  ["access", true, false],
+  ...["busy", "unavailable", "unknown", "ended"].map((name) => [name, false, false]),
+]) {
+  test(`a waiter handles a new code of the class ${errorClass}`, async () => {
+    for (const isAccepted of [false, true]) {
+      const failure = refusal(409, "new_code", { class: errorClass });
+      const { clock, sent, session } = fakeSession(() =>
+        isAccepted && sent.length === 1 ? { name: "a", claim: "2", position: 1 } : failure,
+      );
+      const outcome = holdUntilSignalled(session, "a", { waitMs: Infinity });
+      await clock.advance(25_000);
+      assert.equal(outcome.error?.code, (isAccepted ? endsAfter : endsBefore) ? "new_code" : undefined);
+    }
+  });
+}
+
+test("only the front of a long queue asks for its grant, and all of it is renewed", async () => {
+  let claim = 100;
+  const { clock, sent, session } = fakeSession(({ path, body }) => {
+    // Responses overtake each other, so the last one can be first in the queue.
+    if (path === "acquire") return { name: "a", claim: String(claim--), position: 1 };
+    const claims = body.claims?.map((each) => ({ ...each, position: 1 }));
+    return claims ? pause(clock, Number.parseInt(body.wait, 10)).then(() => ({ claims })) : {};
+  });
+  const controllers = Array.from({ length: 50 }, () => new AbortController());
+  for (const { signal } of controllers) holdUntilSignalled(session, "a", { waitMs: Infinity }, signal);
+  const claimsOf = (polls) => new Set(polls.flatMap(({ body }) => body.claims?.map((each) => each.claim) ?? []));
+  await clock.advance(2000);
+  sent.length = 0;
+  await clock.advance(1100);
+  assert.equal(claimsOf(sent).size, 50);
+  assert.deepEqual(
+    claimsOf(sent.splice(0).filter(({ body }) => body.wait !== "1ms")),
+    new Set(["51", "52", "53", "54"]),
   );
-  const outcome = holdUntilSignalled(session, "a", { waitMs: Infinity });
-  await clock.advance(5000);
-  failure = refusal(401, "unauthenticated");
-  await clock.advance(1000);
-  assert.deepEqual(outcome, {});
-  await clock.advance(5000);
-  assert.equal(outcome.error.code, "unauthenticated");
+  controllers.at(-1).abort();
+  await clock.advance(0);
+  assert.deepEqual(claimsOf(sent), new Set(["55"]));
 });
 
 test("many leases share few renewals and one listener", async () => {
@@ -160,9 +181,9 @@ test("validity is at most one TTL, whatever a node reports", async () => {
   );
   const remaining = [];
   const call = holdOne(session, "a", options, never, async (lease) => {
-    remaining.push(lease.remainingMs);
+    remaining.push(lease.validForMs);
     await pause(clock, 1500);
-    remaining.push(lease.remainingMs);
+    remaining.push(lease.validForMs);
     await assert.rejects(lease.save("1", { ttlMs: 1 }), /unknown option 'ttlMs'/);
   });
   await clock.advance(1500);

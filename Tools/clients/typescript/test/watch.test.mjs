@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { follow } from "../dist/watch.js";
-import { fakeSession, observe } from "./fakes.js";
+import { fakeSession, observe } from "./fakes.mjs";
 
 test("a stream that ends with not_ready continues at another node", async () => {
-  const cutOff = 'id: 5\n\ndata: {"error": "not_ready", "message": "cut off"}\n\n';
+  const cutOff = 'id: 5\n\ndata: {"error": "not_ready", "class": "unavailable", "message": "cut off"}\n\n';
   const healthy = 'data: {"event": "granted", "name": "a", "position": "6"}\n\n';
   const { clock, sent, session } = fakeSession(({ node }) => ({
     stream: [Buffer.from(node === 0 ? cutOff : healthy)],
   }));
-  const progress = follow(session, "", undefined, new AbortController().signal);
+  const progress = follow(session, { prefix: "" }, undefined, new AbortController().signal);
   await progress.next();
   const next = observe(progress.next());
   await clock.advance(1);

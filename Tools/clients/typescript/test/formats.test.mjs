@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EventStreamParser } from "../dist/event-stream.js";
 import { resolveSettings } from "../dist/settings.js";
-import { parseBody } from "../dist/wire.js";
+import { parseBody, parseHolder } from "../dist/wire.js";
 
 test("a log index keeps all its digits, and values stay as they are", () => {
   const body = Buffer.from('{"value": "\\"index\\": 1", "index": 9007199254740993}');
@@ -40,6 +40,17 @@ test("a bearer token never travels unencrypted", () => {
   const resolve = (endpoints) => resolveSettings({ endpoints, bearerTokenFile: "token" }, {});
   assert.throws(() => resolve("127.0.0.1.example.com:7601"), { code: "tls_required" });
   resolve("127.0.0.1:7601,https://example.com");
+});
+
+test("a TLS folder is never ignored", () => {
+  assert.throws(() => resolveSettings({ endpoints: "a:1,http://b:1" }, { LEASE_TLS: "certs" }), /use https/);
+});
+
+test("results keep all digits and bytes in JSON", () => {
+  const token = "9007199254740993";
+  const holder = parseHolder({ holder: "a", token, claim: "2", value_base64: "/w==", remaining_ms: 1 });
+  const copy = JSON.parse(JSON.stringify(holder));
+  assert.deepEqual([copy.token, copy.value], [token, "/w=="]);
 });
 
 test("a secret that is given as a path is not repeated", () => {

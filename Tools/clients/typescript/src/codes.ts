@@ -1,0 +1,88 @@
+/**
+ * What a caller can do about an error:
+ * - `final`: no retry helps.
+ * - `access`: the identity or the settings are refused.
+ * - `busy`: a refusal that waiting can cure.
+ * - `unavailable`: nothing has happened. Repeat the call.
+ * - `unknown`: the request may have taken effect, or may still do so.
+ * - `ended`: the claim is gone.
+ */
+export type ErrorClass = (typeof ERROR_CLASSES)[number];
+
+export const ERROR_CLASSES = ["final", "access", "busy", "unavailable", "unknown", "ended"] as const;
+
+/** The stable code of an error. A newer cluster can report further codes, so decide by the class where you can. */
+export type ErrorCode =
+  | "already_done"
+  | "attempts_exhausted"
+  | "body_too_long"
+  | "budget_exceeded"
+  | "budget_invalid"
+  | "capacity_mismatch"
+  | "certificate_invalid"
+  | "claim_unknown"
+  | "cluster_rolled_back"
+  | "cross_origin"
+  | "deadlock"
+  | "denied"
+  | "disk_low"
+  | "ended"
+  | "header_too_long"
+  | "held"
+  | "holder_invalid"
+  | "host_unknown"
+  | "internal"
+  | "key_reused"
+  | "lost"
+  | "malformed"
+  | "method_not_allowed"
+  | "moved"
+  | "name_invalid"
+  | "name_reserved"
+  | "not_found"
+  | "not_ready"
+  | "not_supported"
+  | "not_waiting"
+  | "outcome_unknown"
+  | "overloaded"
+  | "partition_count_mismatch"
+  | "quarantined"
+  | "quota_exceeded"
+  | "record_too_long"
+  | "request_expired"
+  | "request_timeout"
+  | "state_full"
+  | "stopped"
+  | "tls_not_spoken"
+  | "tls_required"
+  | "tls_unavailable"
+  | "too_many_connections"
+  | "too_many_names"
+  | "transfer_blocked"
+  | "ttl_out_of_range"
+  | "unauthenticated"
+  | "unreachable"
+  | "unrecognized"
+  | "untrusted_node"
+  | "uri_too_long"
+  | "usage"
+  | "value_too_long"
+  | "version_mismatch"
+  | "version_required"
+  | "wrong_cluster"
+  | "wrong_identity";
+
+/** Why a claim has ended. A newer cluster can report further reasons. */
+export type LossReason =
+  | "expired_locally"
+  | "process_paused"
+  | "hung"
+  | "expired"
+  | "released"
+  | "cancelled"
+  | "revoked"
+  | "broken"
+  | "transferred"
+  | "restored"
+  | "claim_unknown"
+  | "unauthorized";

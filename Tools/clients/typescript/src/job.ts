@@ -1,0 +1,56 @@
+import type { JobKeys } from "./acquire.js";
+import { LeaseholdError } from "./errors.js";
+import { DAY_MS, lengthOf, occurrenceAt } from "./occurrence.js";
+import { type HoldOptions, withScope } from "./scope.js";
+import type { Session } from "./session.js";
+import { checkInteger, isLabel } from "./settings.js";
+import type { JobOptions, JobResult, Lease } from "./types.js";
+import { formatDuration, parseJobRun } from "./wire.js";
+
+/** Checks the schedule of a job, and fixes its occurrence. */
+export function resolveSchedule(options: JobOptions, unixMs: number): { job: JobKeys; waitMs: number } {
+  const { oncePer, onceFor, zone, maxAttempts, force } = options;
+  if ((oncePer === undefined) === (onceFor === undefined)) throw new TypeError("a job needs either oncePer or onceFor");
+  if (zone !== undefined && oncePer === undefined) throw new TypeError("zone applies only to oncePer");
+  if (force !== undefined && typeof force !== "boolean") throw new TypeError("force must be a boolean");
+  if (maxAttempts !== undefined) checkInteger("maxAttempts", maxAttempts, 1, 65_535);
+  const occurrence = oncePer === undefined ? onceFor : occurrenceAt(unixMs, oncePer, zone);
+  if (typeof occurrence !== "string" || !isLabel(occurrence, 64)) {
+    throw new TypeError("onceFor needs 1 to 64 bytes of UTF-8 without control characters");
+  }
+  const periodMs = oncePer && lengthOf(oncePer);
+  const period = periodMs ? formatDuration(periodMs) : undefined;
+  const waitMs = options.waitMs ?? periodMs ?? DAY_MS;
+  return { job: { occurrence, period, max_attempts: maxAttempts, force }, waitMs };
+}
+
+/** Runs the work unless its occurrence has succeeded. Work that was asked to stop is no success (rule 31). */
+export async function runJob<T>(
+  session: Session,
+  name: string,
+  options: HoldOptions & { job: JobKeys },
+  signal: AbortSignal,
+  work: (lease: Lease) => T,
+): Promise<JobResult<Awaited<T>>> {
+  const { occurrence } = options.job;
+  let hasStarted = false;
+  try {
+    return await withScope(session, [name], options, signal, async (scope) => {
+      hasStarted = true;
+      const outcome = await scope.run(() => work(scope.lease(name)));
+      if (outcome.kind !== "returned" || outcome.wasStopped || scope.loss) {
+        await scope.release();
+        scope.resultOf(outcome);
+        throw scope.signals.stopping.reason;
+      }
+      if (!(await scope.release("succeeded"))) {
+        const text = `the cluster has not confirmed the success of ${name} for ${occurrence}, so the job may run again`;
+        session.warn("success_not_recorded", name, text, scope.loss);
+      }
+      return { ran: true, occurrence, value: outcome.value };
+    });
+  } catch (error) {
+    if (hasStarted || !(error instanceof LeaseholdError) || error.code !== "already_done") throw error;
+    return { ran: false, occurrence, earlierRun: parseJobRun(error.details) };
+  }
+}

@@ -1,0 +1,119 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { lead } from "../dist/lead.js";
+import { holdOne } from "../dist/scope.js";
+import { pause } from "../dist/signals.js";
+import { count, fakeSession, healthy, never, observe, options, refusal } from "./fakes.mjs";
+
+/** Starts a block whose work runs until the test calls `finish` or `fail`. */
+async function startWork(more, answer, call = holdOne) {
+  const run = { ...fakeSession(answer), controller: new AbortController() };
+  const work = (lease) => new Promise((finish, fail) => Object.assign(run, { lease, finish, fail }));
+  run.outcome = observe(call(run.session, "a", { ...options, ...more }, run.controller.signal, work));
+  await run.clock.advance(0);
+  return run;
+}
+
+for (const end of ["finish", "fail"]) {
+  test(`both signals abort before the release: ${end}`, async () => {
+    let state;
+    const run = await startWork({}, (attempt) => {
+      if (attempt.path === "release")
+        state = [run.lease.signal.aborted, run.lease.stopping.aborted, run.lease.validForMs];
+      return healthy(attempt);
+    });
+    run[end](new Error("failure"));
+    await run.clock.advance(0);
+    assert.deepEqual([...state, run.lease.isLost], [true, true, 0, false]);
+  });
+}
+
+test("a generator that the work returns is refused", async () => {
+  async function* rows() {}
+  await assert.rejects(
+    holdOne(fakeSession().session, "a", options, never, () => rows()),
+    /generator/,
+  );
+});
+
+test("an orderly stop interrupts only work that has never read stopping", async () => {
+  for (const hasRead of [false, true]) {
+    const { clock, controller, lease } = await startWork();
+    JSON.stringify(lease);
+    if (hasRead) assert.equal(lease.stopping.aborted, false);
+    controller.abort();
+    await clock.advance(9999);
+    assert.deepEqual([lease.stopping.aborted, lease.signal.aborted], [true, !hasRead]);
+    await lease.save("1");
+    await clock.advance(1);
+    assert.ok(lease.signal.aborted);
+    assert.throws(lease.check, { reason: "hung" });
+  }
+});
+
+test("hanging work is neither renewed nor released, and the loss policy acts once", async () => {
+  const reasons = [];
+  const onLoss = ({ reason }) => reasons.push(reason);
+  const { clock, sent, lease, finish, outcome } = await startWork({ progressTimeoutMs: 500, onLoss });
+  await clock.advance(400);
+  lease.check();
+  await clock.advance(499);
+  assert.equal(lease.isLost, false);
+  await clock.advance(10_000);
+  assert.deepEqual([lease.isLost, reasons], [true, []]);
+  await clock.advance(60_000);
+  assert.deepEqual([sent.length, reasons], [1, ["hung"]]);
+  finish();
+  await clock.advance(0);
+  assert.deepEqual([outcome.error.reason, count(sent, "release")], ["hung", 1]);
+});
+
+test("a save retries for one TTL, and is no hang", async () => {
+  const { clock, lease } = await startWork({ ttlMs: 15_000, progressTimeoutMs: 2000 }, (attempt) => {
+    if (attempt.path.startsWith("records")) return refusal(503, "unreachable");
+    return { ...healthy(attempt), valid_ms_from_request: 15_000 };
+  });
+  const outcome = observe(lease.save("1"));
+  await clock.advance(14_999);
+  assert.deepEqual(outcome, {});
+  await clock.advance(1);
+  assert.equal(outcome.error.code, "unreachable");
+});
+
+test("no release overtakes a transfer, and a refused transfer leaves the lease unusable", async () => {
+  const { clock, sent, lease, finish, outcome } = await startWork({}, (attempt) =>
+    attempt.path === "transfer" ? pause(clock, 100).then(() => refusal(409, "not_waiting")) : healthy(attempt),
+  );
+  const transfer = observe(lease.transfer(5n));
+  assert.throws(lease.check, { reason: "transferred" });
+  finish(7);
+  await clock.advance(99);
+  assert.equal(count(sent, "release"), 0);
+  await clock.advance(1);
+  assert.deepEqual([transfer.error.code, outcome, count(sent, "release")], ["not_waiting", { value: 7 }, 1]);
+});
+
+test("a failing leader releases, and backs off up to 30 s", async () => {
+  const { clock, sent, session, warnings } = fakeSession();
+  const error = new Error("failure");
+  observe(lead(session, "a", options, never, () => Promise.reject(error)));
+  await clock.advance(200_000);
+  const starts = sent.filter(({ path }) => path === "acquire").map(({ at }) => at);
+  for (let index = 0; index < 11; index++) {
+    const share = (starts[index + 1] - starts[index]) / Math.min(30_000, 200 * 2 ** index);
+    assert.ok(share >= 0.5 && share <= 1, String(starts));
+  }
+  assert.equal(count(sent, "release"), starts.length);
+  assert.deepEqual([warnings[0].kind, warnings[0].leaseName, warnings[0].error], ["work_failed", "a", error]);
+});
+
+test("a leader can end at an error, but not at one in an orderly stop", async () => {
+  const error = new Error("failure");
+  for (const isStopping of [false, true]) {
+    const { clock, controller, fail, outcome } = await startWork({ onError: "stop" }, healthy, lead);
+    if (isStopping) controller.abort();
+    fail(error);
+    await clock.advance(0);
+    assert.deepEqual(outcome, isStopping ? { value: undefined } : { error });
+  }
+});

@@ -2,6 +2,8 @@
 
 import fcntl
 import os
+import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -91,6 +93,25 @@ def consul_program():
     assert shutil.which("micromamba"), "the program consul is missing: add it to PATH, or install micromamba"
     _install_from_conda_forge(folder, ["consul=1.7.3"])
     return str(folder / "bin/consul")
+
+
+def jest_modules():
+    """Unpacks Debian's Jest in `.build`, and returns the folder of its modules. An installation could replace Node.js."""
+    folder = BUILD / "jest"
+    if not folder.exists():
+        plan = ["apt-get", "install", "--simulate", "--no-install-recommends", "-o", "Dir::State::status=/dev/null", "jest"]
+        names = re.findall(r"^Inst (jest|node-\S+|libjs-\S+) ", subprocess.check_output(plan, text=True), re.MULTILINE)
+        with tempfile.TemporaryDirectory(dir=BUILD) as work:
+            unpack = 'apt-get download -qq "$@"; for file in *.deb; do dpkg-deb -x "$file" .; done'
+            subprocess.run(["sh", "-ec", unpack, "sh", *names], cwd=work, check=True)
+            # Only Debian's own Node.js searches a folder with the old name. Links between the packages still use it.
+            os.rename(f"{work}/usr/share/nodejs", f"{work}/usr/share/node_modules")
+            os.symlink("node_modules", f"{work}/usr/share/nodejs")
+            # Debian's changes read a setting that other builds of Node.js lack.
+            for path in pathlib.Path(work).glob("usr/share/node_modules/jest-*/build/*.js"):
+                path.write_text(path.read_text().replace("process.config.variables.node_relative_path.split(':')", "[]"))
+            os.rename(f"{work}/usr/share", folder)
+    return folder / "node_modules"
 
 
 def _install_from_conda_forge(folder, packages):

@@ -1,0 +1,70 @@
+// Tests as a user of the TypeScript library writes them. They run in Jest and in node:test.
+
+const assert = require("node:assert/strict");
+const { once } = require("node:events");
+const { setTimeout: sleep } = require("node:timers/promises");
+const { HeldError } = require("leasehold");
+const { startServer } = require("leasehold/testing");
+
+const isJest = typeof jest !== "undefined";
+const { test, mock } = isJest ? globalThis : require("node:test");
+
+function testWithServer(name, body) {
+  test(name, async () => {
+    const warnings = [];
+    const server = await startServer({ path: process.env.LEASEHOLD, onWarning: ({ kind }) => warnings.push(kind) });
+    await body(server, warnings).finally(server.close);
+  });
+}
+
+testWithServer("results can be written as JSON", async ({ client }) => {
+  const after = await client.position();
+  await client.withLease("a", { value: "v" }, async (lease) => {
+    await lease.save("1");
+    const [change, holders] = [await client.watch("", { after }).next(), await client.observe("a").next()];
+    for (const result of [lease, await client.get("a"), change, holders]) {
+      assert.ok(JSON.stringify(result).includes(`"token":"${lease.token}"`));
+    }
+    await assert.rejects(client.acquire("a"), HeldError);
+  });
+  assert.equal(JSON.parse(JSON.stringify(await client.getRecord("a"))).text, "1");
+});
+
+testWithServer("an interrupted timer is no failure", async ({ client }, warnings) => {
+  await client.lead("a", ({ signal }) => Promise.all([sleep(600_000, undefined, { signal }), client.close()]));
+  await sleep(1);
+  assert.ok(!warnings.includes("work_failed"));
+});
+
+testWithServer("close waits for all work except its callers", async ({ client }) => {
+  const events = [];
+  await client.runPartitions("group", { count: 3 }, async ({ number }) => {
+    events.push("started");
+    while (events.length < 3) await sleep(10);
+    await (number === 0 ? sleep(200) : client.close());
+    events.push(number === 0 ? "finished" : "closed");
+  });
+  assert.deepEqual(events.slice(3), ["finished", "closed", "closed"]);
+});
+
+testWithServer("an outage costs a lease, and then ends", async ({ client, pause, resume }) => {
+  const lease = await client.acquire("a", { ttlMs: 1000, waitMs: Infinity });
+  pause();
+  if (!lease.isLost) await once(lease.signal, "abort");
+  resume();
+  assert.match(lease.signal.reason.reason, /expired_locally|process_paused/);
+  assert.ok((await client.acquire("a", { waitMs: Infinity })).token > lease.token);
+});
+
+testWithServer("renewals continue with fake timers, and after them", async ({ client, revoke }) => {
+  for (const isFake of [true, false]) {
+    if (isJest) isFake ? jest.useFakeTimers() : jest.useRealTimers();
+    else isFake ? mock.timers.enable() : mock.timers.reset();
+    // Only a renewal can notice the revocation.
+    const call = client.withLease(`fake-${isFake}`, { ttlMs: 4500 }, ({ name, signal }) => {
+      if (isFake) isJest ? jest.advanceTimersByTime(3_600_000) : mock.timers.tick(3_600_000);
+      return Promise.all([once(signal, "abort"), revoke(name)]);
+    });
+    await assert.rejects(call, { reason: "revoked" });
+  }
+});

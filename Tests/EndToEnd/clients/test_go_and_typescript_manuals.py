@@ -216,6 +216,41 @@ def test_example_functions_of_go_print_their_output(stage):
     assert output.count("--- PASS: Example") == (LIBRARIES / "go/example_test.go").read_text().count("func Example")
 
 
+only_typescript = pytest.mark.parametrize("language", ["typescript"], indirect=True)
+
+
+@only_typescript
+def test_second_run_of_a_job_in_typescript_is_skipped(start):
+    first, second = (start("Run a scheduled job").result() for _ in range(2))
+    assert re.fullmatch(r"writing the report for \d{4}-\d\d\n", first)
+    # The month can end between the runs.
+    assert ("has written" in second) == (second.split()[-1] == first.split()[-1])
+
+
+@only_typescript
+def test_acquired_lease_in_typescript_is_checked_and_released(start, line):
+    assert "is current" in start("Acquire without a block").result()
+    assert not holders(line, "migrations")
+
+
+@only_typescript
+def test_observer_in_typescript_follows_the_leader(start):
+    observer = start("Observe a leader or a service")
+    observer.wait_for("is nobody")
+    leader = start("Elect a leader")
+    observer.wait_for(f":{leader.process.pid}\n")
+    leader.stop()
+    observer.wait_for("\nthe leader is nobody")
+    observer.stop()
+
+
+@only_typescript
+def test_tests_in_typescript_pass_with_the_fake_and_the_real_server(start, binary, monkeypatch):
+    monkeypatch.setenv("PATH", os.path.dirname(binary), prepend=":")
+    for heading in "Test without a server", "Test with a real server":
+        assert "pass 1" in start(heading).result()
+
+
 @pytest.mark.nightly
 def test_examples_are_strict_typescript(tmp_path):
     names = [path for _, path in build_typescript(tmp_path, "mts").values()]

@@ -44,7 +44,9 @@ def refuse_acquires(lab, proxy, cases, times=math.inf):
 
 
 def check_reported(call, error):
-    reported = call.error(error.code)
+    # The native protocol has numbers, so a client cannot name a new code.
+    is_nameless = call.driver.library.is_native and error.code not in errors.table()
+    reported = call.error("unrecognized" if is_nameless else error.code)
     assert reported["class"] == error.error_class, f"{error.code} has another class: {reported}"
     if call.driver.library.name == "run" and error.exit_status:
         assert reported["exit_status"] == error.exit_status, f"{error.code} has another exit status: {reported}"

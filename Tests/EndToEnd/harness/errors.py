@@ -26,12 +26,11 @@ class Error:
     @property
     def native_body(self):
         """The kind and the body of a response of the native protocol, or None if that has no such error."""
-        numbers = {code: number for number, code in wire.ERRORS.items()}
-        if self.code in numbers:
-            return bytes([wire.DECLINED, numbers[self.code]]) + _DETAILS.get(self.code, b"")
-        numbers = {code: number for number, code in wire.REFUSALS.items()}
-        if self.code in numbers:
-            return struct.pack("<BHIHBH", wire.REFUSED, numbers[self.code], 0, 0, 0, 0)
+        class_number, details = _CLASSES.index(self.error_class) + 1, _DETAILS.get(self.code, b"")
+        if number := _REFUSALS.get(self.code):
+            return struct.pack("<BHBIHBH", wire.REFUSED, number, class_number, 0, 0, 0, 0)
+        if number := _ERRORS.get(self.code):
+            return struct.pack("<BBBI", wire.DECLINED, number, class_number, len(details)) + details
         return None
 
     def native_response(self, request):
@@ -39,6 +38,11 @@ class Error:
         return wire.frame(wire.ANSWER, correlation + bytes(12) + self.native_body)
 
 
+_CLASSES = ("final", "access", "busy", "unavailable", "unknown", "ended")
+# A node refuses an attempt, and the state machine declines a command. Each has its own numbers.
+_REFUSALS = {code: number for number, code in wire.REFUSALS.items() if code != "denied"}
+_ERRORS = {code: number for number, code in wire.ERRORS.items()} | {"key_reused": 11, "usage": 13}
+_ERRORS |= {f"future_{name}": 200 for name in _CLASSES}
 _TEXT = b"\x01\x00x"
 _DETAILS = {
     "ttl_out_of_range": struct.pack("<QQ", 10**9, 10**10),

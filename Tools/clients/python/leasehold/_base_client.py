@@ -9,7 +9,7 @@ from typing import Any, Callable, Mapping, Sequence
 
 from ._arguments import check_bytes, check_integer, check_seconds, check_text
 from ._blocks import DetachedBlock, LeaseBlock, LeasesBlock, RegistrationBlock
-from ._callers import identify
+from ._callers import enclosing_tasks, identify
 from ._core import calls
 from ._core.claim import JobOptions, Options, WorkOptions
 from ._core.errors import LeaseholdError
@@ -229,6 +229,7 @@ class BaseClient:
         session = self._session()
         session.is_closed = True
         caller = identify(session.runtime.owner(), task)
+        caller = caller._replace(blocks=caller.blocks | enclosing_tasks.get())
         return session, lambda core, ticket, now: core.close(caller, ticket, now)
 
 

@@ -8,7 +8,7 @@ from typing import Any, Callable, Generic, Sequence, TypeVar, cast
 
 from . import _system
 from ._arguments import check_plain_function, is_coroutine_function, refuse_unfinished_result
-from ._callers import current_task
+from ._callers import current_task, enclosing_tasks
 from ._core import cleanups
 from ._core.activity import Activity
 from ._core.errors import LeaseholdError, LeaseLostError
@@ -17,7 +17,7 @@ from ._core.hold import Hold
 from ._core.membership import Membership
 from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, BaseLease, Lease, Partition, Registration
 from ._runtime import wake_listeners
-from ._scope import Scope, Subject, TaskCanceller
+from ._scope import Scope, Subject, TaskCanceller, cancel_requests
 from ._session import Command, Session
 
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -38,6 +38,15 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     loss: LeaseLostError | None = None
     #: Whether something else than this block has cancelled its task, after the block has ended.
     was_cancelled = False
+    #: The task that awaits the task of this block, and how often it was cancelled before.
+    _parent: tuple[asyncio.Task[Any], int] | None = None
+
+    def run_as_child(self) -> None:
+        """Lets only the cancellation of the calling task count for `was_cancelled`.
+
+        Before Python 3.13, an error in a `TaskGroup` can leave the task of the work marked as cancelled.
+        """
+        self._parent = current_task(), cancel_requests(current_task())
 
     def _for_thread(self) -> ForThread:
         raise NotImplementedError
@@ -74,12 +83,17 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     async def __aenter__(self) -> ForTask:
         await self._start_async()
         self._canceller = cancel_when_signalled(self._session, self._activity)
+        self._outer_tasks = enclosing_tasks.get()
+        enclosing_tasks.set(self._outer_tasks | {current_task()})
         self.has_begun = True
         return self._for_task()
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self._activity.listeners.discard(self._canceller)
         has_cancelled, self.was_cancelled = self._canceller.finish()
+        if self._parent is not None:
+            self.was_cancelled = cancel_requests(self._parent[0]) > self._parent[1]
+        enclosing_tasks.set(self._outer_tasks)
         await self._end_async(self._finish(error), error)
         self._raise_outcome(
             error, has_cancelled and not self.was_cancelled and isinstance(error, asyncio.CancelledError)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextvars
 import weakref
 from typing import Any, Coroutine, TypeVar
 
@@ -12,6 +13,8 @@ Value = TypeVar("Value")
 
 #: For each task of the client that runs work: the task that awaits it.
 _parents: weakref.WeakKeyDictionary[asyncio.Task[Any], weakref.ref[asyncio.Task[Any]]] = weakref.WeakKeyDictionary()
+#: The tasks whose blocks surround this code. Tasks that the work starts inherit them.
+enclosing_tasks: contextvars.ContextVar[frozenset[Any]] = contextvars.ContextVar("leasehold", default=frozenset())
 
 
 def current_task() -> asyncio.Task[Any]:

@@ -56,8 +56,7 @@ class GroupRun(Scope[Group]):
     async def run_async(self, body: Callable[[AsyncPartition], Awaitable[object]]) -> None:
         """Returns when the worker has stopped, and all its tasks have ended."""
 
-        async def work(hold: PartitionHold) -> None:
-            block = self._block(hold)
+        async def work(block: PartitionBlock, hold: PartitionHold) -> None:
             try:
                 async with block as partition:
                     await await_work(body, partition, WHAT)
@@ -70,7 +69,9 @@ class GroupRun(Scope[Group]):
             while self._is_running:
                 while self._activity.grants:
                     hold = self._activity.grants.popleft()
-                    task = start_child(work(hold), hold.options.name)
+                    block = self._block(hold)
+                    block.run_as_child()
+                    task = start_child(work(block, hold), hold.options.name)
                     tasks.add(task)
                     task.add_done_callback(tasks.discard)
                 await self._session.wait_until_async(self._activity, self._has_news)

@@ -73,6 +73,7 @@ async def await_tasks(
 
 async def _run_in_child(block: AnyBlock, coroutine: Coroutine[Any, Any, Result], name: str) -> Result:
     """Runs a block in a task of its own, so that the cancellation of the caller becomes an orderly stop."""
+    block.run_as_child()
     task = start_child(coroutine, name)
     cancellation = await await_tasks([task], lambda: block.stop_work() or task.cancel())
     if cancellation and (task.cancelled() or task.exception() is None or _has_code(task.exception(), "stopped")):
@@ -119,9 +120,6 @@ class Campaign:
         except (Exception, asyncio.CancelledError) as error:
             if ends_call(block, self._options, error):
                 raise
-            if block.was_cancelled or not (block.has_begun or isinstance(error, Exception)):
-                # A cancellation of this task ends the campaign, even if the work has caught it.
-                raise asyncio.CancelledError from error
             self._plan_attempt(block)
             return None
         self._is_over = True

@@ -62,7 +62,6 @@ class AsyncTests(ClientTest):
             with self.lock:
                 self.assertTrue(self.lock.wait_for(lambda: claim.deadline > renewed_until, 30))
 
-    @counts_cancellations
     @in_loop
     async def test_cancellation_during_a_loss_ends_the_campaign_even_if_the_work_catches_it(self):
         async def body(catches, _):
@@ -70,10 +69,7 @@ class AsyncTests(ClientTest):
             try:
                 await forever()
             except asyncio.CancelledError:
-                asyncio.current_task().cancel()
-            try:
-                await forever()
-            except asyncio.CancelledError:
+                task.cancel()
                 if not catches:
                     raise
 

@@ -13,7 +13,7 @@ from leasehold._core.group import Group
 from leasehold._core.hold import Hold
 
 from model import Ticket, WorldTest, options_for
-from test_asyncio import forever, in_loop
+from test_asyncio import counts_cancellations, forever, in_loop
 from test_client import HANG, ClientTest
 
 
@@ -112,6 +112,24 @@ class WorkTests(ClientTest):
 
         self.assertEqual(await self.tasks.lead("a", body), "result")
         self.assertEqual(str(self.log.mock_calls).count("the work of a failed"), 2)
+
+    @counts_cancellations
+    @in_loop
+    async def test_error_in_a_task_group_is_a_failure_and_no_cancellation(self):
+        async def body(_):
+            async with asyncio.TaskGroup() as tasks:
+                tasks.create_task(step())
+            return "result"
+
+        step = mock.AsyncMock(side_effect=[ValueError, None, ValueError])
+        self.assertEqual(await self.tasks.lead("a", body), "result")
+        with self.assertRaisesRegex(Exception, "TaskGroup"):
+            await self.tasks.run_partitions("g", 1, body, on_error="stop")
+
+    @in_loop
+    async def test_close_in_a_child_task_does_not_wait_for_the_work_that_awaits_it(self):
+        async with self.tasks.lease("a") as lease:
+            await asyncio.gather(lease.stopping.wait(), self.tasks.close())
 
     @in_loop
     async def test_cancelled_call_lets_its_work_finish_and_records_no_success(self):

@@ -156,6 +156,33 @@ int32_t leasehold_processes(leasehold_process *list, int32_t capacity) {
     return count;
 }
 
+// Appends the children of all threads of a process. Returns the new count.
+static int32_t append_children(int32_t parent, leasehold_process *list, int32_t count, int32_t capacity) {
+    char path[64], id[16];
+    snprintf(path, sizeof path, "/proc/%d/task", parent);
+    DIR *threads = opendir(path);
+    if (threads == NULL) return count;
+    struct dirent *thread;
+    while ((thread = readdir(threads)) != NULL) {
+        if (thread->d_name[0] == '.') continue;
+        snprintf(path, sizeof path, "/proc/%d/task/%.20s/children", parent, thread->d_name);
+        FILE *children = fopen(path, "re");
+        if (children == NULL) continue;
+        while (count < capacity && fscanf(children, "%15s", id) == 1) count += read_process(id, &list[count]);
+        fclose(children);
+    }
+    closedir(threads);
+    return count;
+}
+
+int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) {
+    if (!has_own_proc() || capacity < 1 || !read_process("self", list)) return -ESRCH;
+    list[0].id = getpid();
+    int32_t count = 1;
+    for (int32_t next = 0; next < count; next++) count = append_children(list[next].id, list, count, capacity);
+    return count;
+}
+
 int32_t leasehold_channel_create(int32_t ends[2]) {
     int descriptors[2];
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, descriptors) < 0) return -errno;
@@ -178,6 +205,7 @@ int32_t leasehold_timer_set(int32_t timer, uint64_t time) {
 
 int32_t leasehold_become_subreaper(void) { return -ENOSYS; }
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
+int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
 int32_t leasehold_probe_supervision(void) { return -ENOSYS; }
 int32_t leasehold_channel_create(int32_t ends[2]) { return -ENOSYS; }
 int32_t leasehold_timer_create(void) { return -ENOSYS; }

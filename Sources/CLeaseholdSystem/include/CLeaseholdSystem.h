@@ -259,6 +259,8 @@ int32_t leasehold_become_subreaper(void);
 int32_t leasehold_reap_any(int32_t *code, int32_t *signal, int32_t *stopped);
 // Lists the visible processes. Returns how many, at most capacity. Fails if /proc is not of this PID namespace.
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity);
+// The same for this process and its descendants. Finds no descendant in a kernel without CONFIG_PROC_CHILDREN.
+int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity);
 // Starts a child that forbids core files, looks for it in /proc, and kills it. Returns 0 if that works, 1 if /proc is
 // not of this PID namespace, 2 if it hides the child, and 3 if the signal is not permitted.
 int32_t leasehold_probe_supervision(void);

@@ -148,12 +148,12 @@ struct Guardian: ~Copyable {
     private borrowing func perform(_ order: GuardianState.Action) {
         switch order {
         // A stopped process cannot react to TERM before it continues.
-        case .terminate: Descendants.send([.terminate, .continue], group: command.id)
+        case .terminate: Descendants.send([.terminate, .continue], group: command.id, in: .ownTree())
         case .kill:
             // The lease is about to end, and finding all descendants takes long if there are thousands of processes.
             // The process group ID can be reused once the command has been reaped.
             if status == nil { command.send(.kill) }
-            Descendants.send([.kill], group: command.id)
+            Descendants.send([.kill], group: command.id, in: .ownTree())
         case .report: Runner.reportSurvivingProcesses(Descendants.send([], group: command.id) ?? 0)
         }
     }

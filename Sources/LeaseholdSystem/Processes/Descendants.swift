@@ -55,8 +55,10 @@ package enum Descendants {
     /// be missed, so call this again until no descendant is left. The kernel reuses process IDs only after all others,
     /// so a signal does not reach a new process by mistake.
     @discardableResult
-    package static func send(_ signals: [Signal], group: Int32? = nil, excluding excluded: Set<Int32> = []) -> Int? {
-        let table = ProcessTable.current()
+    package static func send(
+        _ signals: [Signal], group: Int32? = nil, excluding excluded: Set<Int32> = [],
+        in table: ProcessTable = .current()
+    ) -> Int? {
         let found = table.descendants(of: CurrentProcess.id, excluding: excluded)
         // Where the system does not list processes, only the given group is known.
         let groups = found.isEmpty ? [group].compactMap { $0 } : ProcessTable.groupsLed(by: found, including: group)

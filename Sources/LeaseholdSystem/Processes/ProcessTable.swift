@@ -23,11 +23,24 @@ package struct ProcessTable: Hashable, Sendable {
     package init(_ entries: [Entry]) { self.entries = entries }
 
     /// Reads the visible processes. Empty if the system does not list them.
-    package static func current() -> ProcessTable {
-        var list = [leasehold_process](repeating: leasehold_process(), count: maxEntries)
-        let count = unsafe leasehold_processes(&list, Int32(maxEntries))
-        return ProcessTable(
-            list.prefix(Int(max(count, 0))).map { Entry(id: $0.id, parent: $0.parent, group: $0.group) })
+    package static func current() -> ProcessTable { read(isOwnTree: false) }
+
+    /// Reads only this process and its descendants, where the kernel lists children. The time does not grow with the
+    /// other processes of the machine, which matters when hundreds of guardians stop together.
+    ///
+    /// The kernel may omit a process whose sibling is being reaped (proc(5)), so this proves no absence.
+    package static func ownTree() -> ProcessTable {
+        let tree = read(isOwnTree: true)
+        return tree.entries.count > 1 ? tree : current()
+    }
+
+    private static func read(isOwnTree: Bool) -> ProcessTable {
+        let list = UnsafeMutablePointer<leasehold_process>.allocate(capacity: maxEntries)
+        defer { unsafe list.deallocate() }
+        let capacity = Int32(maxEntries)
+        let count = unsafe isOwnTree ? leasehold_process_tree(list, capacity) : leasehold_processes(list, capacity)
+        let processes = (0..<Int(max(count, 0))).map { unsafe list[$0] }
+        return ProcessTable(processes.map { Entry(id: $0.id, parent: $0.parent, group: $0.group) })
     }
 
     /// False if there are too many processes, or if the listing has failed, for example for lack of file descriptors.

@@ -14,17 +14,26 @@ struct PartitionAssignmentTests {
         return (owners, memberCount)
     }
 
+    /// The ranks are unrelated to the ages.
+    private func members(_ count: Int) -> [PartitionAssignment.Member] {
+        (0..<count).map { PartitionAssignment.Member(rank: UInt64(($0 * 7 + 5) % 13)) }
+    }
+
+    private func assign(owners: [Int?], memberCount: Int) -> [Int?] {
+        PartitionAssignment(owners: owners, members: members(memberCount)).targets
+    }
+
     private func shares(_ owners: [Int?], _ memberCount: Int) -> [Int] {
         (0..<memberCount).map { member in owners.count { $0 == member } }
     }
 
-    @Test func sharesDifferByAtMostOneAndTheOldestGetMore() {
+    @Test func sharesDifferByAtMostOne() {
         var random = RandomSource(seed: 1)
         for _ in 0..<500 {
             let (owners, memberCount) = Self.randomGroup(&random)
-            let shares = shares(PartitionAssignment.targets(owners: owners, memberCount: memberCount), memberCount)
-            #expect(shares.reduce(0, +) == owners.count && shares == shares.sorted(by: >))
-            #expect(shares[0] - shares[memberCount - 1] <= 1)
+            let shares = shares(assign(owners: owners, memberCount: memberCount), memberCount)
+            #expect(shares.reduce(0, +) == owners.count)
+            #expect((shares.max() ?? 0) - (shares.min() ?? 0) <= 1)
         }
     }
 
@@ -32,7 +41,7 @@ struct PartitionAssignmentTests {
         var random = RandomSource(seed: 2)
         for _ in 0..<500 {
             let (owners, memberCount) = Self.randomGroup(&random)
-            let targets = PartitionAssignment.targets(owners: owners, memberCount: memberCount)
+            let targets = assign(owners: owners, memberCount: memberCount)
             for (member, share) in shares(targets, memberCount).enumerated() {
                 let owned = owners.indices.filter { owners[$0] == member }
                 #expect(owned.filter { targets[$0] == member } == Array(owned.prefix(share)))
@@ -44,10 +53,15 @@ struct PartitionAssignmentTests {
         var random = RandomSource(seed: 3)
         for _ in 0..<2_000 {
             let (owners, memberCount) = Self.randomGroup(&random)
-            let targets = PartitionAssignment.targets(owners: owners, memberCount: memberCount)
+            var members = members(memberCount)
+            for index in members.indices where random.chance(1, in: 3) {
+                members[index].declined = PartitionSet(owners.indices.filter { _ in random.chance(1, in: 4) })
+                if random.chance(1, in: 3) { members[index].state = .silent }
+            }
+            let targets = PartitionAssignment(owners: owners, members: members).targets
             // A move has not begun, or the old owner has released the partition, or the new one has it.
             let later = zip(owners, targets).map { $0 == $1 ? $0 : [$0, nil, $1][random.integer(in: 0...2)] }
-            #expect(PartitionAssignment.targets(owners: later, memberCount: memberCount) == targets)
+            #expect(PartitionAssignment(owners: later, members: members).targets == targets)
         }
     }
 
@@ -55,18 +69,71 @@ struct PartitionAssignmentTests {
         var random = RandomSource(seed: 4)
         for _ in 0..<500 {
             let (owners, memberCount) = Self.randomGroup(&random)
-            let settled = PartitionAssignment.targets(owners: owners, memberCount: memberCount)
-            let joined = PartitionAssignment.targets(owners: settled, memberCount: memberCount + 1)
-            #expect(zip(settled, joined).count { $0 != $1 } == owners.count / (memberCount + 1))
+            let settled = assign(owners: owners, memberCount: memberCount)
+            let joined = assign(owners: settled, memberCount: memberCount + 1)
+            #expect(zip(settled, joined).allSatisfy { $0 == $1 || $1 == memberCount })
             let leaver = random.integer(in: 0...memberCount)
             let remaining = joined.map { $0 == leaver ? nil : $0.map { $0 > leaver ? $0 - 1 : $0 } }
-            let left = PartitionAssignment.targets(owners: remaining, memberCount: memberCount)
+            var members = members(memberCount + 1)
+            members.remove(at: leaver)
+            let left = PartitionAssignment(owners: remaining, members: members).targets
             #expect(zip(remaining, left).allSatisfy { $0 == nil || $0 == $1 })
         }
     }
 
+    @Test func partitionThatFailsEverywhereVisitsThreeMembersAndMovesNoOther() throws {
+        var random = RandomSource(seed: 5)
+        for _ in 0..<200 {
+            let (initial, memberCount) = Self.randomGroup(&random)
+            var (owners, members) = (assign(owners: initial, memberCount: memberCount), members(memberCount))
+            let poisoned = random.integer(in: 0...owners.count - 1)
+            for _ in 0..<6 {
+                let owner = try #require(owners[poisoned])
+                members[owner].declined.insert(poisoned)
+                owners[poisoned] = nil
+                owners[poisoned] = PartitionAssignment(owners: owners, members: members).targets[poisoned]
+                #expect(PartitionAssignment(owners: owners, members: members).targets == owners)
+            }
+            #expect(members.count { $0.declined.count > 0 } == min(3, memberCount))
+        }
+    }
+
+    @Test func partitionsOfBrokenMachinesSpreadOverTheHealthyOnes() {
+        var members = members(5)
+        for index in 0..<3 { members[index].declined = PartitionSet([2 * index, 2 * index + 1]) }
+        let owners = [nil, nil, nil, nil, nil, nil, 3, 3, 4, 4]
+        #expect(PartitionAssignment(owners: owners, members: members).targets == [3, 4, 3, 4, 3, 4, 3, 3, 4, 4])
+    }
+
+    @Test(arguments: [1, 2, 1_024]) func membersThatAllDeclineEverythingKeepTheirShares(count: Int) {
+        let (owners, all) = ([Int?](repeating: nil, count: 4_096), PartitionSet(Array(0..<4_096)))
+        let members = members(count).map { PartitionAssignment.Member(rank: $0.rank, declined: all) }
+        #expect(
+            PartitionAssignment(owners: owners, members: members).targets == assign(owners: owners, memberCount: count))
+    }
+
+    @Test func smallGroupsSpreadOverTheSameWorkers() {
+        let targets = (0..<100).flatMap { group in
+            let ranks = (1...4).map {
+                PartitionAssignment.rank(of: WorkerID($0), inGroupNamed: Array("topic\(group)".utf8))
+            }
+            return PartitionAssignment(owners: [0, 0], members: ranks.map { .init(rank: $0) }).targets
+        }
+        #expect(shares(targets, 4).allSatisfy { (35...65).contains($0) })
+    }
+
+    @Test func declinedPartitionsAreAHexadecimalNumber() {
+        func read(_ value: [UInt8], count: Int) -> PartitionSet {
+            PartitionSet(value: value.span.bytes, partitionCount: count)
+        }
+        let large = PartitionSet([1, 3, 63, 64, 4_095])
+        #expect(PartitionSet([0, 5]).value == Array("21".utf8) && read(large.value, count: 4_096) == large)
+        #expect(read(Array("0ff1".utf8), count: 6) == PartitionSet([0, 4, 5]))
+        for text in ["", "0", "0x1", "F", "é1"] { #expect(read(Array(text.utf8), count: 6) == PartitionSet()) }
+    }
+
     @Test func groupWithoutMembersHasNoTargets() {
-        #expect(PartitionAssignment.targets(owners: [nil, nil], memberCount: 0) == [nil, nil])
+        #expect(assign(owners: [nil, nil], memberCount: 0) == [nil, nil])
     }
 }
 
@@ -123,19 +190,19 @@ struct PartitionGroupTests {
 
     @Test func workerKeepsItsPartitionsWhenItRegistersAgain() throws {
         var log = TestLog()
-        log.claim("g/members", worker: 1, count: 3)
-        log.claim("g/members", worker: 2, count: 3)
-        log.claim("g/2", worker: 1, count: 3)
-        #expect(log.assigned(1) == [0, 2] && log.assigned(2) == [1] && log.assigned(3) == [])
-        log.claim("g/members", worker: 1, count: 3)
+        log.claim("g/members", worker: 1, count: 4)
+        log.claim("g/members", worker: 2, count: 4)
+        log.claim("g/2", worker: 1, count: 4)
+        #expect(log.assigned(1) == [0, 2] && log.assigned(2) == [1, 3] && log.assigned(3) == [])
+        log.claim("g/members", worker: 1, count: 4)
         #expect(log.assigned(1) == [0, 2], "two registrations are one member")
         log.release(1, 1)
-        #expect(log.assigned(1) == [2] && log.assigned(2) == [0, 1], "it is the youngest member now")
+        #expect(log.assigned(1) == [2, 3] && log.assigned(2) == [0, 1], "it is the youngest member now")
 
         let original = log.machine
         log.machine = try StateMachine(snapshot: original.snapshotBytes())
-        #expect(log.assigned(1) == [2] && log.machine.digest == original.digest)
-        #expect(log.claim("g/0", worker: 3, count: 2) == .refused(.partitionCountMismatch(current: 3)))
+        #expect(log.assigned(1) == [2, 3] && log.machine.digest == original.digest)
+        #expect(log.claim("g/0", worker: 3, count: 2) == .refused(.partitionCountMismatch(current: 4)))
         #expect(log.violations == [])
     }
 
@@ -151,6 +218,61 @@ struct PartitionGroupTests {
         #expect(log.machine.groupChanges.map(\.affectsAssignment) == [true] && log.assigned(2) == [1, 2])
         log.release(4, 1)
         #expect(log.machine.groupChanges.map(\.affectsAssignment) == [true] && log.assigned(2) == [2, 3])
+    }
+
+    @Test func newcomerWaitsForTheOlderMembersAndOnlyTheLastAnswerIsAChange() {
+        var log = TestLog()
+        for worker in 1...2 as ClosedRange<UInt64> { log.claim("g/members", worker: worker, count: 3) }
+        log.pulse(after: .seconds(1))
+        log.claim("g/members", worker: 3, count: 3)
+        #expect(log.assigned(3) == [])
+        log.renew(1)
+        #expect(log.machine.groupChanges == [] && log.assigned(3) == [])
+        log.renew(2)
+        #expect(log.machine.groupChanges.map(\.affectsAssignment) == [true] && log.assigned(3) == [2])
+    }
+
+    @Test(arguments: [1, 2, 4, 7, 12]) func crashLoopCostsOneShareAndDelaysAHealthyNewcomerByOneTTL(period: Int) {
+        var log = TestLog()
+        var healthy: [UInt64: UInt64] = [:]
+        for second in 0..<50 {
+            if second < 3 || second == 25 {
+                log.claim("g/members", worker: UInt64(second + 1), count: 60)
+                healthy[UInt64(second + 1)] = log.index
+            }
+            log.pulse(after: .milliseconds(500))
+            if second >= 3, second % period == 0 { log.claim("g/members", worker: UInt64(100 + second), count: 60) }
+            for claim in healthy.values.sorted() { log.renew(claim) }
+            let shares = healthy.keys.map { log.assigned($0).count }
+            #expect(shares.reduce(0, +) >= 45 && (second < 35 || shares.allSatisfy { $0 >= 12 }), "second \(second)")
+            log.pulse(after: .milliseconds(500))
+        }
+    }
+
+    @Test func silentMemberKeepsWhatItOwnsAndDoesNotBlockTheOnlyOtherOne() {
+        var log = TestLog()
+        log.claim("g/members", worker: 1, count: 4)
+        log.claim("g/1", worker: 1, count: 4)
+        log.pulse(after: .seconds(1))
+        log.claim("g/members", worker: 2, count: 4)
+        #expect(log.assigned(2) == [])
+        log.pulse(after: .seconds(2))
+        log.renew(4)
+        #expect(log.assigned(1) == [1] && log.assigned(2) == [0, 2, 3])
+    }
+
+    @Test func declinesAndPartitionsWithoutAnOwnerAreCounted() throws {
+        var log = TestLog()
+        for worker in 1...2 as ClosedRange<UInt64> { log.claim("g/members", worker: worker, count: 4) }
+        log.claim("g/0", worker: 1, count: 4)
+        #expect(log.assigned(2) == [2, 3])
+        log.apply(Command(log.header(), .update(Update(claim: ClaimReference(id: ClaimID(1)), value: Array("3".utf8)))))
+        #expect(log.assigned(1) == [0] && log.assigned(2) == [1, 2, 3])
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        #expect(log.machine.unownedPartitionCount == 3 && log.machine.declinedPartitionCount == 2)
+        log.pulse(after: .seconds(10))
+        #expect(
+            log.machine.unownedPartitionCount == 0 && log.machine.declinedPartitionCount == 0 && log.violations == [])
     }
 
     @Test func viewShowsOwnersThatAreNotMembers() throws {

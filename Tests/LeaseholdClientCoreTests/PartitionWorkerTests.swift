@@ -10,13 +10,14 @@ struct PartitionWorkerTests {
         var worker: PartitionWorker
         var now = MonotonicTime.zero
         var index: UInt64 = 10
+        var rollCall = ClaimID(10)
 
         init() throws {
             worker = try PartitionWorker(group: "g", partitionCount: 4, seed: 1)
             #expect(worker.nextActions(now: now) == [.register])
             worker.handleRegistration(ClaimID(index), now: now)
             #expect(actions() == [])
-            #expect(assign([0, 1], members: 1) == [.acquire(0), .acquire(1)])
+            #expect(assign([0, 1], members: 1) == [.renew, .acquire(0), .acquire(1)])
             for partition in 0...1 { #expect(grant(partition)) }
             #expect(actions(after: .seconds(10)) == [])
         }
@@ -29,7 +30,7 @@ struct PartitionWorkerTests {
 
         mutating func assign(_ partitions: [Int], members: UInt64) -> [PartitionWorker.Action] {
             index += 1
-            let assignment = WorkerAssignment(membersVersion: members, partitions: partitions)
+            let assignment = WorkerAssignment(membersVersion: members, rollCall: rollCall, partitions: partitions)
             let metadata = ReadMetadata(index: LogIndex(index))
             worker.handleRead(
                 AssignmentResponse(metadata: metadata, version: index, content: .worker(assignment)), now: now)
@@ -102,6 +103,44 @@ struct PartitionWorkerTests {
             let hasEnded = worker.handleFailedRequest(code: code, acquiring: role)
             #expect(hasEnded == isEnd && worker.isStopping == isEnd)
         }
+    }
+
+    @Test func eachRollCallIsAnsweredOnce() throws {
+        var harness = try Harness()
+        harness.rollCall = ClaimID(11)
+        #expect(harness.assign([0, 1], members: 1) == [.renew] && harness.assign([0, 1], members: 2) == [])
+    }
+
+    @Test func thirdFailureDeclinesAPartitionUntilItsWorkHasRecovered() throws {
+        var harness = try Harness()
+        for limit in [200, 400, 800] as [Int64] {
+            let pause = harness.worker.handleFailure(of: 1, now: harness.now)
+            #expect(pause >= .milliseconds(limit / 2) && pause <= .milliseconds(limit))
+            harness.worker.handleEnd(of: 1, now: harness.now)
+            #expect(harness.actions() == (limit == 800 ? [.update(value: Array("2".utf8))] : []))
+            #expect(harness.actions(after: pause) == [.acquire(1)] && harness.grant(1) == true)
+        }
+        harness.worker.handleUpdateEnd(isDone: true, now: harness.now)
+        #expect(harness.actions(after: .seconds(29)) == [])
+        #expect(harness.actions(after: .seconds(1)) == [.update(value: [])])
+    }
+
+    @Test func hungWorkIsDeclinedInEveryRegistrationUntilAMinuteAfterItHasReturned() throws {
+        var harness = try Harness()
+        let decline = [PartitionWorker.Action.update(value: Array("1".utf8))]
+        harness.worker.handleHang(of: 0, now: harness.now)
+        #expect(harness.actions() == decline)
+        harness.worker.handleUpdateEnd(isDone: false, now: harness.now)
+        #expect(harness.assign([1], members: 2) == [] && harness.actions(after: .seconds(1)) == decline + [.stop(0)])
+        harness.worker.handleUpdateEnd(isDone: true, now: harness.now)
+        harness.worker.handleRegistrationEnd(now: harness.now)
+        #expect(harness.actions(after: .seconds(3_600)) == [.register])
+        harness.worker.handleRegistration(ClaimID(20), now: harness.now)
+        #expect(harness.actions() == decline)
+        harness.worker.handleUpdateEnd(isDone: true, now: harness.now)
+        harness.worker.handleEnd(of: 0, now: harness.now)
+        #expect(harness.actions(after: .seconds(59)) == [])
+        #expect(harness.actions(after: .seconds(1)) == [.update(value: [])])
     }
 
     @Test func olderAssignmentIsIgnored() throws {

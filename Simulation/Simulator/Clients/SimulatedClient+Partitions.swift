@@ -20,6 +20,12 @@ extension SimulatedClient {
         /// The registration and the partitions.
         var claims: [(role: GroupLeaseName.Role, claim: Claim)] = []
         var read: RequestHandle?
+        var update: RequestHandle?
+        var fault: PartitionPlan.Fault?
+        /// The failures of work since the fault began.
+        var failureCount = 0
+        /// The tenure whose work hangs. The work returns when the fault ends.
+        var hungTenure: SimulatedTenure?
         /// When the worker stops, or the next one starts.
         var changeAt = MonotonicTime.zero
         /// The count that the cluster has reported in a refusal. The next worker uses it.
@@ -38,8 +44,18 @@ extension SimulatedClient {
     var ownedPartitions: [Int] {
         partitions.claims.compactMap {
             guard case .partition(let number) = $0.role, case .held(let tenure) = $0.claim else { return nil }
-            return tenure.releaseAt == .never ? number : nil
+            return tenure.releaseAt == .never && tenure !== partitions.hungTenure ? number : nil
         }
+    }
+
+    /// Whether the worker holds its registration and its partitions, and has no timer or other claim.
+    var isWorkerAtRest: Bool {
+        partitions.worker?.deadline == .never && partitions.claims.allSatisfy { heldTenure($0.role) != nil }
+    }
+
+    func setWorkFault(_ fault: PartitionPlan.Fault?, _ world: World) {
+        (partitions.fault, partitions.failureCount) = (fault, 0)
+        if isUp { world.scheduleTurn(self) }
     }
 
     /// Stops the worker, and starts no other.
@@ -50,13 +66,41 @@ extension SimulatedClient {
 
     func runWorker(_ world: World, _ now: MonotonicTime) {
         guard let plan = world.plan.partitionGroup else { return }
+        applyWorkFault(now)
         for (role, claim) in partitions.claims {
             guard case .held(let tenure) = claim, !heldTenures.contains(where: { $0 === tenure }) else { continue }
-            endClaim(role, now)
+            if tenure !== partitions.hungTenure { endClaim(role, now) }
         }
         startOrStopWorker(plan, world, now)
         for action in partitions.worker?.nextActions(now: now) ?? [] { perform(action, world, now) }
-        if partitions.worker?.isDone == true { partitions.worker = nil }
+        if partitions.worker?.isStopping == true, partitions.hungTenure != nil { world.scheduleTurn(self) }
+        if partitions.worker?.isDone == true { (partitions.worker, partitions.update) = (nil, nil) }
+    }
+
+    private func heldTenure(_ role: GroupLeaseName.Role) -> SimulatedTenure? {
+        if case .held(let tenure)? = partitions.claims.first(where: { $0.role == role })?.claim { tenure } else { nil }
+    }
+
+    /// Lets running work fail or hang, and hung work return.
+    private func applyWorkFault(_ now: MonotonicTime) {
+        guard let fault = partitions.fault, partitions.worker?.isStopping == false else {
+            partitions.hungTenure.take()?.releaseAt = now
+            return
+        }
+        for number in ownedPartitions {
+            guard let tenure = heldTenure(.partition(number)) else { continue }
+            switch (fault, number) {
+            case (.hang, 0):
+                (partitions.hungTenure, tenure.workStallsAt) = (tenure, now)
+                core?.limitRenewal(of: tenure.lease, until: now, now: now)
+                partitions.worker?.handleHang(of: number, now: now)
+            case (.poison, 0), (.brokenMachine, _), (.outage, _):
+                partitions.failureCount += 1
+                tenure.releaseAt = now
+                partitions.worker?.handleFailure(of: number, now: now)
+            case (.hang, _), (.poison, _), (.crashLoop, _): break
+            }
+        }
     }
 
     private func startOrStopWorker(_ plan: PartitionPlan, _ world: World, _ now: MonotonicTime) {
@@ -78,6 +122,7 @@ extension SimulatedClient {
             let count = partitions.reportedCount.take() ?? plan.count + (random.chance(1, in: 8) ? 1 : 0)
             partitions.worker = try? PartitionWorker(group: Self.group, partitionCount: count, seed: random.next())
             partitions.changeAt = now + random.duration(in: .zero...(.milliseconds(Int64(plan.lifetimeAtMost))))
+            partitions.fault = acceptsNewWork && random.chance(1, in: 3) ? plan.fault : nil
         }
     }
 
@@ -104,6 +149,18 @@ extension SimulatedClient {
         case .acquire(let number):
             request(.partition(number), worker.acquire(number, holder: label, ttl: ttl), world, now)
         case .deregister: giveUp(.members, world, now)
+        case .renew: if let tenure = heldTenure(.members) { core?.renewNow(tenure.lease, now: now) }
+        case .update(let value):
+            if let tenure = heldTenure(.members) {
+                let update = Update(claim: tenure.claim, value: value)
+                partitions.update = submitRecorded(.update(update), .other, world) { core throws(SubmissionError) in
+                    try core.submit(.update(update), now: now)
+                }
+            }
+            if partitions.update == nil {
+                partitions.worker?.handleUpdateEnd(isDone: false, now: now)
+                world.scheduleTurn(self)
+            }
         case .cancel(let number), .stop(let number): giveUp(.partition(number), world, now)
         case .read(let request):
             partitions.read = submit("assignment", .assignment(worker.identity.id)) { core throws(SubmissionError) in
@@ -175,6 +232,12 @@ extension SimulatedClient {
             partitions.worker?.handleRead(response, now: now)
             return world.scheduleTurn(self)
         }
+        if call.handle == partitions.update {
+            let isDone = if case .done(.outcome(.updated)) = result { true } else { false }
+            partitions.update = nil
+            partitions.worker?.handleUpdateEnd(isDone: isDone, now: now)
+            return world.scheduleTurn(self)
+        }
         guard let index = workerClaimIndex(of: call.handle) else { return }
         defer { world.scheduleTurn(self) }
         let role = partitions.claims[index].role
@@ -196,16 +259,5 @@ extension SimulatedClient {
         case .partition(let number):
             if partitions.worker?.handleGrant(of: number, now: now) != true { tenure.releaseAt = now }
         }
-    }
-}
-
-extension World {
-    /// Whether every partition has one owner, all clients have a worker, and their shares differ by at most one.
-    var isGroupSettled: Bool {
-        let counts = clients.map { $0.partitions.worker?.identity.partitionCount }
-        guard let count = counts.first ?? nil, counts.allSatisfy({ $0 == count }) else { return clients.isEmpty }
-        let shares = clients.map(\.ownedPartitions)
-        let sizes = shares.map(\.count)
-        return shares.joined().sorted() == Array(0..<Int(count)) && (sizes.max() ?? 0) - (sizes.min() ?? 0) <= 1
     }
 }

@@ -108,10 +108,7 @@ struct RecoveryPhase {
             operating.finishUpgrade(world)
             expect("the level is not raised") { [world] in world.raisableLevel == nil }
         }
-        if world.plan.partitionGroup != nil {
-            expect("the partition group does not settle") { [world] in world.isGroupSettled || world.isDiskLow() }
-            for client in world.clients { client.stopWorkers(world) }
-        }
+        if let group = world.plan.partitionGroup { runPartitionGroup(group) }
         expect("clients are still waiting") { [world] in world.clients.allSatisfy(\.isIdle) }
     }
 
@@ -282,7 +279,7 @@ struct RecoveryPhase {
         fail("\(failure) after \(limit)")
     }
 
-    private mutating func fail(_ message: String) {
+    mutating func fail(_ message: String) {
         if !hasFailed { livenessFailures = [message] + StallDiagnosis.lines(for: world) }
     }
 }

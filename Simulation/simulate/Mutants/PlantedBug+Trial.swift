@@ -441,6 +441,10 @@ extension PlantedBug {
             Trial([17], "swarm", seeds: 200, "the acquire of a partition succeeds with another count than the group's")
         case .partitionNeverGivenUp:
             Trial([22], "swarm", seeds: 300, "a worker keeps partitions that are assigned to another")
+        case .partitionNeverDeclined:
+            Trial([22], "swarm", seeds: 500, "a worker does not report work that fails or hangs")
+        case .rollCallSkipped:
+            Trial([18, 22], "swarm", seeds: 300, "every registration of a crash loop gets a share")
         case .bootstrapWithoutUnreachable:
             Trial([43], "declared", seeds: 200, "a bootstrap does not wait for declared nodes that do not answer")
         case .clusterFoundedWithoutInit:

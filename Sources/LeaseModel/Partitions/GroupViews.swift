@@ -2,25 +2,30 @@ package import LeaseholdBase
 
 /// What one worker needs to know about its group.
 package struct WorkerAssignment: Hashable, Sendable {
-    /// Differs whenever the members or their order differ.
+    /// Differs whenever the active members, their order or their declines differ.
     package var membersVersion: UInt64
+    /// The registration of the youngest member. Workers renew theirs when it changes: see ``RollCall``.
+    package var rollCall: ClaimID
     /// The partitions that the worker should own, in ascending order. Empty if it is not a member.
     package var partitions: [Int]
 
-    package init(membersVersion: UInt64, partitions: [Int]) {
+    package init(membersVersion: UInt64, rollCall: ClaimID, partitions: [Int]) {
         self.membersVersion = membersVersion
+        self.rollCall = rollCall
         self.partitions = partitions
     }
 
-    /// Appends the members' version 8, count 2, and each partition 2.
+    /// Appends the members' version 8, roll call 8, count 2, and each partition 2.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: membersVersion)
+        bytes.append(uint64: rollCall.rawValue)
         bytes.append(uint16: UInt16(clamping: partitions.count))
         for partition in partitions { bytes.append(uint16: UInt16(clamping: partition)) }
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         membersVersion = try reader.uint64()
+        rollCall = ClaimID(try reader.uint64())
         partitions = []
         for _ in 0..<(try reader.uint16()) {
             let partition = Int(try reader.uint16())
@@ -38,6 +43,10 @@ package struct GroupView: Hashable, Sendable {
         package var id: WorkerID
         /// Up to ``GroupView/labelBytes``.
         package var label: String
+        /// Nil unless it is a member.
+        package var state: GroupMemberState?
+        /// How many partitions it declines.
+        package var declinedCount = 0
 
         package init(id: WorkerID, label: String) { (self.id, self.label) = (id, label) }
     }
@@ -49,6 +58,10 @@ package struct GroupView: Hashable, Sendable {
         package var token: FencingToken
         /// The member that should own the partition. Nil if there are no members.
         package var target: Int?
+        /// How many active members decline it, up to ``PartitionAssignment/maxDeclines``.
+        package var declineCount = 0
+        /// Whether it is declined and has no owner, or is declined by its owner.
+        package var isFailing = false
 
         package init(owner: Int?, token: FencingToken, target: Int?) {
             (self.owner, self.token, self.target) = (owner, token, target)
@@ -69,17 +82,22 @@ package struct GroupView: Hashable, Sendable {
     }
 
     /// Appends the counts of members, workers and partitions, 2 bytes each. Then for each worker: ID 8, label with a
-    /// two-byte length. Then for each partition: owner 2, target 2, token 8. Indexes count from 1, and zero is nil.
+    /// two-byte length, and for a member: state 1, declined partitions 2. Then for each partition: owner 2, target 2,
+    /// token 8, and one byte with the declines × 2 + whether it is failing. Indexes count from 1, and zero is nil.
     package func encode(into bytes: inout [UInt8]) {
         for count in [memberCount, workers.count, partitions.count] { bytes.append(uint16: UInt16(clamping: count)) }
         for worker in workers {
             bytes.append(uint64: worker.id.rawValue)
             bytes.append(prefixedText: worker.label)
+            guard let state = worker.state else { continue }
+            bytes.append(state.rawValue)
+            bytes.append(uint16: UInt16(clamping: worker.declinedCount))
         }
         for partition in partitions {
             bytes.append(uint16: UInt16(clamping: (partition.owner ?? -1) + 1))
             bytes.append(uint16: UInt16(clamping: (partition.target ?? -1) + 1))
             bytes.append(uint64: partition.token.rawValue)
+            bytes.append(UInt8(clamping: 2 * partition.declineCount + (partition.isFailing ? 1 : 0)))
         }
     }
 
@@ -87,16 +105,22 @@ package struct GroupView: Hashable, Sendable {
         self.init(memberCount: Int(try reader.uint16()))
         let (workerCount, partitionCount) = (Int(try reader.uint16()), Int(try reader.uint16()))
         guard memberCount <= workerCount, partitionCount <= Limits.partitionsPerGroup else { throw .invalid }
-        for _ in 0..<workerCount {
+        for index in 0..<workerCount {
             workers.append(Worker(id: WorkerID(try reader.uint64()), label: try reader.prefixedText()))
+            guard index < memberCount else { continue }
+            guard let state = GroupMemberState(rawValue: try reader.byte()) else { throw .invalid }
+            workers[index].state = state
+            workers[index].declinedCount = Int(try reader.uint16())
         }
-        for _ in 0..<partitionCount {
+        for index in 0..<partitionCount {
             let (owner, target) = (Int(try reader.uint16()), Int(try reader.uint16()))
             guard owner <= workerCount, target <= memberCount else { throw .invalid }
             partitions.append(
                 Partition(
                     owner: owner == 0 ? nil : owner - 1, token: FencingToken(try reader.uint64()),
                     target: target == 0 ? nil : target - 1))
+            let declines = Int(try reader.byte())
+            (partitions[index].declineCount, partitions[index].isFailing) = (declines / 2, declines % 2 == 1)
         }
     }
 }

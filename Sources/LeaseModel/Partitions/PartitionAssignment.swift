@@ -1,31 +1,94 @@
-#if PLANTED_BUGS
 internal import LeaseholdBase
-#endif
 
 /// Decides which member of a group should own which partition.
 ///
 /// The result is only advice on who acquires what. Each partition is an exclusive lease, so a wrong or late assignment
 /// never gives a partition two owners.
-package enum PartitionAssignment {
-    /// Returns the member that should own each partition.
+package struct PartitionAssignment: Sendable {
+    package struct Member: Hashable, Sendable {
+        /// Members with a lower rank get the extra partitions.
+        package var rank: UInt64
+        package var state: GroupMemberState
+        /// The partitions whose work has failed or hangs at this member.
+        package var declined: PartitionSet
+
+        package init(rank: UInt64, state: GroupMemberState = .active, declined: PartitionSet = PartitionSet()) {
+            (self.rank, self.state, self.declined) = (rank, state, declined)
+        }
+    }
+
+    /// With this many declines, the fault is in the partition and not in its workers. It then stays at one member,
+    /// whose backoff applies, instead of visiting all of them.
+    package static let maxDeclines = 3
+
+    /// The member that should own each partition. Nil without active members.
+    package private(set) var targets: [Int?]
+    /// How many active members decline each partition, up to ``maxDeclines``.
+    package private(set) var declineCounts: [Int]
+
+    /// The rank of a worker. It differs between groups, so that many small groups spread over their processes.
+    package static func rank(of worker: WorkerID, inGroupNamed name: [UInt8]) -> UInt64 {
+        var hash = StateHash(.content)
+        hash.add(worker.rawValue)
+        unsafe hash.add(name.span.bytes)
+        return hash.value64
+    }
+
+    /// Computes the assignment.
     ///
-    /// 1. Shares differ by at most one. The oldest members get the extra partitions.
-    /// 2. Each member keeps its lowest partitions, up to its share.
+    /// 1. Members that are not active keep what they own. The active ones share the rest, and their shares differ by at
+    ///    most one.
+    /// 2. Each member keeps its lowest partitions that nobody declines, up to its share.
     /// 3. The other partitions, lowest first, fill the members in order of age, one member after the other.
+    /// 4. A declined partition stays with its owner. Without one, it goes to a member that does not decline it. It still
+    ///    counts for the share that it has filled in step 3, so it moves no other partition.
     ///
     /// While the members stay the same, no move changes the result: a member that takes a partition of step 3 keeps
     /// it in step 2, and the remaining partitions still fill the same members. Giving each partition to the least
     /// loaded member does not have this property.
     /// - Parameters:
-    ///   - owners: For each partition, the index of the member that owns it, or nil. The oldest member has index zero.
-    ///   - memberCount: The number of members. Without members, all targets are nil.
-    /// - Complexity: O(partitions + members).
-    package static func targets(owners: [Int?], memberCount: Int) -> [Int?] {
-        var targets = [Int?](repeating: nil, count: owners.count)
-        guard memberCount > 0 else { return targets }
-        let (share, extraCount) = owners.count.quotientAndRemainder(dividingBy: memberCount)
-        var room = (0..<memberCount).map { member in member < extraCount ? share + 1 : share }
-        for (partition, owner) in owners.enumerated() {
+    ///   - owners: For each partition, the index of the member that owns it, or nil.
+    ///   - members: The oldest member first.
+    /// - Complexity: O(partitions + members × log(members) + the words of the declined sets).
+    package init(owners: [Int?], members: [Member]) {
+        targets = owners.map { owner in owner.flatMap { members[$0].state == .active ? nil : $0 } }
+        declineCounts = Array(repeating: 0, count: owners.count)
+        let active = members.indices.filter { members[$0].state == .active }
+        guard !active.isEmpty else { return }
+        countDeclines(active.map { members[$0].declined })
+        let (share, extraCount) = targets.count { $0 == nil }.quotientAndRemainder(dividingBy: active.count)
+        var shares = [Int](repeating: 0, count: members.count)
+        let ranked = active.sorted { (members[$0].rank, $0) < (members[$1].rank, $1) }
+        for (position, member) in ranked.enumerated() { shares[member] = position < extraCount ? share + 1 : share }
+        fill(shares, owners: owners)
+
+        // A member that declines a whole share probably fails at everything.
+        let healthy = active.filter { members[$0].declined.count < max(1, share) }
+        for partition in targets.indices where declineCounts[partition] > 0 {
+            func substitute(among candidates: [Int]) -> Int? {
+                guard declineCounts[partition] < Self.maxDeclines else { return nil }
+                return candidates.indices.lazy.map { candidates[(partition + $0) % candidates.count] }
+                    .first { !members[$0].declined.contains(partition) }
+            }
+            if let target = owners[partition] ?? substitute(among: healthy) ?? substitute(among: active) {
+                targets[partition] = target
+            }
+        }
+    }
+
+    private mutating func countDeclines(_ sets: [PartitionSet]) {
+        var atLimit = PartitionSet()
+        for set in sets {
+            for partition in set.partitions(notIn: atLimit) {
+                declineCounts[partition] += 1
+                if declineCounts[partition] == Self.maxDeclines { atLimit.insert(partition) }
+            }
+        }
+    }
+
+    private mutating func fill(_ shares: [Int], owners: [Int?]) {
+        var room = shares
+        for (partition, owner) in owners.enumerated() where declineCounts[partition] == 0 {
             #if PLANTED_BUGS
             if planted(.assignmentIgnoresOwners) { break }
             #endif
@@ -39,6 +102,5 @@ package enum PartitionAssignment {
             room[member] -= 1
             targets[partition] = member
         }
-        return targets
     }
 }

@@ -223,17 +223,21 @@ struct ClaimStore: Sendable {
         if capture.isActive { saveDeadlineForSnapshot(of: slot, claim) }
         digest &-= Self.hash(of: claim.id, deadline: claim.deadline)
         digest &+= Self.hash(of: claim.id, deadline: deadline)
+        if claim.details != .none { recordRenewalInGroup(ofClaim: slot) }
         claims[slot].deadline = deadline
     }
 
     mutating func setValue(_ slot: ClaimSlot, to value: RawSpan) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfValue(slot)
+        groupStore.declinedCount -= declinedPartitions(ofClaim: slot).count
         removeValue(of: claims[slot])
         recordUsage(of: claims[slot], count: 0, bytes: weightChange(of: slot, withValue: value))
         claims[slot].valueSlot = values.insert(value, owner: slot.rawValue)
         claims[slot].valueLength = UInt16(truncatingIfNeeded: value.byteCount)
         digest &+= hashOfValue(slot)
+        groupStore.declinedCount += declinedPartitions(ofClaim: slot).count
+        recordInGroup(.updated, ofClaim: slot)
     }
 
     /// How much more a claim weighs with another value.

@@ -75,6 +75,7 @@ extension StateMachine {
         countClaimsUnderNewQuotas(atMost: limit)
         if requestStore.removeInactiveInstances(before: retentionFloor, atMost: limit) { marks.hit(.instanceForgotten) }
         if endedClaimStore.removeEndedClaims(before: retentionFloor, atMost: limit) { marks.hit(.endedClaimForgotten) }
+        if !claimStore.groupStore.renewedServices.isEmpty { claimStore.reviewRenewedGroups() }
         // Renewals leave outdated due times behind, at most one per claim. Correcting them keeps `nextDue` accurate.
         claimStore.correctDueTimes(atMost: 64 + 2 * output.statuses.count)
     }

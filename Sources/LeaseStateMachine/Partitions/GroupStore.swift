@@ -23,7 +23,9 @@ struct GroupStore: Sendable {
         var group: [UInt8]
         /// The oldest member first.
         var members: [WorkerID]
+        var states: [GroupMemberState]
         var membersVersion: UInt64
+        var rollCall: ClaimID
         var targets: [Int?]
 
         /// Whether the targets stay the same after a change of a worker's claim.
@@ -31,7 +33,7 @@ struct GroupStore: Sendable {
             guard case .partition(let number) = role else { return false }
             let isTarget = targets[number].map { members[$0] } == worker
             switch change {
-            case .added(isHolder: false), .removed(isHolder: false): return true
+            case .added(isHolder: false), .removed(isHolder: false), .updated: return true
             case .added(isHolder: true), .granted: return isTarget
             case .removed(isHolder: true): return !isTarget
             }
@@ -39,14 +41,23 @@ struct GroupStore: Sendable {
     }
 
     enum ClaimChange {
-        case added(isHolder: Bool), granted, removed(isHolder: Bool)
+        case added(isHolder: Bool), granted, updated, removed(isHolder: Bool)
 
         /// The change of the number of claims.
         var count: Int {
             switch self {
             case .added: 1
-            case .granted: 0
+            case .granted, .updated: 0
             case .removed: -1
+            }
+        }
+
+        /// The change of the number of holders.
+        var holderCount: Int {
+            switch self {
+            case .added(let isHolder), .removed(let isHolder): isHolder ? count : 0
+            case .granted: 1
+            case .updated: 0
             }
         }
     }
@@ -55,6 +66,12 @@ struct GroupStore: Sendable {
     private(set) var groups: [[UInt8]: Group] = [:]
     /// The groups that the current entry has changed.
     var changes: [GroupChange] = []
+    /// The members of the groups in which a renewal of the current entry may have changed a ``GroupMemberState``.
+    var renewedServices: [LeaseSlot] = []
+    /// The partitions of all groups that no worker owns.
+    private(set) var unownedCount = 0
+    /// The declined partitions of all registrations.
+    var declinedCount = 0
     /// The latest assignments that are still valid, oldest first. All workers of a group ask for theirs after the same
     /// change. They differ between nodes, and affect only the cost of reads and the number of notices.
     private var assignments: [Assignment] = []
@@ -66,12 +83,22 @@ struct GroupStore: Sendable {
         guard let parsed = GroupLeaseName(name) else { preconditionFailure("the name was validated with the worker") }
         let name = name.extracting(0..<parsed.groupByteCount).array
         var group = groups[name] ?? Group(partitionCount: worker.partitionCount)
+        if group.claimCount == 0 { unownedCount += Int(group.partitionCount) }
         group.claimCount += change.count
-        if parsed.role == .members { group.registrationCount += change.count }
+        if group.claimCount == 0 { unownedCount -= Int(group.partitionCount) }
+        if parsed.role == .members {
+            group.registrationCount += change.count
+        } else {
+            unownedCount -= change.holderCount
+        }
         groups[name] = group.claimCount > 0 ? group : nil
         let isKept =
             group.claimCount > 0 && worker.partitionCount == group.partitionCount
             && cachedAssignment(of: name)?.isKept(after: change, of: parsed.role, by: worker.id) == true
+        recordChange(of: name, keepsAssignment: isKept)
+    }
+
+    mutating func recordChange(of name: [UInt8], keepsAssignment isKept: Bool) {
         if !isKept { assignments.removeAll { $0.group == name } }
         let groupChange = GroupChange(group: name, affectsAssignment: !isKept)
         if changes.last != groupChange { changes.append(groupChange) }
@@ -98,31 +125,5 @@ struct GroupStore: Sendable {
     mutating func cache(_ assignment: Assignment) {
         if assignments.count == Self.maxAssignments { assignments.removeFirst() }
         assignments.append(assignment)
-    }
-}
-
-extension ClaimStore {
-    /// The worker that a claim belongs to, if it names one.
-    func worker(ofClaim slot: ClaimSlot) -> GroupWorker? {
-        guard claims[slot].details != .none else { return nil }
-        let worker = details[claims[slot].details].worker
-        return worker.id == .none ? nil : worker
-    }
-
-    /// Reports a change of a claim to its group, if it has one.
-    mutating func recordInGroup(_ change: GroupStore.ClaimChange, ofClaim slot: ClaimSlot) {
-        guard let worker = worker(ofClaim: slot) else { return }
-        let name = name(ofLease: claims[slot].lease).array
-        unsafe groupStore.record(change, ofClaimOn: name.span.bytes, by: worker)
-    }
-
-    /// Recounts the claims of all groups.
-    func groupViolations() -> [String] {
-        var recounted = GroupStore()
-        for slot in claims.allSlots where claims[slot].id.rawValue > 0 {
-            guard let worker = worker(ofClaim: slot) else { continue }
-            recounted.record(.added(isHolder: false), ofClaimOn: name(ofLease: claims[slot].lease), by: worker)
-        }
-        return recounted.groups == groupStore.groups ? [] : ["the partition groups do not match the claims"]
     }
 }

@@ -170,6 +170,7 @@ extension ClaimStore {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         digest &-= hashOfClaim(slot)
         claims[slot].ttl = ttl
+        recordInGroup(.updated, ofClaim: slot)
         digest &+= hashOfClaim(slot)
     }
 

@@ -205,6 +205,7 @@ struct ClientEngine: ~Copyable {
             if let work = tenure.work { cancelBody(work, of: tenure, tenure.lostError(.reassigned), now + grace) }
         case .stop(let deadline): beginStop(deadline, now)
         case .watch(let subscription): watch(subscription, now)
+        case .renew(let tenure): loop.cores[0].renewNow(tenure.lease, now: now)
         case .unwatch(let subscription): unwatch(subscription, now)
         case .leaseDropped(let tenure): stopRenewing(tenure, now)
         case .clientUnreferenced: isClientUnreferenced = true

@@ -202,7 +202,7 @@ final class ClientThread: Sendable {
                 continuation.resume(returning: .failure(.notDone(reason)))
             case .watch(let subscription): subscription.finish(nil)
             case .unwatch, .abandon, .limitWait, .workChecked, .workCancelled, .leaseDropped, .stop,
-                .clientUnreferenced:
+                .renew, .clientUnreferenced:
                 break
             }
         }

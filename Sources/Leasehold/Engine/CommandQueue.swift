@@ -19,6 +19,7 @@ struct CommandQueue {
         case workCancelled(SharedTenure, grace: Nanoseconds)
         /// The client stops, at this time at the latest.
         case stop(deadline: MonotonicTime)
+        case renew(SharedTenure)
         case watch(Subscription)
         /// A watch has no reader any more.
         case unwatch(Subscription)

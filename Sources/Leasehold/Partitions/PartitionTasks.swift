@@ -19,7 +19,8 @@ final class PartitionTasks: Sendable {
         var worker: PartitionWorker
         var registration: Task<Void, Never>?
         /// The last registration. The cluster may still count it, and the worker then keeps its age.
-        var lastRegistration: HeldLease?
+        var lastRegistration: SharedTenure?
+        var report: Task<Void, Never>?
         var read: Task<Void, Never>?
         var timer: (task: Task<Void, Never>, end: MonotonicTime)?
         var partitions: [Int: Task<Void, Never>] = [:]
@@ -77,7 +78,12 @@ final class PartitionTasks: Sendable {
             for action in state.worker.nextActions(now: now) {
                 switch action {
                 case .register: state.registration = Task { await self.register() }
-                case .deregister: cancelled.append(state.registration)
+                case .deregister: cancelled += [state.registration, state.report]
+                case .renew: if let tenure = state.lastRegistration { client.thread.enqueue(.renew(tenure)) }
+                case .update(let value):
+                    if let tenure = state.lastRegistration {
+                        state.report = Task { await self.report(value, in: tenure) }
+                    }
                 case .read(let request): state.read = Task { await self.read(request) }
                 case .cancelRead: cancelled.append(state.read)
                 case .acquire(let number): state.partitions[number] = Task { await self.own(number) }
@@ -111,14 +117,14 @@ final class PartitionTasks: Sendable {
     private func register() async {
         let name = GroupLeaseName.members(of: group)
         var acquire = AcquireOptions(name, options.ttl, [], .none, for: .registration, capacity: Lease.unlimited)
-        (acquire.worker, acquire.previousLease) = (identity, state.withLock { $0.lastRegistration })
+        (acquire.worker, acquire.previousLease) = (identity, state.withLock { $0.lastRegistration?.details })
         var retryAfter = Nanoseconds.zero
         do throws(LeaseholdError) {
             let tenure = try await client.acquire(acquire, options.timeout)
             client.thread.callbackQueue.notify(
                 .registered(name: name, claimID: tenure.claimID, token: tenure.token, remaining: tenure.remaining))
             update { state, now in
-                state.lastRegistration = tenure.details
+                state.lastRegistration = tenure
                 state.worker.handleRegistration(tenure.details.claim, now: now)
             }
             if await tenure.waitForEnd(isInBackground: true) == nil, !tenure.isReleased {
@@ -126,6 +132,13 @@ final class PartitionTasks: Sendable {
             }
         } catch { retryAfter = handleFailure(error, acquiring: .members) }
         update { state, now in state.worker.handleRegistrationEnd(retryAfter: retryAfter, now: now) }
+    }
+
+    /// Writes the declined partitions into the registration.
+    private func report(_ value: [UInt8], in registration: SharedTenure) async {
+        let result: Void? = try? await client.thread.perform(
+            CoreRequest.update(registration, value), timeout: options.timeout)
+        update { state, now in state.worker.handleUpdateEnd(isDone: result != nil, now: now) }
     }
 
     private func read(_ request: AssignmentRequest) async {

@@ -222,6 +222,8 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case assignmentIgnoresOwners = "assignment-ignores-owners"
     case partitionCountUnchecked = "partition-count-unchecked"
     case partitionNeverGivenUp = "partition-never-given-up"
+    case partitionNeverDeclined = "partition-never-declined"
+    case rollCallSkipped = "roll-call-skipped"
 
     // MARK: Declared nodes
     case bootstrapWithoutUnreachable = "bootstrap-without-unreachable"

@@ -22,6 +22,12 @@ extension ClientCore {
         leases.updateDeadline(index, now: context.now)
     }
 
+    /// Renews a managed lease in this turn, or after the renewal in flight.
+    package mutating func renewNow(_ lease: LeaseHandle, now: MonotonicTime) {
+        advance(to: now)
+        if let index = leases.index(of: lease) { leases.renewNow(index, now: context.now) }
+    }
+
     /// Reports the loss of a lease, and completes the request that waited for news of it.
     mutating func lose(_ index: Int, _ reason: LossReason) {
         if let request = leases.lose(index, reason, &context) { completeDeferred(request) }

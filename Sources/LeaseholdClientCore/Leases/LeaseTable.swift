@@ -256,7 +256,8 @@ struct LeaseTable: Sendable {
 
     private mutating func scheduleRenewal(_ index: Int, sentAt: MonotonicTime, _ random: inout RandomSource) {
         guard !leases[index].isRenewing else { return }
-        leases[index].nextRenewalAt = sentAt + renewalInterval(leases[index].details.ttl, &random)
+        let interval = renewalInterval(leases[index].details.ttl, &random)
+        if !leases[index].isUrgent { leases[index].nextRenewalAt = sentAt + interval }
     }
 
     // MARK: Queued claims

@@ -21,6 +21,11 @@ package struct PartitionWorker: Sendable {
         case register
         /// Abandon or release the registration, and report its end.
         case deregister
+        /// Answer a roll call: renew the registration with ``ClientCore/renewNow(_:now:)``.
+        case renew
+        /// Set the value of the registration, which lists the declined partitions. Report
+        /// ``PartitionWorker/handleUpdateEnd(isDone:now:)``. A worker that stops does not wait for that.
+        case update(value: [UInt8])
         /// Read the assignment, with ``PartitionWorker/readWait``. Report
         /// ``PartitionWorker/handleRead(_:now:)``.
         case read(AssignmentRequest)
@@ -42,6 +47,8 @@ package struct PartitionWorker: Sendable {
     package static let maxMoveDelay = Nanoseconds.seconds(5)
     /// How long one read waits for a change.
     package static let readWait = Nanoseconds.seconds(60)
+    /// The pause after an update of the registration. Each update makes all members read their assignment.
+    private static let updatePause = Nanoseconds.seconds(1)
     /// Work that has run for longer than the longest delay begins again with the shortest.
     private static let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(5))
 
@@ -68,6 +75,8 @@ package struct PartitionWorker: Sendable {
         var retryAt = MonotonicTime.zero
         var failures = 0
 
+        func runningTime(at now: MonotonicTime) -> Nanoseconds { startedAt == .never ? .zero : now - startedAt }
+
         /// Returns whether the request begins now.
         mutating func begin(now: MonotonicTime, deadline: inout MonotonicTime) -> Bool {
             guard phase == .idle else { return false }
@@ -84,7 +93,7 @@ package struct PartitionWorker: Sendable {
 
         /// Records the end. One that the worker has not asked for delays the next request.
         mutating func end(retryAfter: Nanoseconds, now: MonotonicTime, _ random: inout RandomSource) {
-            if startedAt != .never, now - startedAt > backoff.longest { failures = 0 }
+            if runningTime(at: now) > backoff.longest { failures = 0 }
             if phase != .ending {
                 failures += 1
                 retryAt = now + retryAfter + backoff.delay(afterFailures: failures, &random)
@@ -121,6 +130,13 @@ package struct PartitionWorker: Sendable {
     /// How many such pauses have followed each other.
     private var pauseCount = 0
 
+    private var rollCall: ClaimID?
+    private var isRenewalDue = false
+    private var failures: PartitionFailures
+    private var updating = Activity()
+    /// The value of the registration, if the update in flight succeeds. Nil if it is unknown.
+    private var reportedDeclines: PartitionSet?
+
     /// Creates a worker. The caller draws the seed at random, and the worker's ID follows from it.
     /// - Throws: The error with which every cluster would refuse the worker.
     package init(group: String, partitionCount: Int, seed: UInt64) throws(LeaseError) {
@@ -131,6 +147,7 @@ package struct PartitionWorker: Sendable {
         identity = GroupWorker(id: WorkerID(max(1, random.next())), partitionCount: partitionCount)
         partitions = Array(repeating: Activity(), count: partitionCount)
         isTarget = Array(repeating: false, count: partitionCount)
+        failures = PartitionFailures(partitionCount: partitionCount)
     }
 
     /// The acquire that makes this worker a member.
@@ -170,6 +187,7 @@ package struct PartitionWorker: Sendable {
         request = request ?? AssignmentRequest(group: group, worker: identity.id)
         // A new claim may be from a cluster that has replaced the old one, so its index may be lower.
         if claim != lastClaim { request?.minIndex = LogIndex(claim.rawValue) }
+        if claim != lastClaim { reportedDeclines = PartitionSet() }
         lastClaim = claim
         return true
     }
@@ -178,6 +196,12 @@ package struct PartitionWorker: Sendable {
     /// - Parameter retryAfter: The delay that the cluster has asked for.
     package mutating func handleRegistrationEnd(retryAfter: Nanoseconds = .zero, now: MonotonicTime) {
         membership.end(retryAfter: retryAfter, now: now, &random)
+    }
+
+    /// Records the end of an update of the registration.
+    package mutating func handleUpdateEnd(isDone: Bool, now: MonotonicTime) {
+        updating = Activity(retryAt: now + Self.updatePause)
+        if !isDone { reportedDeclines = nil }
     }
 
     /// Records the end of a read.
@@ -190,14 +214,16 @@ package struct PartitionWorker: Sendable {
         else { return }
         request?.knownVersion = response.version
         request?.minIndex = response.metadata.index
+        if assignment.rollCall != rollCall { (rollCall, isRenewalDue) = (assignment.rollCall, true) }
+        let earlierTarget = isTarget
+        setTarget(assignment.partitions)
         if assignment.membersVersion != membersVersion {
             membersVersion = assignment.membersVersion
             let since = pendingMoves?.since ?? now
             pendingMoves = (since, min(now + Self.quietPeriod, since + Self.maxMoveDelay))
-        } else if now >= acquiresResumeAt {
+        } else if now >= acquiresResumeAt, isTarget != earlierTarget {
             pauseAcquires(now: now)
         }
-        setTarget(assignment.partitions)
     }
 
     /// Pauses acquires, because a grant under an older assignment has changed the target.
@@ -216,13 +242,38 @@ package struct PartitionWorker: Sendable {
             return false
         }
         (partitions[partition].phase, partitions[partition].startedAt) = (.running, now)
+        failures.recordStart(of: partition, now: now)
         return true
+    }
+
+    /// Records that the work has returned normally by itself.
+    package mutating func handleSuccess(of partition: Int) { failures.recordSuccess(of: partition) }
+
+    /// Records that the work has failed, outside of a stop or a loss. Returns the pause before the next attempt.
+    ///
+    /// After several failures in a row, the worker declines the partition. That is only advice: it still acquires what
+    /// the assignment lists, so a group in which all work has failed resumes by itself.
+    @discardableResult
+    package mutating func handleFailure(of partition: Int, now: MonotonicTime) -> Nanoseconds {
+        let duration = partitions[partition].runningTime(at: now)
+        return failures.recordFailure(of: partition, after: duration, isHung: false, now: now, &random)
+    }
+
+    /// Records that the work hangs. The worker declines the partition until some time after the work has returned.
+    package mutating func handleHang(of partition: Int, now: MonotonicTime) {
+        guard partitions[partition].startedAt != .never else { return }
+        let duration = partitions[partition].runningTime(at: now)
+        _ = failures.recordFailure(of: partition, after: duration, isHung: true, now: now, &random)
     }
 
     /// Records that the worker has neither a claim nor work for a partition any more.
     /// - Parameter retryAfter: A delay before the next acquire, in addition to the worker's own backoff.
     package mutating func handleEnd(of partition: Int, retryAfter: Nanoseconds = .zero, now: MonotonicTime) {
-        partitions[partition].end(retryAfter: retryAfter, now: now, &random)
+        if let pause = failures.recordEnd(of: partition, after: partitions[partition].runningTime(at: now), now: now) {
+            partitions[partition] = Activity(retryAt: now + retryAfter + pause)
+        } else {
+            partitions[partition].end(retryAfter: retryAfter, now: now, &random)
+        }
         activeCount -= 1
         changedPartitions.append(partition)
     }
@@ -267,6 +318,7 @@ package struct PartitionWorker: Sendable {
         } else {
             if membership.begin(now: now, deadline: &deadline) { actions.append(.register) }
             if let request, reading.begin(now: now, deadline: &deadline) { actions.append(.read(request)) }
+            if membership.phase == .running { appendReports(to: &actions, now: now) }
         }
         if let moves = pendingMoves, now >= moves.at || isStopping { (pendingMoves, partitionsDeadline) = (nil, .zero) }
         if now >= partitionsDeadline { (changedPartitions, partitionsDeadline) = (Array(partitions.indices), .never) }
@@ -276,6 +328,17 @@ package struct PartitionWorker: Sendable {
         changedPartitions.removeAll()
         deadline = min(deadline, partitionsDeadline, pendingMoves?.at ?? .never)
         return actions
+    }
+
+    /// Tells the group that this worker lives, and what it declines.
+    private mutating func appendReports(to actions: inout [Action], now: MonotonicTime) {
+        if isRenewalDue { actions.append(.renew) }
+        isRenewalDue = false
+        failures.expireDeclines(now: now)
+        deadline = min(deadline, failures.deadline)
+        guard failures.declined != reportedDeclines, updating.begin(now: now, deadline: &deadline) else { return }
+        reportedDeclines = failures.declined
+        actions.append(.update(value: failures.declined.value))
     }
 
     private mutating func nextAction(for partition: Int, now: MonotonicTime) -> Action? {

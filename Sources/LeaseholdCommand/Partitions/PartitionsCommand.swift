@@ -12,8 +12,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Show the owners and moves of a group's partitions.",
         details: """
-            Workers are listed oldest first. A worker that is not a member is stopping or has lost its registration, and
-            gets no partitions. Any node may answer, with a state that is at most one second old.
+            Workers are listed oldest first. Only active ones get partitions. A worker declines a partition whose work
+            fails or hangs. Any node may answer, with a state that is at most one second old.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold partitions orders"
@@ -38,30 +38,43 @@ extension GroupReport {
             return "\(name) has no workers; start one with leasehold run --partitions\n"
         }
         let states = group.partitions.map(Self.state)
-        let counts = "\(states.count { $0 == .moving }) moving, \(states.count { $0 == .unowned }) without an owner"
+        let counts =
+            "\(states.count { $0 == .moving }) moving, \(states.count { $0 == .unowned }) without an owner, "
+            + "\(states.count { $0 == .failing }) failing"
         let members = group.memberCount == 1 ? "1 member" : "\(group.memberCount) members"
-        var workers = Table([.text("holder"), .number("worker"), .text("state"), .number("owns"), .text("partitions")])
+        var workers = Table([
+            .text("holder"), .number("worker"), .text("state"), .number("declines"), .number("owns"),
+            .text("partitions"),
+        ])
         for (index, owned) in ownedPartitions.enumerated() {
             let worker = group.workers[index]
-            let state = index < group.memberCount ? "member" : worker.id == .none ? "not a worker" : "not a member"
+            let state = worker.id == .none ? "not a worker" : Self.stateName(of: worker)
             workers.append(
-                [worker.label, worker.id == .none ? "-" : "\(worker.id)", state, "\(owned.count)", Self.ranges(owned)])
+                [
+                    worker.label, worker.id == .none ? "-" : "\(worker.id)", state, "\(worker.declinedCount)",
+                    "\(owned.count)", Self.ranges(owned),
+                ])
         }
         let total = states.count == 1 ? "1 partition" : "\(states.count) partitions"
         let text = "\(name): \(total), \(members); \(counts)\n\n\(workers.text)"
         return states.allSatisfy { $0 == .owned } ? text : text + "\n" + unsettledTable
     }
 
-    /// One row for consecutive partitions with the same owner and target.
+    /// One row for consecutive partitions with the same state, owner and target.
     private var unsettledTable: String {
         var table = Table([.text("partitions"), .text("state"), .text("from"), .text("to")])
         var run: [Int] = []
         for (number, partition) in group.partitions.enumerated() where Self.state(of: partition) != .owned {
             run.append(number)
             let next = group.partitions.dropFirst(number + 1).first
-            if let next, next.owner == partition.owner, next.target == partition.target { continue }
+            if let next, next.owner == partition.owner, next.target == partition.target,
+                next.isFailing == partition.isFailing
+            {
+                continue
+            }
             let labels = [partition.owner, partition.target].map { $0.map { group.workers[$0].label } ?? "-" }
-            table.append([Self.ranges(run), partition.owner == nil ? "no owner" : "moving"] + labels)
+            let state = Self.state(of: partition)
+            table.append([Self.ranges(run), state == .unowned ? "no owner" : state.rawValue] + labels)
             run = []
         }
         return table.text

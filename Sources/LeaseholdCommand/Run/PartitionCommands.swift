@@ -49,6 +49,8 @@ struct PartitionCommands {
         }
     }
 
+    var isEmpty: Bool { commands.isEmpty }
+
     /// Whether a command without a working guardian may have hidden processes. Its end is certain only when this
     /// process has no children, so all commands must stop.
     var mayHaveHiddenOrphans: Bool { killRounds > 0 && !plan.seesDescendants }

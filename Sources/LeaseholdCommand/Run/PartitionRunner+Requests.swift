@@ -13,6 +13,7 @@ extension PartitionRunner {
     enum Purpose: Equatable {
         case acquire(GroupLeaseName.Role)
         case read
+        case update
         /// Saves the record of a partition and releases it, in one log entry.
         case save(GroupLeaseName.Role, Runner.Grant)
         /// `isHeld` is false after a loss. The cluster may still count the lease as held then.
@@ -29,6 +30,14 @@ extension PartitionRunner {
             }
         case .deregister:
             if let grant = registration.take() { release(.members, grant) } else { abandon(.acquire(.members)) }
+        case .renew:
+            guard let registration else { break }
+            session.loop.cores[session.coreIndex].renewNow(registration.handle, now: SystemClocks.monotonic)
+        case .update(let value):
+            guard let claim = registration?.lease.reference else { return handleFailure(of: .update, nil) }
+            submit(.update) { (core, now) throws(SubmissionError) in
+                try core.submit(.update(Update(claim: claim, value: value)), now: now)
+            }
         case .read(let request):
             submit(.read) { (core, now) throws(SubmissionError) in
                 try core.getAssignment(request, wait: PartitionWorker.readWait, now: now)
@@ -100,13 +109,14 @@ extension PartitionRunner {
     private mutating func handleResult(_ result: RequestResult, of purpose: Purpose) throws(CommandError) {
         let answer: RequestAnswer
         switch result {
-        case .done(let value): answer = value
+        case .done(let value): (answer, exitDeadline) = (value, .never)
         case .notDone(let reason): throw session.notDoneError(reason)
         case .unknown: throw CommandError(.outcomeUnknown, "the cluster did not answer in time")
         }
         switch (purpose, answer) {
         case (.acquire(let role), .acquired(let acquired)): handleAcquired(acquired, role)
         case (.read, .assignment(let response)): worker.handleRead(response, now: SystemClocks.monotonic)
+        case (.update, .outcome(.updated)): worker.handleUpdateEnd(isDone: true, now: SystemClocks.monotonic)
         case (.save(let role, _), .outcome(.recordWritten)): handleClaimEnd(role)
         case (.release(let role, _, _), _) where ReleaseFailure(result) == nil: handleClaimEnd(role)
         default: throw ClientSession.unexpectedAnswerError(answer)
@@ -142,6 +152,7 @@ extension PartitionRunner {
         case .read:
             if let error { handleFailedRequest(error, acquiring: nil) }
             worker.handleRead(nil, now: SystemClocks.monotonic)
+        case .update: worker.handleUpdateEnd(isDone: false, now: SystemClocks.monotonic)
         case .save(let role, let grant):
             if let error { handleFailedSave(of: grant.lease, error) }
             release(role, grant)

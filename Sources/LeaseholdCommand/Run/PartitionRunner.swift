@@ -16,7 +16,7 @@ struct PartitionRunner: ~Copyable {
     private let signals: SignalQueue
     var worker: PartitionWorker
     var commands: PartitionCommands
-    /// The requests in flight: at most one for each partition, the registration and the assignment.
+    /// The requests in flight: at most one for each partition, the registration, its value and the assignment.
     var requests: [RequestHandle: Purpose] = [:]
     /// Requests whose failure is expected.
     var abandonedRequests: Set<RequestHandle> = []
@@ -25,6 +25,8 @@ struct PartitionRunner: ~Copyable {
     var lastRegistration: HeldLease?
     /// Whether the worker has had an event since its last actions.
     var hasNewEvents = false
+    /// When a worker that has only releases left stops waiting for the cluster. Each answer resets it.
+    var exitDeadline = MonotonicTime.never
     /// The first error that has stopped the worker.
     private var failure: CommandError?
     private var nextRetryWarning = MonotonicTime.zero
@@ -71,14 +73,20 @@ struct PartitionRunner: ~Copyable {
         self.commands = commands
     }
 
-    /// Returns after a signal has stopped the worker, and all its leases are released.
+    /// Returns after a signal has stopped the worker, and all its commands have ended.
     mutating func run() throws(CommandError) {
         // If this process ends here, the guardians end the commands and release the leases.
         do throws(SystemError) { while try runTurn() {} } catch { throw CommandError(error) }
         session.loop.stopWatching(signals)
-        _ = session.waitForCancellations()
+        if worker.isDone {
+            _ = session.waitForCancellations()
+        } else {
+            Self.warn("leases of \(worker.group) could not be released; they become free when their TTL has passed")
+        }
         if let failure { throw failure }
     }
+
+    private var isSaving: Bool { requests.values.contains { if case .save = $0 { true } else { false } } }
 
     /// Returns false when the worker is done.
     private mutating func runTurn() throws(SystemError) -> Bool {
@@ -91,14 +99,17 @@ struct PartitionRunner: ~Copyable {
         }
         hasNewEvents = false
         for action in worker.nextActions(now: SystemClocks.monotonic) { perform(action) }
-        if worker.isDone { return false }
+        if worker.isDone || SystemClocks.monotonic >= exitDeadline { return false }
+        if worker.isStopping, commands.isEmpty, !isSaving {
+            exitDeadline = min(exitDeadline, SystemClocks.monotonic + Runner.shortReleaseTimeout)
+        }
         // Other workers take over the partitions of one that cannot start processes.
         do throws(SystemError) {
             if !worker.isStopping { try commands.start(membership: registration?.lease.reference) }
         } catch { fail(CommandError(.ioError, "a command cannot be started: \(error)")) }
         session.loop.scheduleTurn(of: session.coreIndex)
         let dueAt = session.loop.cores[session.coreIndex].deadline
-        try session.loop.runTurn(until: hasNewEvents ? .zero : min(worker.deadline, commands.deadline))
+        try session.loop.runTurn(until: hasNewEvents ? .zero : min(worker.deadline, commands.deadline, exitDeadline))
         let lastFailure = session.loop.cores[session.coreIndex].lastFailure
         commands.recordTurn(dueAt: dueAt, failure: lastFailure, now: SystemClocks.monotonic)
         for event in session.loop.coreEvents { handle(event.effect) }
@@ -117,10 +128,14 @@ struct PartitionRunner: ~Copyable {
         defer { command.recordFile?.remove() }
         let lease = command.grant.lease
         switch command.state.outcome {
-        case .ended(.exited(0)), .leaseLostBeforeStart, nil: break
+        case .leaseLostBeforeStart, nil: break
+        case .ended(.exited(0)): worker.handleSuccess(of: command.partition)
         case .ended where command.state.hasLostGuardian:
+            worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)
             Self.warn("the guardian of \(lease.name) was killed, and the command with it")
-        case .ended(let status): Self.warn("the command of \(lease.name) has ended: \(status)")
+        case .ended(let status):
+            worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)
+            Self.warn("the command of \(lease.name) has ended: \(status)")
         case .stopped(let status):
             guard status != .exited(0), plan.acquire.wantsRecord else { break }
             Self.warn(

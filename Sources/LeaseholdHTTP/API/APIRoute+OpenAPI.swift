@@ -124,7 +124,8 @@ extension APIRoute {
         ("holders", "claim token holder capacity value remaining_ms"),
         ("members", "claim token holder value remaining_ms"),
         ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
-        ("workers", "worker holder member owned_count"), ("partitions", "partition state owner token target"),
+        ("workers", "worker holder member state owned_count declined_count"),
+        ("partitions", "partition state owner token target declines"),
         ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
         ("jobs", "name period_ms overdue failing done_for_ms last_success last_failure"),
         ("last_failure", runKeys + " reason"), ("problems", "code node cause next_step"),
@@ -146,6 +147,7 @@ extension APIRoute {
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
         "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
         "level_available", "voters", "failures_tolerated", "declared", "partition", "owned_count", "node",
+        "declined_count", "declines",
     ]
     private static let booleans = [
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",

@@ -191,7 +191,7 @@ package struct APIRoute: Sendable {
         APIRoute(
             .get, prefix + "assignments/", .assignment, "Read which partitions of a group a worker should own",
             [APIParameter("worker", .identifier, "the ID that the worker has registered", isRequired: true)]
-                + groupChange, result: "name assigned members_version version index"),
+                + groupChange, result: "name assigned members_version roll_call version index"),
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes",
             result:

@@ -43,6 +43,7 @@ struct PartitionsCall: HTTPCall {
         return .object([
             ("name", .string(request.group)), ("assigned", .array(assignment.partitions.map { .number($0) })),
             ("members_version", .decimalString(assignment.membersVersion)),
+            ("roll_call", .decimalString(assignment.rollCall.rawValue)),
             ("version", .decimalString(response.version)), ("index", .number(response.metadata.index.rawValue)),
         ])
     }

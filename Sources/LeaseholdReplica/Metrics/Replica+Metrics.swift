@@ -16,6 +16,11 @@ extension Replica {
             "leasehold_jobs_overdue", "Scheduled jobs without a success for a period and a quarter.",
             machine.overdueJobCount)
         page.addGauge("leasehold_sessions", "Sessions, which lock keys.", machine.sessionCount)
+        page.addGauge("leasehold_partitions_unowned", "Partitions that no worker owns.", machine.unownedPartitionCount)
+        page.addGauge(
+            "leasehold_partitions_declined",
+            "Partitions whose work fails or hangs, once for each worker that reports it.",
+            machine.declinedPartitionCount)
         page.addGauge("leasehold_idempotency_keys", "Stored requests with a key.", machine.keyedRequestCount)
         page.addGauge("leasehold_state_bytes", "The state that counts against its limit.", machine.stateBytes)
         page.addGauge("leasehold_state_limit_bytes", "The setting state-bytes.", machine.settings.stateBytes)

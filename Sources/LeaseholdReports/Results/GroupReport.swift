@@ -22,10 +22,22 @@ package struct GroupReport: Sendable {
         /// Its owner is not its target.
         case moving
         case unowned
+        /// Its work has failed or hangs, and no other worker has taken it over.
+        case failing
     }
 
     package static func state(of partition: GroupView.Partition) -> State {
-        partition.owner == nil ? .unowned : partition.owner == partition.target ? .owned : .moving
+        if partition.isFailing { return .failing }
+        return partition.owner == nil ? .unowned : partition.owner == partition.target ? .owned : .moving
+    }
+
+    package static func stateName(of worker: GroupView.Worker) -> String {
+        switch worker.state {
+        case .active: "active"
+        case .waiting: "waiting"
+        case .silent: "silent"
+        case nil: "leaving"
+        }
     }
 
     /// The partitions of each worker, in ascending order.
@@ -42,7 +54,9 @@ package struct GroupReport: Sendable {
         let workers = zip(group.workers.indices, ownedPartitions).map { worker, owned in
             JSON.object([
                 ("worker", id(worker)), ("holder", .string(group.workers[worker].label)),
-                ("member", .bool(worker < group.memberCount)), ("owned_count", .number(owned.count)),
+                ("member", .bool(worker < group.memberCount)),
+                ("state", .string(Self.stateName(of: group.workers[worker]))),
+                ("owned_count", .number(owned.count)), ("declined_count", .number(group.workers[worker].declinedCount)),
             ])
         }
         let partitions = group.partitions.enumerated().map { number, partition in
@@ -50,7 +64,7 @@ package struct GroupReport: Sendable {
                 ("partition", .number(number)), ("state", .string(Self.state(of: partition).rawValue)),
                 ("owner", id(partition.owner)),
                 ("token", .nullable(partition.owner.map { _ in .decimalString(partition.token.rawValue) })),
-                ("target", id(partition.target)),
+                ("target", id(partition.target)), ("declines", .number(partition.declineCount)),
             ])
         }
         return .object([

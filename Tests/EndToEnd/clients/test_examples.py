@@ -134,7 +134,8 @@ def test_worker_that_joins_or_leaves_moves_only_its_share(stage, count, workers)
     with open(program.path, encoding="utf-8") as file:
         steps = [line.split(maxsplit=1)[1].strip() for line in file]
     say(f"{count} partitions on {workers} workers: {'; '.join(steps)}")
-    assert [f" with {count // (workers + 1)} moves" in step for step in steps[1:]] == [True, True], steps
+    shares = (count // (workers + 1), -(-count // (workers + 1)))
+    assert [any(f" with {share} moves" in step for share in shares) for step in steps[1:]] == [True, True], steps
 
 
 def test_two_upgrades_at_once_take_down_one_member_at_a_time(stage, cluster):

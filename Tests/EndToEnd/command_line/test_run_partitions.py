@@ -25,6 +25,12 @@ STUBBORN = """
     (setsid sleep 1000 &)
     echo "start $LEASE_PARTITION $LEASE_TOKEN $$ $PPID" >> events
     exec sleep 1000"""
+SLEEPING = 'echo "start $LEASE_PARTITION $LEASE_TOKEN $$ 0" >> events; exec sleep 1000'
+#: A command that fails while a file names its partition.
+FRAGILE = """
+    echo "start $LEASE_PARTITION $LEASE_TOKEN $$ 0" >> events
+    while [ ! -e "fail-$LEASE_PARTITION" ]; do sleep 0.2; done
+    exit 1"""
 Event = collections.namedtuple("Event", "kind partition token first second")
 
 
@@ -74,15 +80,20 @@ class Group:
 
     def settle(self):
         """Waits until each worker runs the commands of its share. Returns the owners."""
-        share, extra = divmod(self.count, len(self.workers))
-        shares = collections.Counter({label: share + (age < extra) for age, label in enumerate(self.workers)})
 
         def settled():
-            owners, started = self.owners(), {event.token for event in self.events("start")}
-            is_even = collections.Counter(label for label, _ in owners.values()) == shares
-            return owners if is_even and all(token in started for _, token in owners.values()) else None
+            status, output, _ = self.line.run("partitions", self.name, "-o", "json")
+            view = json.loads(output) if status == 0 else {"workers": []}
+            if {worker["holder"]: worker["state"] for worker in view["workers"]} != dict.fromkeys(self.workers, "active"):
+                return None
+            labels, started = {one["worker"]: one["holder"] for one in view["workers"]}, {one.token for one in self.events("start")}
+            shares = [worker["owned_count"] for worker in view["workers"]]
+            if max(shares) - min(shares) > 1 or any(one["state"] != "owned" for one in view["partitions"]):
+                return None
+            owners = {one["partition"]: (labels[one["owner"]], int(one["token"])) for one in view["partitions"]}
+            return owners if all(token in started for _, token in owners.values()) else None
 
-        owners = wait_for(settled, 60, f"the shares {dict(shares)}", interval=0.1)
+        owners = wait_for(settled, 60, f"even shares of {list(self.workers)}", interval=0.1)
         assert self.events("overlap") == [], "commands that ran beside another one of their partition"
         return owners
 
@@ -91,6 +102,15 @@ class Group:
             self.join()
             owners = self.settle()
         return owners
+
+    def kill(self, label, with_guardians):
+        runner = self.workers.pop(label)
+        runner.send_signal(signal.SIGSTOP)
+        guardians = processes.children_of(runner.pid) if with_guardians else []
+        # No process of a machine that loses its power sees the end of another one.
+        for number in (signal.SIGSTOP, signal.SIGKILL):
+            for pid in (*guardians, runner.pid):
+                os.kill(pid, number)
 
     def stop(self):
         for worker in self.workers.values():
@@ -189,13 +209,8 @@ def test_partitions_of_a_killed_worker_resume_within_its_ttl_and_a_second(stage,
     cluster.start()
     group = consumer_group(stage, cluster, 32, f"--ttl {ttl}s")
     group.grow(8)
-    runner = group.workers.pop("worker-3")
-    guardians = processes.children_of(runner.pid) if fault == "machine" else []
     began = time.monotonic_ns()
-    # No process of a machine that loses its power sees the end of another one.
-    for number in (signal.SIGSTOP, signal.SIGKILL):
-        for pid in (*guardians, runner.pid):
-            os.kill(pid, number)
+    group.kill("worker-3", with_guardians=fault == "machine")
     group.settle()
     took = (max(event.second for event in group.events("start")) - began) / 1e9
     say(f"killed {fault}, TTL {ttl} s: all partitions have resumed after {milliseconds(took)}")
@@ -265,9 +280,80 @@ def test_command_that_ends_is_started_again_with_growing_pauses(stage, line):
     group.stop()
     starts = group.events("start")
     assert [event.first for event in starts[:5]] == [0, 0, 1, 1, 1], "only the record of the second run is saved"
-    # The pauses are random, and soon up to 5 s long.
+    # The pauses are random, and soon up to 30 s long.
     assert sum(event.second - starts[0].second < 1e9 for event in starts) < 20, "runs in the first second"
     assert f"{group.name}/0 has ended: exited with code 1" in (group.directory / "run.log").read_text()
+
+
+def test_partitions_of_a_machine_whose_command_fails_reach_another_worker(stage, line):
+    group = Group(stage, line, 4, "--ttl 10m", ["sh", "-c", SLEEPING])
+    before = group.grow(1)
+    group.command = ["false"]
+    group.join()
+    wait_for(lambda: len(group.events("start")) >= 6, 60, "the return of the second worker's share")
+    after = group.owners()
+    assert [owner for owner, _ in after.values()] == ["worker-1"] * 4
+    assert [after[0], after[1]] == [before[0], before[1]], "the share of the healthy worker"
+    group.stop()
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("failing", [[0], range(6)], ids=["one partition", "all partitions"])
+def test_work_that_fails_everywhere_disturbs_no_other_and_resumes(stage, line, failing):
+    group = Group(stage, line, 6, "--ttl 10m", ["sh", "-c", FRAGILE])
+    before = group.grow(3)
+    for number in failing:
+        (group.directory / f"fail-{number}").touch()
+
+    def declines():
+        return [one["declines"] for one in line.value(None, "partitions", group.name)["partitions"]]
+
+    wait_for(lambda: declines().count(3) == len(failing), 60, "the declines of all workers", interval=0.2)
+    for number in failing:
+        (group.directory / f"fail-{number}").unlink()
+    after = wait_for(lambda: len(owners := group.owners()) == 6 and owners, 60, "all partitions", interval=0.2)
+    assert [number for number in range(6) if after[number] != before[number]] == list(failing)
+    group.stop()
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(240)
+def test_worker_in_a_crash_loop_costs_one_share(stage, line):
+    group = Group(stage, line, 24, "--ttl 15s", ["sh", "-c", SLEEPING])
+    group.grow(3)
+    working = []
+    for _ in range(15):
+        label = group.join()
+        time.sleep(1.5)
+        group.kill(label, with_guardians=True)
+        time.sleep(0.5)
+        working.append(sum(owner in group.workers for owner, _ in group.owners().values()))
+    say(f"partitions of the healthy workers: {working}")
+    assert min(working) >= 18
+    group.stop()
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+@pytest.mark.timeout(240)
+def test_worker_with_256_partitions_stops_within_its_grace(stage, line):
+    group = Group(stage, line, 256, "--grace 10s", ["sh", "-c", SLEEPING])
+    group.grow(1)
+    began = time.monotonic()
+    group.stop()
+    took = time.monotonic() - began
+    say(f"256 commands have stopped after {milliseconds(took)}")
+    assert took < 10 and (group.directory / "run.log").read_text() == "" and group.owners() == {}
+
+
+def test_worker_stops_in_an_outage_without_waiting_for_its_timeout(stage, cluster, line):
+    group = Group(stage, line, 2, "--ttl 10m --timeout 5m", ["sh", "-c", SLEEPING])
+    group.grow(1)
+    cluster.nodes[1].process.send_signal(signal.SIGSTOP)
+    try:
+        group.stop()
+    finally:
+        cluster.nodes[1].process.send_signal(signal.SIGCONT)
 
 
 def test_commands_get_user_signals_and_no_input(stage, line):

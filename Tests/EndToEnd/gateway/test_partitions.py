@@ -6,7 +6,7 @@ import pytest
 
 from harness.command_line import check_documented
 from harness.deployment import block, succeed
-from harness.gateway import API, Caller, start_http
+from harness.gateway import API, Caller, metrics_of, start_http
 from harness.timing import boot_time, wait_for
 
 
@@ -45,6 +45,7 @@ def test_example_of_the_manual(address):
         "owner": "8127",
         "token": lease["token"],
         "target": "8127",
+        "declines": 0,
     }
     assert [partition["state"] for partition in group["partitions"][1:]] == ["unowned"] * 3
 
@@ -58,9 +59,12 @@ def test_read_waits_until_the_assignment_changes(caller, address, other_address,
     waiting = background.submit(Caller(address).get, f"{path}&wait=20s")
     own(caller, name, 1, 3)
     register(Caller(other_address), name, 2)
-    changed = waiting.result(30)
-    assert changed["assigned"] == [0, 3], "a change of an owner must not end the wait"
-    assert changed["members_version"] != first["members_version"]
+    called = waiting.result(30)
+    assert called["roll_call"] != first["roll_call"], "a change of an owner must not end the wait"
+    assert called["assigned"] == [0, 1, 2, 3], "the newcomer waits for the older member"
+    caller.post("renew", name=f"{name}/members", claim=claim)
+    changed = caller.get(f"{API}assignments/{name}?worker=1&version={called['version']}&min_index={called['index']}&wait=20s")
+    assert changed["assigned"] == [0, 3] and changed["members_version"] != first["members_version"]
 
 
 def test_invalid_workers_are_refused(caller, name):
@@ -74,14 +78,29 @@ def test_invalid_workers_are_refused(caller, name):
 
 
 def test_command_shows_owners_moves_and_partitions_without_an_owner(caller, admin, name):
-    register(caller, name, 1, count=8)
+    claim = register(caller, name, 1, count=8)["claim"]
     for number in range(7):
         own(caller, name, 1, number, count=8)
     register(caller, name, 2, count=8)
+    caller.post("renew", name=f"{name}/members", claim=claim)
     # The command may ask a follower, which applies an entry a moment later.
-    rows = wait_for(lambda: "2 members" in (text := admin.table("partitions", name)) and text, 30, "two members")
+    rows = wait_for(lambda: "3 moving" in (text := admin.table("partitions", name)) and text, 30, "the moves")
     rows = [" ".join(row.split()) for row in rows.splitlines()]
-    assert rows[0] == f"{name}: 8 partitions, 2 members; 3 moving, 1 without an owner"
-    assert rows[3:5] == ["host-1 1 member 7 0-6", "host-2 2 member 0 -"]
+    assert rows[0] == f"{name}: 8 partitions, 2 members; 3 moving, 1 without an owner, 0 failing"
+    assert rows[3:5] == ["host-1 1 active 0 7 0-6", "host-2 2 active 0 0 -"]
     assert rows[7:] == ["4-6 moving host-1 host-2", "7 no owner - host-2"]
     check_documented(admin, "partitions", name)
+
+
+def test_declined_partition_goes_to_another_member_and_is_reported(caller, admin, name):
+    first = register(caller, name, 1)
+    register(caller, name, 2)
+    caller.post("renew", name=first["name"], claim=first["claim"])
+    caller.post("update", name=first["name"], claim=first["claim"], value="2")
+    rows = wait_for(lambda: "1 failing" in (text := admin.table("partitions", name)) and text, 30, "the decline")
+    assert "1 failing - host-2" in " ".join(rows.split())
+    grant = own(caller, name, 2, 1)
+    assert caller.get(f"{API}assignments/{name}?worker=2&min_index={grant['claim']}")["assigned"] == [1, 2, 3]
+    assert caller.get(f"{API}partitions/{name}?min_index={grant['claim']}")["partitions"][1]["state"] == "owned"
+    wait_for(lambda: metrics_of(caller)["leasehold_partitions_declined"] == 1, 30, "the decline in the metrics")
+    assert metrics_of(caller)["leasehold_partitions_unowned"] >= 3

@@ -38,26 +38,75 @@ extension ReferenceModel {
         return .quotaExceeded(prefix: name, limit: 1_024)
     }
 
+    private struct Member {
+        var id: WorkerID
+        var joinedAt: LogTime
+        var renewedAt: LogTime
+        var declined: [Int]
+    }
+
+    /// The members among the claims of a group, oldest first.
+    private func members(of group: String, among all: [Claim], count: Int) -> [Member] {
+        let registrations = all.filter { $0.name == "\(group)/members" }
+        return registrations.compactMap { claim in
+            let own = registrations.filter { $0.worker == claim.worker }
+            guard own[0].id == claim.id, let id = claim.worker?.id, let joinedAt = claim.grant?.at else { return nil }
+            let digits = own[own.count - 1].value.reversed().map { Array("0123456789abcdef".utf8).firstIndex(of: $0) }
+            let declined = (0..<min(count, 4 * digits.count)).filter { ((digits[$0 / 4] ?? 0) >> ($0 % 4)) % 2 == 1 }
+            return Member(
+                id: id, joinedAt: joinedAt, renewedAt: own.reduce(joinedAt) { max($0, $1.deadline - $1.ttl) },
+                declined: digits.contains(nil) ? [] : declined)
+        }
+    }
+
+    /// The members that have missed no roll call, and whose own one the older members have answered.
+    private func activeMembers(among members: [Member]) -> [Member] {
+        func isSilent(_ member: Member) -> Bool {
+            members.contains { newcomer in
+                member.renewedAt < newcomer.joinedAt
+                    && members.contains { $0.renewedAt >= newcomer.joinedAt + .seconds(2) }
+            }
+        }
+        let counted = members.drop(while: isSilent)
+        return counted.filter { member in !isSilent(member) && counted.allSatisfy { $0.renewedAt >= member.joinedAt } }
+    }
+
     /// The partitions that a worker should own.
     func assignment(of worker: WorkerID, in group: String) -> [Int] {
         let all = workerClaims(in: group)
         let count = Int(all.first?.worker?.partitionCount ?? 0)
-        var members: [WorkerID] = []
-        for claim in all where claim.name == "\(group)/members" {
-            if let id = claim.worker?.id, !members.contains(id) { members.append(id) }
+        let members = members(of: group, among: all, count: count)
+        let active = activeMembers(among: members)
+        let owners = (0..<count).map { number in
+            let id = all.first { $0.name == "\(group)/\(number)" && $0.grant != nil }?.worker?.id
+            return members.first { $0.id == id }?.id
         }
-        let shares = members.indices.map { age in (0..<count).count { $0 % members.count == age } }
-        let kept = zip(members, shares).map { member, share in
-            (0..<count).filter { number in
-                all.contains { $0.name == "\(group)/\(number)" && $0.grant != nil && $0.worker?.id == member }
-            }.prefix(share)
+        guard let age = active.firstIndex(where: { $0.id == worker }) else {
+            return (0..<count).filter { owners[$0] == worker }
         }
-        var rest = (0..<count).filter { !kept.joined().contains($0) }[...]
-        for age in members.indices {
-            let added = rest.prefix(shares[age] - kept[age].count)
-            if members[age] == worker { return (kept[age] + added).sorted() }
-            rest = rest.dropFirst(added.count)
+        let shared = (0..<count).filter { number in owners[number] == nil || active.contains { $0.id == owners[number] }
         }
-        return []
+        let declines = (0..<count).map { number in active.count { $0.declined.contains(number) } }
+        let ranks = active.map { PartitionAssignment.rank(of: $0.id, inGroupNamed: Array(group.utf8)) }
+        let shares = ranks.map { rank in
+            let position = ranks.count { $0 < rank }
+            return shared.indices.count { $0 % active.count == position }
+        }
+        let kept = zip(active, shares).map { member, share in
+            shared.filter { owners[$0] == member.id && declines[$0] == 0 }.prefix(share)
+        }
+        let room = zip(shares, kept).map { $0 - $1.count }
+        let added = shared.filter { !kept.joined().contains($0) }.dropFirst(room[..<age].reduce(0, +)).prefix(room[age])
+        let healthy = active.filter { $0.declined.isEmpty || $0.declined.count < shared.count / active.count }
+        return shared.filter { number in
+            if declines[number] > 0, let owner = owners[number] { return owner == worker }
+            let candidates = [healthy, active].flatMap { list in list.indices.map { list[(number + $0) % list.count] } }
+            if (1...2).contains(declines[number]),
+                let other = candidates.first(where: { !$0.declined.contains(number) })
+            {
+                return other.id == worker
+            }
+            return kept[age].contains(number) || added.contains(number)
+        }
     }
 }

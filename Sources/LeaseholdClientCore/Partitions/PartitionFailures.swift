@@ -1,0 +1,84 @@
+import LeaseModel
+import LeaseholdBase
+
+/// The failures of one worker's work: how long each partition pauses, and which ones the worker declines.
+struct PartitionFailures: Sendable {
+    private struct Partition {
+        /// Failures in a row.
+        var count = 0
+        /// ``MonotonicTime/never`` while the work hangs.
+        var declinedUntil = MonotonicTime.zero
+        /// The pause after the current attempt, once that has failed.
+        var pause: Nanoseconds?
+    }
+
+    private static let backoff = Backoff(shortest: .milliseconds(200), longest: .seconds(30))
+    /// Work that has run for this long has recovered.
+    private static let recoveryTime = Nanoseconds.seconds(30)
+    /// Fewer failures in a row move no partition.
+    private static let failuresBeforeDecline = 3
+    /// A decline outlasts the pause, so a partition that keeps failing stays declined without a gap.
+    private static let declinePerFailure = Nanoseconds.seconds(20)
+    private static let longestDecline = Nanoseconds.seconds(180)
+
+    private var partitions: [Partition]
+    private(set) var declined = PartitionSet()
+    /// When ``expireDeclines(now:)`` is due.
+    private(set) var deadline = MonotonicTime.never
+
+    init(partitionCount: Int) { partitions = Array(repeating: Partition(), count: partitionCount) }
+
+    mutating func recordStart(of partition: Int, now: MonotonicTime) {
+        if now < partitions[partition].declinedUntil { decline(partition, until: now + Self.recoveryTime) }
+    }
+
+    mutating func recordSuccess(of partition: Int) {
+        if partitions[partition].pause == nil { partitions[partition].count = 0 }
+    }
+
+    /// Counts the failure of an attempt once. Returns the pause after it.
+    mutating func recordFailure(
+        of partition: Int, after duration: Nanoseconds, isHung: Bool, now: MonotonicTime, _ random: inout RandomSource
+    ) -> Nanoseconds {
+        if let pause = partitions[partition].pause { return pause }
+        let earlierCount = duration >= Self.recoveryTime ? 0 : partitions[partition].count
+        let count = max(earlierCount + 1, isHung ? Self.failuresBeforeDecline : 1)
+        let limit = Self.backoff.bound(afterFailures: count)
+        let pause = random.duration(in: (limit / 2)...limit)
+        (partitions[partition].count, partitions[partition].pause) = (count, pause)
+        if count >= Self.failuresBeforeDecline {
+            decline(partition, until: isHung ? .never : now + declineTime(of: partition))
+        }
+        return pause
+    }
+
+    /// Records that the work has returned. Returns its pause if it has failed.
+    mutating func recordEnd(of partition: Int, after duration: Nanoseconds, now: MonotonicTime) -> Nanoseconds? {
+        if partitions[partition].declinedUntil == .never { decline(partition, until: now + declineTime(of: partition)) }
+        if duration >= Self.recoveryTime { recordSuccess(of: partition) }
+        return partitions[partition].pause.take()
+    }
+
+    /// Ends the declines whose time has passed.
+    /// - Complexity: O(partitions) at ``deadline``.
+    mutating func expireDeclines(now: MonotonicTime) {
+        guard now >= deadline else { return }
+        (declined, deadline) = (PartitionSet(), .never)
+        for partition in partitions.indices where now < partitions[partition].declinedUntil {
+            decline(partition, until: partitions[partition].declinedUntil)
+        }
+    }
+
+    private func declineTime(of partition: Int) -> Nanoseconds {
+        min(Self.declinePerFailure * Int64(partitions[partition].count), Self.longestDecline)
+    }
+
+    private mutating func decline(_ partition: Int, until end: MonotonicTime) {
+        #if PLANTED_BUGS
+        if planted(.partitionNeverDeclined) { return }
+        #endif
+        partitions[partition].declinedUntil = end
+        declined.insert(partition)
+        deadline = min(deadline, end)
+    }
+}

@@ -131,6 +131,22 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
+      # A move, then a broken machine that tries again, then a partition that nobody takes.
+      - {series: 'leasehold_partitions_unowned{job="leasehold", instance="1"}', values: 0 4 0x38 1x20}
+      - {series: 'leasehold_partitions_declined{job="leasehold", instance="1"}', values: 0x14 4x2 0 4x2 0 4x5 0x32}
+      - {series: 'leasehold_raft_is_leader{job="leasehold", instance="1"}', values: 1x60}
+    alert_rule_test:
+      - {eval_time: 14m, alertname: LeaseholdPartitionsFailing, exp_alerts: []}
+      - {eval_time: 35m, alertname: LeaseholdPartitionsFailing, exp_alerts: []}
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdPartitionsFailing", alertstate="firing"})
+        eval_time: 27m
+        exp_samples: [{labels: "{}", value: 1}]
+      - expr: count(ALERTS{alertname="LeaseholdPartitionsFailing", alertstate="firing"})
+        eval_time: 55m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       # Five years, and one day.
       - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold", folder="tls"}', values: 2593200x40}
       - {series: 'leasehold_certificate_lifetime_seconds{job="leasehold", folder="tls"}', values: 157680000x40}

@@ -124,6 +124,16 @@ groups:
         annotations:
           summary: "Scheduled jobs without a success for a period and a quarter: {{ $value }}."
           description: "Run leasehold jobs. Repair the job and run it with --force, or retire it with leasehold forget-job."
+      - alert: LeaseholdPartitionsFailing
+        # A decline ends for a few seconds when its worker tries again.
+        expr: >-
+          max by (job) (leasehold_partitions_unowned + max_over_time(leasehold_partitions_declined[2m])
+          and leasehold_raft_is_leader == 1) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Partitions have no owner, or their work keeps failing."
+          description: "Find the group on the live page, run leasehold partitions, and read the logs of the workers."
       - alert: LeaseholdCertificateExpires
         expr: >-
           leasehold_certificate_expiry_timestamp_seconds - time()

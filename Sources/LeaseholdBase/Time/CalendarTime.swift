@@ -7,10 +7,14 @@ package struct CalendarTime {
     package let day: Int
     private let secondOfDay: Int
 
-    /// Years are counted from March, so that a leap day is the last day of its year. 400 years always have 146,097 days.
     package init(_ time: WallTime) {
         let seconds = Int(time.rawValue / 1_000_000_000)
-        let days = seconds / 86_400 + 719_468
+        self.init(unixDay: seconds / 86_400, secondOfDay: seconds % 86_400)
+    }
+
+    /// Years are counted from March, so that a leap day is the last day of its year. 400 years always have 146,097 days.
+    package init(unixDay: Int, secondOfDay: Int = 0) {
+        let days = unixDay + 719_468
         let (era, dayOfEra) = (days / 146_097, days % 146_097)
         let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
         let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
@@ -18,7 +22,14 @@ package struct CalendarTime {
         day = dayOfYear - (153 * monthFromMarch + 2) / 5 + 1
         month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
         year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-        secondOfDay = seconds % 86_400
+        self.secondOfDay = secondOfDay
+    }
+
+    /// The days from 1970-01-01 to a date, with Howard Hinnant's algorithm `days_from_civil`.
+    package static func unixDay(year: Int, month: Int, day: Int) -> Int {
+        let years = month <= 2 ? year - 1 : year
+        let dayOfYear = (153 * ((month + 9) % 12) + 2) / 5 + day - 1
+        return years * 365 + years / 4 - years / 100 + years / 400 + dayOfYear - 719_468
     }
 
     /// Writes 19 bytes: `2026-12-18 19:41:07`.

@@ -56,15 +56,12 @@ package struct BackupSeries {
         return Entry(name: name, time: time, number: number)
     }
 
-    /// Parses `20261226T201131`, with Howard Hinnant's algorithm `days_from_civil`.
+    /// Parses `20261226T201131`.
     private static func time(_ text: String) -> WallTime? {
         guard let parts = text.split(atLast: "T"), let date = UInt32(parts.before).map(Int.init),
             let clock = UInt32(parts.after).map(Int.init)
         else { return nil }
-        let month = date / 100 % 100
-        let year = date / 10_000 - (month <= 2 ? 1 : 0)
-        let dayOfYear = (153 * ((month + 9) % 12) + 2) / 5 + date % 100 - 1
-        let days = year * 365 + year / 4 - year / 100 + year / 400 + dayOfYear - 719_468
+        let days = CalendarTime.unixDay(year: date / 10_000, month: date / 100 % 100, day: date % 100)
         let seconds = days * 86_400 + clock / 10_000 * 3_600 + clock / 100 % 100 * 60 + clock % 100
         guard seconds >= 0, UInt64(seconds) <= UInt64.max / 1_000_000_000 else { return nil }
         return WallTime(UInt64(seconds) * 1_000_000_000)

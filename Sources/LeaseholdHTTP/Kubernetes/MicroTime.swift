@@ -35,10 +35,7 @@ struct MicroTime: Hashable, Sendable {
         for position in min(20, zone)..<zone {
             (nanoseconds, weight) = (nanoseconds + Int64(text[position] - UInt8(ascii: "0")) * weight, weight / 10)
         }
-        // Years are counted from March, as in `CalendarTime`.
-        let years = month <= 2 ? year - 1 : year
-        let dayOfYear = (153 * ((month + 9) % 12) + 2) / 5 + day - 1
-        let days = years * 365 + years / 4 - years / 100 + years / 400 + dayOfYear - 719_468
+        let days = Int64(CalendarTime.unixDay(year: Int(year), month: Int(month), day: Int(day)))
         self.init(seconds: days * 86_400 + hour * 3_600 + minute * 60 + second - offset, nanoseconds: nanoseconds)
     }
 

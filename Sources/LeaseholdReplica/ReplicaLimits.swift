@@ -101,7 +101,7 @@ package enum ReplicaLimits {
     package static let renewalGap: Nanoseconds = .milliseconds(2)
     /// The size of an entry that combines several renewals, in bytes.
     package static let renewalEntryBytes = 256 << 10
-    /// How often the log time is recorded while only completions of periodic work can expire.
+    /// How often the log time is recorded while only jobs and records depend on it.
     ///
     /// A leader change loses at most this much log time, which is a third of what the shortest period tolerates.
     package static let completionPulseInterval: Nanoseconds = .seconds(5)

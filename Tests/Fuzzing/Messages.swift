@@ -192,11 +192,11 @@ extension MessageKind {
     private static let metadata = ReadMetadata(index: LogIndex(40), staleness: .milliseconds(3))
     private static let jobPage = {
         let tenure = Completion(
-            claimID: ClaimID(2), token: FencingToken(3), holder: "é", startedAt: .zero, endedAt: .zero)
+            of: "2", claimID: ClaimID(2), token: FencingToken(3), holder: "é", startedAt: .zero, endedAt: .zero)
         let job = JobView(
             name: "n", period: .seconds(60), lastSuccess: nil,
             lastFailure: JobRun(tenure, reason: .expired, isForced: true),
-            doneFor: .zero, overdueIn: .seconds(-5))
+            done: ["1"], overdueIn: .seconds(-5))
         return JobViewPage(jobs: [job], hasMore: true)
     }()
     private static let tenure = [UInt8](repeating: 0, count: 80)

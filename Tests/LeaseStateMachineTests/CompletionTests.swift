@@ -3,36 +3,37 @@ import LeaseStateMachine
 import LeaseholdBase
 import Testing
 
-/// Work that needs to succeed only once per period, whichever client does it.
+/// Work that needs to succeed only once for each occurrence, whichever client does it.
 struct CompletionTests {
-    private static let hour = Nanoseconds.seconds(3_600)
+    private static let monday = JobRequest("monday")
 
     private func done(_ claim: UInt64, token: UInt64? = nil, by holder: String) -> Completion {
         Completion(
-            claimID: ClaimID(claim), token: FencingToken(token ?? claim), holder: holder, startedAt: .zero,
+            of: "monday", claimID: ClaimID(claim), token: FencingToken(token ?? claim), holder: holder,
+            startedAt: .zero,
             endedAt: .zero
         )
     }
 
     @Test func successSatisfiesCurrentWaitersAndLaterAcquires() {
         var log = TestLog()
-        #expect(log.acquireWithOptions("a", 1, oncePer: Self.hour) == granted(1))
-        #expect(log.acquireWithOptions("a", 2, oncePer: Self.hour) == queued(2, at: 1))
-        #expect(log.acquireWithOptions("a", 3, oncePer: Self.hour) == queued(3, at: 2))
+        #expect(log.acquireWithOptions("a", 1, job: Self.monday) == granted(1))
+        #expect(log.acquireWithOptions("a", 2, job: Self.monday) == queued(2, at: 1))
+        #expect(log.acquireWithOptions("a", 3, job: Self.monday) == queued(3, at: 2))
         #expect(log.complete(1, 1) == .released(claim: ClaimID(1), .released))
         // One entry ends the claim and its waiters, so nobody is granted the lease in between.
         #expect(log.events == ["released a 1", "cancelled a 2", "cancelled a 3"])
         #expect(log.renew(2) == [.ended(.cancelled, note: .alreadyDone(done(1, by: "h1")))])
-        #expect(log.acquireWithOptions("a", 4, oncePer: Self.hour) == .refused(.alreadyDone(done(1, by: "h1"))))
+        #expect(log.acquireWithOptions("a", 4, job: Self.monday) == .refused(.alreadyDone(done(1, by: "h1"))))
         #expect(log.machine.leaseCount == 0 && log.machine.history(of: "a").map(\.note) == [.succeeded])
         #expect(log.violations == [])
     }
 
     @Test func failedWorkIsRepeatedByTheNextHolder() {
         var log = TestLog()
-        log.acquireWithOptions("a", 1, oncePer: Self.hour)
-        log.acquireWithOptions("a", 2, ttl: .seconds(60), oncePer: Self.hour)
-        log.acquireWithOptions("a", 3, ttl: .seconds(60), oncePer: Self.hour)
+        log.acquireWithOptions("a", 1, job: Self.monday)
+        log.acquireWithOptions("a", 2, ttl: .seconds(60), job: Self.monday)
+        log.acquireWithOptions("a", 3, ttl: .seconds(60), job: Self.monday)
         log.release(1, 1)
         #expect(log.events == ["released a 1", "granted a 2"])
         log.pulse(after: .seconds(60))
@@ -40,120 +41,102 @@ struct CompletionTests {
         // Its work may have overlapped with that of the next holder.
         #expect(log.complete(2, 2) == .released(claim: ClaimID(2), .expired))
         #expect(log.machine.completion(of: "a") == nil)
-        #expect(log.acquireWithOptions("a", 4, oncePer: Self.hour) != nil && log.violations == [])
+        #expect(log.acquireWithOptions("a", 4, job: Self.monday) != nil && log.violations == [])
     }
 
-    @Test func successCountsForThreeQuartersOfThePeriod() {
+    @Test func successEndsOnlyTheWaitersOfItsOccurrence() {
         var log = TestLog()
-        log.now = .seconds(100)
-        log.acquireWithOptions("a", 1, ttl: .seconds(2_000), oncePer: Self.hour)
-        log.pulse(after: .seconds(900))
+        for day in ["monday", "tuesday", "monday", "tuesday"] { log.acquireWithOptions("a", 1, job: JobRequest(day)) }
         log.complete(1, 1)
-        #expect(log.machine.completion(of: "a")?.remaining == .seconds(100 + 2_700 - 1_000))
-        log.pulse(after: .seconds(1_800) - Nanoseconds(1))
-        #expect(log.acquireWithOptions("a", 2, oncePer: Self.hour) == .refused(.alreadyDone(done(1, by: "h1"))))
-        log.now = log.now + Nanoseconds(1)
-        #expect(log.acquireWithOptions("a", 3, oncePer: Self.hour) == granted(log.index))
-        log.release(log.index, 3)
-        #expect(log.machine.completion(of: "a") == nil && log.violations == [])
-    }
-
-    /// A failed machine must not cost the run of the next period. The machine that took over acquired at the same time.
-    @Test func failoverDoesNotSkipTheNextRun() {
-        var log = TestLog()
-        log.acquireWithOptions("a", 1, ttl: .seconds(15), oncePer: .seconds(60))
-        log.acquireWithOptions("a", 2, ttl: .seconds(80), oncePer: .seconds(60))
-        log.pulse(after: .seconds(20))
-        #expect(log.events.contains("granted a 2"))
-        log.pulse(after: .seconds(10))
-        log.complete(2, 2)
-        log.pulse(after: .seconds(14))
-        #expect(log.machine.completion(of: "a")?.remaining == .seconds(1))
-        log.pulse(after: .seconds(16))
-        #expect(log.acquireWithOptions("a", 4, oncePer: .seconds(60)) == granted(log.index) && log.violations == [])
-    }
-
-    /// A job takes longer than its period. Every period's run happens, though late, and waiting processes do not pile
-    /// up.
-    @Test func longRunOnlySatisfiesAcquiresOfItsOwnPeriod() {
-        var log = TestLog()
-        log.acquireWithOptions("a", 1, ttl: .seconds(80_000), oncePer: Self.hour)
-        log.now = .seconds(1)
-        log.acquireWithOptions("a", 2, ttl: .seconds(80_000), oncePer: Self.hour)
-        log.pulse(after: .seconds(3_600))
-        log.acquireWithOptions("a", 3, ttl: .seconds(80_000), oncePer: Self.hour)
-        log.acquireWithOptions("a", 4, ttl: .seconds(80_000), oncePer: Self.hour)
-        log.pulse(after: .seconds(5_000))
-        log.complete(1, 1)
-        #expect(log.events == ["released a 1", "cancelled a 2", "granted a 4"])
-        log.complete(4, 3)
-        #expect(log.events == ["released a 4", "cancelled a 5"] && log.violations == [])
-    }
-
-    @Test func shorterOfTwoPeriodsApplies() {
-        var log = TestLog()
-        log.acquireWithOptions("a", 1, oncePer: Self.hour)
-        log.complete(1, 1)
-        log.now = .seconds(46)
-        #expect(log.acquireWithOptions("a", 2, wait: .none, oncePer: .seconds(60)) == granted(3))
-        log.complete(3, 2)
-        log.now = .seconds(92)
-        #expect(log.acquireWithOptions("a", 3, wait: .none, oncePer: Self.hour) == granted(5))
+        #expect(log.events == ["released a 1", "cancelled a 3", "granted a 2"])
+        log.complete(2, 1)
+        #expect(log.events == ["released a 2", "cancelled a 4"])
+        log.pulse(after: .seconds(400 * 86_400))
+        #expect(log.acquireWithOptions("a", 2, job: Self.monday) == .refused(.alreadyDone(done(1, by: "h1"))))
         #expect(log.violations == [])
     }
 
-    @Test func acquireWithoutAPeriodIgnoresSuccesses() {
+    @Test func failedAndExpiredRunsUseUpTheAttemptsOfTheirOccurrence() throws {
         var log = TestLog()
-        log.acquireWithOptions("a", 1, oncePer: Self.hour)
+        let (limited, attempts) = (JobRequest("monday", maxAttempts: 2), FailedAttempts("monday", count: 2))
+        for _ in 1...2 { log.acquireWithOptions("a", 1, job: limited) }
+        for job in [limited, JobRequest("tuesday", maxAttempts: 1), limited, Self.monday] {
+            log.acquireWithOptions("a", 1, ttl: .seconds(60), job: job)
+        }
+        log.release(1, 1)
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        log.pulse(after: .seconds(10))
+        #expect(log.events == ["expired a 2", "cancelled a 3", "granted a 4"])
+        #expect(log.renew(3) == [.ended(.cancelled, note: .attemptsExhausted(attempts))])
+        #expect(log.acquireWithOptions("a", 2, job: limited) == .refused(.attemptsExhausted(attempts)))
+        #expect(log.transfer(4, to: 5, 1) == .refused(.notWaiting))
+        log.release(4, 1)
+        #expect(log.events == ["released a 4", "granted a 6"] && log.violations == [])
+    }
+
+    @Test func oneEntryEndsALimitedNumberOfWaitersWithoutAttempts() {
+        var settings = Settings.initial
+        settings.expirationsPerEntry = 2
+        var log = TestLog(settings: settings)
+        for _ in 1...4 { log.acquireWithOptions("a", 1, job: JobRequest("monday", maxAttempts: 1)) }
+        log.release(1, 1)
+        #expect(log.events == ["released a 1", "cancelled a 2", "cancelled a 3"])
+        log.pulse(after: .zero)
+        #expect(log.events == ["cancelled a 4"] && log.machine.leaseCount == 0 && log.violations == [])
+    }
+
+    @Test func acquireWithoutAnOccurrenceIgnoresSuccesses() {
+        var log = TestLog()
+        log.acquireWithOptions("a", 1, job: Self.monday)
         log.acquireWithOptions("a", 2)
         log.complete(1, 1)
         #expect(log.events == ["released a 1", "granted a 2"])
         #expect(log.complete(2, 2) == .released(claim: ClaimID(2), .released))
-        #expect(log.machine.completion(of: "a")?.completion == done(1, by: "h1"))
+        #expect(log.machine.completion(of: "a") == done(1, by: "h1"))
         #expect(log.violations == [])
     }
 
     @Test func retriedCompletionGetsTheFirstOutcome() {
         var log = TestLog()
-        log.acquireWithOptions("a", 1, oncePer: Self.hour)
+        log.acquireWithOptions("a", 1, job: Self.monday)
         let command = Command(log.header(1), .complete(ClaimReference(id: ClaimID(1), name: "a")))
         let first = log.apply(command)
-        let digest = log.machine.completion(of: "a")?.completion
-        #expect(log.apply(command) == first && log.machine.completion(of: "a")?.completion == digest)
+        let digest = log.machine.completion(of: "a")
+        #expect(log.apply(command) == first && log.machine.completion(of: "a") == digest)
         // A release after a failure is a different command, so it cannot reuse the request ID.
         guard case .complete(let claim) = command.operation else { return }
         #expect(log.apply(Command(command.header, .release(claim))) == .refused(.requestReused) && log.violations == [])
     }
 
-    @Test func snapshotPreservesPeriodsAndSuccesses() throws {
+    @Test func snapshotPreservesOccurrencesAndSuccesses() throws {
         var log = TestLog()
-        log.acquireWithOptions("a", 1, oncePer: Self.hour)
+        log.acquireWithOptions("a", 1, job: Self.monday)
         log.complete(1, 1)
         log.now = .seconds(5)
-        log.acquireWithOptions("b", 2, oncePer: .seconds(60))
-        log.acquireWithOptions("b", 3, oncePer: .seconds(60))
+        log.acquireWithOptions("b", 2, job: JobRequest("1", period: .seconds(60)))
+        log.acquireWithOptions("b", 3, job: JobRequest("1", period: .seconds(60)))
         let bytes = log.machine.snapshotBytes(chunkBytes: 64)
-        var loaded = try StateMachine(snapshot: bytes)
+        let loaded = try StateMachine(snapshot: bytes)
         #expect(loaded.violations() == [] && loaded.digest == log.machine.digest)
         #expect(loaded.snapshotBytes(chunkBytes: 64) == bytes)
         log.machine = loaded
         log.complete(3, 2)
         #expect(log.events == ["released b 3", "cancelled b 4"])
-        #expect(log.acquireWithOptions("a", 4, oncePer: Self.hour) == .refused(.alreadyDone(done(1, by: "h1"))))
-        // It is unknown how much time has passed since the backup. Repeating work is better than skipping it.
-        loaded = log.machine
-        log.index = try log.machine.restore(at: .zero, quarantine: .zero).rawValue
-        #expect(log.machine.completion(of: "a") == nil && log.machine.violations() == [])
+        #expect(log.acquireWithOptions("a", 4, job: Self.monday) == .refused(.alreadyDone(done(1, by: "h1"))))
         #expect(log.violations == [])
     }
 
-    @Test func periodIsLimitedAndRequiresCapacityOne() {
+    @Test func jobIsLimitedAndRequiresCapacityOne() {
         var log = TestLog()
-        for (period, capacity) in [(59, 1), (31 * 86_400 + 1, 1), (60, 2)] as [(Int64, UInt32)] {
-            #expect(
-                log.acquireWithOptions("a", 1, capacity: capacity, oncePer: .seconds(period)) == .refused(.malformed))
-        }
-        #expect(log.acquireWithOptions("a", 1, oncePer: .seconds(31 * 86_400)) == granted(4) && log.violations == [])
+        let (longest, year) = (String(repeating: "x", count: 64), Nanoseconds.seconds(366 * 86_400))
+        let invalid = [
+            JobRequest(""), JobRequest("\n"), JobRequest(longest + "x"), JobRequest("x", period: .seconds(59)),
+            JobRequest("x", period: year + .seconds(1)),
+        ]
+        for job in invalid { #expect(log.acquireWithOptions("a", 1, job: job) == .refused(.malformed)) }
+        #expect(log.acquireWithOptions("a", 1, capacity: 2, job: Self.monday) == .refused(.malformed))
+        #expect(log.acquireWithOptions("a", 1, job: JobRequest(longest, period: year)) == granted(7))
+        #expect(log.violations == [])
     }
 }
 
@@ -258,7 +241,7 @@ struct QuarantineTests {
 }
 
 extension StateMachine {
-    fileprivate func completion(of name: String) -> RecentCompletion? {
+    fileprivate func completion(of name: String) -> Completion? {
         let bytes = Array(name.utf8)
         return completion(ofLeaseNamed: bytes.span.bytes)
     }

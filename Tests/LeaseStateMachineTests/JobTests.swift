@@ -7,6 +7,8 @@ import Testing
 struct JobTests {
     private static let hour = Nanoseconds.seconds(3_600)
     private var log = TestLog()
+    private var occurrence = "1"
+    private var maxAttempts: UInt16 = 0
 
     private var jobs: [JobView] {
         log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: .max).jobs
@@ -24,9 +26,8 @@ struct JobTests {
     @discardableResult private mutating func start(
         _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as principal: String = ""
     ) -> ClaimReference? {
-        var acquire = Acquire(
-            name: name, holder: "h\(log.index + 1)", ttl: .seconds(10), wait: .forever, oncePer: period)
-        acquire.isForced = isForced
+        let job = JobRequest(occurrence, period: period, maxAttempts: maxAttempts, isForced: isForced)
+        let acquire = Acquire(name: name, holder: "h\(log.index + 1)", ttl: .seconds(10), wait: .forever, job: job)
         guard case .acquired(let claim, _) = apply(.acquire(acquire), as: principal) else { return nil }
         return ClaimReference(id: claim, name: name)
     }
@@ -39,19 +40,25 @@ struct JobTests {
         return apply(.complete(claim), as: principal) == .released(claim: claim.id, .released)
     }
 
+    /// Runs a job without success. Returns false if the run is refused.
+    @discardableResult private mutating func fail(_ name: String, isForced: Bool = false) -> Bool {
+        guard let claim = start(name, isForced: isForced) else { return false }
+        return apply(.release(claim)) == .released(claim: claim.id, .released)
+    }
+
     private mutating func limitJobs(to limit: UInt64) {
         var settings = Settings.initial
         settings.jobs = limit
         log = TestLog(settings: settings)
     }
 
-    @Test mutating func forcedRunNeitherObeysNorUsesThePeriod() {
+    @Test mutating func forcedRunNeitherObeysNorCompletesItsOccurrence() {
         let runs = [run("a", isForced: true), run("a"), run("a")]
         #expect(runs == [true, true, false])
         log.pulse(after: .seconds(2_000))
         let hasRun = run("a", isForced: true, period: .seconds(86_400))
         #expect(hasRun && jobs[0].lastSuccess?.isForced == true)
-        #expect(jobs[0].doneFor == .seconds(700) && jobs[0].period == Self.hour)
+        #expect(jobs[0].done == ["1"] && jobs[0].period == Self.hour)
         #expect(jobs[0].overdueIn == .seconds(4_500) && log.violations == [])
     }
 
@@ -66,11 +73,38 @@ struct JobTests {
         #expect(log.events == ["released a 2", "granted a 3"] && log.violations == [])
     }
 
-    @Test mutating func forcedRunNeedsAPeriod() {
-        var acquire = Acquire(name: "a", holder: "h", ttl: .seconds(10))
-        acquire.isForced = true
-        let outcome = apply(.acquire(acquire))
-        #expect(outcome == .refused(.malformed))
+    @Test mutating func forcedRunNeitherObeysNorUsesTheAttempts() {
+        maxAttempts = 1
+        let runs = [fail("a", isForced: true), fail("a"), fail("a"), fail("a", isForced: true)]
+        #expect(runs == [true, true, false, true])
+    }
+
+    @Test mutating func forgottenOccurrenceRunsAgainAndFailuresEvictNoSuccess() {
+        maxAttempts = 1
+        for number in 1...18 {
+            occurrence = "\(number)"
+            if number <= 9 { run("a") } else { fail("a") }
+        }
+        #expect(jobs[0].done == ["9", "8", "7", "6", "5", "4", "3", "2"])
+        for (number, isForgotten) in [(2, false), (1, true), (11, false), (10, true)] {
+            occurrence = "\(number)"
+            let hasRun = run("a")
+            #expect(hasRun == isForgotten, "\(number)")
+        }
+    }
+
+    @Test mutating func runWithoutAPeriodKeepsThePeriodOfItsJob() {
+        limitJobs(to: 2)
+        run("hourly")
+        occurrence = "earlier"
+        for name in ["hourly", "named"] { run(name, period: .zero) }
+        log.pulse(after: .seconds(365 * 86_400))
+        #expect(jobs.map(\.isOverdue) == [true, false] && log.machine.overdueJobCount == 1)
+        for name in ["b", "c"] { run(name, period: .zero) }
+        #expect(jobs.map(\.name) == ["b", "named"])
+        log.pulse(after: .seconds(86_400))
+        run("c")
+        #expect(jobs.map(\.name) == ["b", "c"] && log.violations == [])
     }
 
     @Test mutating func holderThatEndsWithoutASuccessIsAFailure() {
@@ -89,7 +123,7 @@ struct JobTests {
         for _ in 1...4 { start("a") }
         log.release(4)
         log.transfer(1, to: 2, 1)
-        log.acquireWithOptions("a", 2, wait: .upTo(.seconds(1)), oncePer: Self.hour)
+        log.acquireWithOptions("a", 2, wait: .upTo(.seconds(1)), job: JobRequest("1"))
         log.pulse(after: .seconds(1))
         for sequence in [3, 2] as [UInt64] { apply(.cancel(Cancel(target: .of(1, sequence), name: "a"))) }
         #expect(log.machine.leaseCount == 0 && jobs == [] && log.violations == [])
@@ -100,8 +134,8 @@ struct JobTests {
         log.pulse(after: .seconds(35 * 86_400) - Nanoseconds(1))
         #expect(log.machine.overdueJobCount == 0)
         log.pulse(after: Nanoseconds(1))
-        start("a")
-        log.release(log.index)
+        occurrence = "2"
+        fail("a")
         #expect(log.machine.overdueJobCount == 2 && jobs.map(\.isOverdue) == [true, true])
         #expect(jobs.map(\.lastSuccess?.tenure.holder) == ["h1", "h3"])
         run("a", isForced: true)
@@ -118,9 +152,10 @@ struct JobTests {
         run("c", period: .seconds(60))
         let runs = [run("d"), run("d"), run("c", period: .seconds(60))]
         #expect(runs == [true, true, false] && jobs.map(\.name) == ["a", "b", "c"])
+        #expect(log.machine.unrecordedRunCount == 2)
         log.pulse(after: .seconds(60))
         run("d")
-        #expect(jobs.map(\.name) == ["a", "b", "c"], "c can run again, but is on schedule")
+        #expect(jobs.map(\.name) == ["a", "b", "c"], "c is due, but on schedule")
         log.pulse(after: .seconds(30))
         run("d")
         #expect(jobs.map(\.name) == ["a", "b", "d"] && log.violations == [])
@@ -149,7 +184,7 @@ struct JobTests {
         #expect(jobs.map(\.name) == ["job8", "job9", "victim"] && log.violations == [])
     }
 
-    @Test mutating func snapshotKeepsJobsAndRestoreEndsOnlyTheirPeriods() throws {
+    @Test mutating func snapshotAndRestoreKeepJobs() throws {
         for name in ["b", "é", "a"] {
             start(name)
             log.release(log.index)
@@ -163,7 +198,7 @@ struct JobTests {
         log.pulse(after: .seconds(10))
         #expect(jobs.map(\.lastSuccess) == before.map(\.lastSuccess))
         #expect(jobs.map(\.lastFailure) == before.map(\.lastFailure))
-        #expect(jobs.map(\.doneFor) == [.zero, .zero, .zero] && log.violations == [])
+        #expect(jobs.map(\.done) == [["1"], [], ["1"]] && log.violations == [])
     }
 
     @Test mutating func pageEndsAtItsSize() {

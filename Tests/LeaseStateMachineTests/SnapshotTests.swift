@@ -142,7 +142,7 @@ struct SnapshotTests {
         let success = [UInt8](repeating: 0, count: 48) + [1, 1, 65, 65]
         for record in [SnapshotBytes.record(9, tenure), SnapshotBytes.record(11, success)] {
             var parts = SnapshotBytes(StateMachine().snapshotBytes())
-            let chunk = SnapshotBytes.Chunk(format: 6, section: 6, flags: 0, payload: record)
+            let chunk = SnapshotBytes.Chunk(format: 7, section: 6, flags: 0, payload: record)
             parts.chunks.insert(chunk, at: parts.chunks.count - 1)
             #expect(throws: SnapshotError.self) { try StateMachine(snapshot: parts.bytes) }
         }
@@ -163,7 +163,7 @@ struct SnapshotTests {
             }
         }
         var parts = SnapshotBytes(TestLog.varied.machine.snapshotBytes())
-        let chunk = SnapshotBytes.Chunk(format: 6, section: 77, flags: 1, payload: [1, 2, 3])
+        let chunk = SnapshotBytes.Chunk(format: 7, section: 77, flags: 1, payload: [1, 2, 3])
         parts.chunks.insert(chunk, at: 3)
         #expect(throws: Never.self) { try StateMachine(snapshot: parts.bytes) }
         parts.chunks[3].flags = 0
@@ -173,14 +173,14 @@ struct SnapshotTests {
         }
         parts.chunks.remove(at: 3)
         offset = self.offset(of: 2, parts)
-        for (format, advice) in [(5, "it was written before the first release"), (7, "use a later version of it")] {
+        for (format, advice) in [(6, "it was written before the first release"), (8, "use a later version of it")] {
             parts.chunks[2].format = UInt8(format)
-            reason = "format \(format), and this program reads formats 6 to 6: \(advice)"
+            reason = "format \(format), and this program reads formats 7 to 7: \(advice)"
             #expect(throws: SnapshotError.unsupported(section: "settings", offset: offset, reason: reason)) {
                 try StateMachine(snapshot: parts.bytes)
             }
         }
-        parts.chunks[2].format = 6
+        parts.chunks[2].format = 7
         parts.chunks.swapAt(2, 3)
         #expect(throws: SnapshotError.self) { try StateMachine(snapshot: parts.bytes) }
     }

@@ -54,7 +54,7 @@ struct StateLimitTests {
             case "values": Self.acquire(name, valueBytes: 4_096)
             case "records": Self.write(name, 2_000, .none)
             case "requests": .writeRecord(RecordWrite(name: name, content: [], version: 7, claim: .none))
-            default: .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), oncePer: .seconds(60)))
+            default: .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), job: JobRequest("1")))
             }
         }
         #expect(abs(log.machine.stateBytes - Self.limit) < 256)
@@ -90,7 +90,7 @@ struct StateLimitTests {
 
     @Test mutating func existingWorkGoesOnWhenTheReserveIsUsedUp() {
         send(Self.write("kept", 10, .acquire(holder: "h", ttl: .seconds(10))))
-        log.acquireWithOptions("job", 1, oncePer: .seconds(60))
+        log.acquireWithOptions("job", 1, job: JobRequest("1"))
         log.acquire("revoked")
         fill { _ in .acquire(Acquire(name: "service", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)) }
         #expect(abs(log.machine.stateBytes - Self.limit * 9 / 8) < 256)

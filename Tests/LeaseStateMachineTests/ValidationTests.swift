@@ -234,7 +234,7 @@ struct ValidationTests {
                 "not_supported", "held", "claim_unknown", "ended", "request_expired", "request_reused", "overloaded",
                 "quarantined", "usage", "usage", "budget_exceeded", "budget_invalid", "record_too_long",
                 "version_mismatch", "version_required", "quota_exceeded", "name_reserved", "transfer_blocked",
-                "state_full", "already_done",
+                "state_full", "already_done", "attempts_exhausted",
                 "denied", "denied",
             ])
     }

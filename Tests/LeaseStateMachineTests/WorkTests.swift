@@ -39,11 +39,11 @@ struct WorkTests {
         @discardableResult
         mutating func acquire(
             _ name: String, ttl: Int64 = 3_600, capacity: UInt32 = 1, lockDelay: Int64 = 0, budget: BudgetRule? = nil,
-            oncePer: Nanoseconds? = nil
+            job: JobRequest? = nil
         ) -> ClaimID {
             let acquire = Acquire(
                 name: name, holder: "h", ttl: .seconds(ttl), capacity: capacity, wait: .forever,
-                lockDelay: .seconds(lockDelay), budget: budget, oncePer: oncePer)
+                lockDelay: .seconds(lockDelay), budget: budget, job: job)
             apply { Command($0, .acquire(acquire)) }
             return ClaimID(log.index)
         }
@@ -139,8 +139,14 @@ struct WorkTests {
 
     @Test func completionIsChargedForTheWaitersThatItEnds() {
         var bench = Bench()
-        let claims = (0..<500).map { _ in bench.acquire("job", oncePer: .seconds(60)) }
+        let claims = (0..<500).map { _ in bench.acquire("job", job: JobRequest("1")) }
         #expect(bench.apply { Command($0, .complete(ClaimReference(id: claims[0]))) } > 500 * Work.claimChange)
+    }
+
+    @Test func lastAttemptIsChargedForTheWaitersThatItEnds() {
+        var bench = Bench()
+        let claims = (0..<100).map { _ in bench.acquire("job", job: JobRequest("1", maxAttempts: 1)) }
+        #expect(bench.apply { Command($0, .release(ClaimReference(id: claims[0]))) } > 100 * Work.claimChange)
     }
 
     @Test func sessionsAreChargedForTheirKeys() {

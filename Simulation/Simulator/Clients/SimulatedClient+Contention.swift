@@ -5,7 +5,7 @@ import LeaseholdClientCore
 /// Waiting, shared leases, transfers and administration. Each uses random choices of its own, so that switching one off
 /// leaves the rest of the client's work unchanged.
 extension SimulatedClient {
-    /// Adds options for waiting, capacity, lock-delay, period and budget.
+    /// Adds options for waiting, capacity, lock-delay, job and budget.
     func addContention(to acquire: Acquire, _ world: World) -> Acquire {
         guard let contention = workload.contention else { return acquire }
         var acquire = acquire
@@ -27,11 +27,7 @@ extension SimulatedClient {
         }
         if waits { acquire.wait = waitsForever ? .forever : .upTo(time) }
         if isDelayed { acquire.lockDelay = delay }
-        var period = randomSource(.period, operationCount)
-        let isScheduled = period.below(100) < UInt64(contention.oncePer ?? 0)
-        let longer = period.duration(in: .seconds(60)...(.seconds(90)))
-        if isScheduled, acquire.capacity == 1 { acquire.oncePer = period.chance(1, in: 2) ? longer : .seconds(60) }
-        acquire.isForced = acquire.oncePer != nil && period.chance(1, in: 5)
+        if acquire.capacity == 1 { acquire.job = drawJob(world) }
         if random.below(100) < UInt64(contention.budgets) { acquire.budget = budget(for: acquire.name, &random, world) }
         return acquire
     }

@@ -2,8 +2,19 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 
-/// What operators do with scheduled jobs.
+/// What schedulers and operators do with scheduled jobs.
 extension SimulatedClient {
+    /// Makes some acquires runs of a job. Most are for the current occurrence, and the others catch up on earlier ones.
+    func drawJob(_ world: World) -> JobRequest? {
+        var random = randomSource(.period, operationCount)
+        guard random.below(100) < UInt64(workload.contention?.oncePer ?? 0) else { return nil }
+        let lag = random.chance(1, in: 3) ? random.below(12) : 0
+        return JobRequest(
+            "day-\(world.now / 10_000_000_000 + 12 - lag)",
+            period: random.chance(1, in: 4) ? .zero : random.duration(in: .seconds(60)...(.seconds(90))),
+            maxAttempts: UInt16(random.below(3)), isForced: random.chance(1, in: 5))
+    }
+
     /// Occasionally reads or forgets jobs, or changes their limit. Returns whether it did.
     func manageJobs(_ world: World, _ now: MonotonicTime) -> Bool {
         var random = randomSource(.jobs, operationCount)

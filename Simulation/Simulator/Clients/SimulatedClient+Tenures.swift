@@ -16,8 +16,8 @@ extension SimulatedClient {
         var releaseAt = MonotonicTime.never
         /// When the work stalls. After that it neither checks its lease nor reports progress.
         var workStallsAt = MonotonicTime.never
-        /// True if the work has to succeed only once per period.
-        var isOncePerPeriod = false
+        /// True if the work has to succeed only once for its occurrence.
+        var isJobRun = false
         /// Whether the lease has unlimited capacity. Only such a claim may be resumed after its loss.
         var isRegistration = false
         var hasAttemptedTransfer = false
@@ -81,7 +81,7 @@ extension SimulatedClient {
             isScoped: random.chance(1, in: 2), now: now)
         let tenure = SimulatedTenure(lease, facts, holding, random) { [unowned self, unowned world] in steadyNow(world)
         }
-        tenure.isOncePerPeriod = acquire?.oncePer != nil
+        tenure.isJobRun = acquire?.job != nil
         tenure.isRegistration = acquire?.capacity == Limits.unlimited
         tenure.hasAttemptedTransfer = isOfWorker
         // Stalled work does not end by itself.
@@ -161,7 +161,7 @@ extension SimulatedClient {
         let claim = tenure.details.claim
         // Some work fails, so that another client has to repeat it.
         var period = randomSource(.period, claim.rawValue << 32)
-        if tenure.isOncePerPeriod, period.chance(2, in: 3) { tenure.validity.recordsSuccess = true }
+        if tenure.isJobRun, period.chance(2, in: 3) { tenure.validity.recordsSuccess = true }
         let input: Operation.Input =
             tenure.validity.recordsSuccess ? .complete(tenure.claim) : .release(tenure.claim)
         let request = submitRecorded(input, .release(claim, isAwaited: true), world) {

@@ -25,7 +25,7 @@ package struct ContentionPlan: Codable, Hashable, Sendable {
     /// Of 1,000 operations, how many set or remove a quota.
     package var quotas = 0
 
-    /// Percentage of acquires of exclusive leases for work that must succeed once per period of a minute or more.
+    /// Percentage of acquires of exclusive leases that are runs of a scheduled job.
     package var oncePer: Int?
 
     /// Percentage of acquires that draw their own capacity, as readers, writers and semaphores that are being resized.

@@ -312,10 +312,13 @@ extension PlantedBug {
             Trial([6, 17], "membership", "swarm", seeds: 500, "a snapshot does not contain completed work")
         case .failureRecordsSuccess:
             Trial([15, 17], "swarm", seeds: 500, "a normal release records successful work")
-        case .periodFromRelease:
-            Trial(
-                [17, 18], "swarm", seeds: 500, "the period of completed work starts at the release, not at the grant")
-        case .forcedRunUsesPeriod:
+        case .successEndsAllWaiters:
+            Trial([15, 17, 18], "swarm", seeds: 500, "a success also ends the waiters of other occurrences")
+        case .onlyLastOccurrenceDone:
+            Trial([17, 18], "swarm", seeds: 500, "an occurrence runs again after another one has succeeded")
+        case .expiredAttemptIgnored:
+            Trial([17, 18], "swarm", seeds: 500, "a run that expires does not count as an attempt")
+        case .forcedRunCompletes:
             Trial([17, 18], "swarm", seeds: 500, "the success of a forced run satisfies scheduled runs")
         case .doneJobEvicted:
             Trial([17, 18], "swarm", seeds: 500, "a new job evicts a success that still satisfies acquires")

@@ -32,8 +32,8 @@ package struct Command: Hashable, Sendable {
         case transfer(LeaseTransfer)
         /// Limits the number of claims under a name prefix.
         case quota(Quota)
-        /// Ends a claim whose work has succeeded. If its acquire named a period, the same entry records the success,
-        /// which satisfies later acquires of the same period.
+        /// Ends a claim whose work has succeeded. If it is the run of a job, the same entry records the success,
+        /// which completes its occurrence.
         case complete(ClaimReference)
         /// Ends the quarantine that follows a restore. Leases are granted from then on, even though clients of the old
         /// cluster may still consider themselves holders.

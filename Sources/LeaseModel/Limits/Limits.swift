@@ -97,8 +97,12 @@ package enum Limits {
     /// A service has up to 1,000 claims that wait or hold under its disruption budgets, otherwise
     /// ``LeaseError/overloaded``.
     package static let budgetsPerService = 1_000
-    /// The range of ``Acquire/oncePer``, otherwise ``LeaseError/malformed``.
-    package static let oncePer: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(31 * 86_400))
+    /// The range of ``JobTerms/period``, otherwise ``LeaseError/malformed``.
+    package static let jobPeriod: ClosedRange<Nanoseconds> = .seconds(60)...(.seconds(366 * 86_400))
+    /// The maximum length of ``JobRequest/occurrence``, otherwise ``LeaseError/malformed``.
+    package static let occurrenceBytes = 64
+    /// How many completed occurrences a job remembers, and how many that have only failed. It forgets the oldest.
+    package static let occurrencesPerJob = 8
     /// The range within which settings can limit TTLs. The upper bound also applies to lock-delays and to the grace
     /// period of a break, otherwise ``LeaseError/malformed``.
     package static let ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(86_400))

@@ -38,9 +38,9 @@ package struct Settings: Hashable, Sendable {
     package var tenures: UInt64
     /// 1 if the leader changes the membership to match the declared nodes, 0 if that is paused.
     package var automation: UInt64
-    /// The maximum number of remembered scheduled jobs. A new job takes the place of one whose last success no longer
-    /// satisfies any acquire. If there is none, the new job is not remembered, and its work may be repeated within its
-    /// period. Lowering the limit removes no job.
+    /// The maximum number of remembered scheduled jobs. A new job takes the place of one that is overdue, or has only
+    /// failed. If there is none, the new job is not remembered, and its occurrences may run again. Lowering the limit
+    /// removes no job.
     package var jobs: UInt64
 
     package static let initial = Settings(

@@ -20,9 +20,9 @@ package enum StateWeight {
         768 + 2 * nameBytes + ownerBytes + contentBytes
     }
 
-    /// A scheduled job, with the longest labels of two runs. A claim with a period counts this in advance, so that its
-    /// result always has room.
-    @inlinable package static func job(nameBytes: Int, ownerBytes: Int) -> Int { 1_280 + nameBytes + ownerBytes }
+    /// A scheduled job, with all its occurrences and the longest labels. So a job never grows into the reserve. The
+    /// claim of a run counts this in advance, so that its result always has room.
+    @inlinable package static func job(nameBytes: Int, ownerBytes: Int) -> Int { 6_400 + nameBytes + ownerBytes }
 
     /// A past tenure. The text is its name, label, principal and note.
     @inlinable package static func tenure(textBytes: Int) -> Int { 160 + padded(textBytes) }

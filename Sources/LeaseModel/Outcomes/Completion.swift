@@ -1,7 +1,8 @@
 package import LeaseholdBase
 
-/// A recorded success of work under a lease, as reported to clients that asked for the lease once per period.
+/// The run that has completed an occurrence of a scheduled job.
 package struct Completion: Hashable, Sendable {
+    package var occurrence: String
     /// The claim under which the work ran.
     package var claimID: ClaimID
     package var token: FencingToken
@@ -13,8 +14,10 @@ package struct Completion: Hashable, Sendable {
     package var endedAt: WallTime
 
     package init(
-        claimID: ClaimID, token: FencingToken, holder: String, startedAt: WallTime, endedAt: WallTime
+        of occurrence: String, claimID: ClaimID, token: FencingToken, holder: String, startedAt: WallTime,
+        endedAt: WallTime
     ) {
+        self.occurrence = occurrence
         self.claimID = claimID
         self.token = token
         self.holder = holder
@@ -22,13 +25,14 @@ package struct Completion: Hashable, Sendable {
         self.endedAt = endedAt
     }
 
-    /// Appends the encoded success: claim 8, token 8, started 8, ended 8, label with a two-byte length.
+    /// Appends the encoded success: claim 8, token 8, started 8, ended 8, label and occurrence with two-byte lengths.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)
         bytes.append(uint64: token.rawValue)
         bytes.append(uint64: startedAt.rawValue)
         bytes.append(uint64: endedAt.rawValue)
         bytes.append(prefixedText: holder)
+        bytes.append(prefixedText: occurrence)
     }
 
     /// Decodes a success.
@@ -38,28 +42,24 @@ package struct Completion: Hashable, Sendable {
         startedAt = WallTime(try reader.uint64())
         endedAt = WallTime(try reader.uint64())
         holder = try reader.prefixedText()
+        occurrence = try reader.prefixedText()
     }
 }
 
-/// A recorded success that still satisfies acquires of the same period.
-package struct RecentCompletion: Hashable, Sendable {
-    package var completion: Completion
-    /// How much longer it satisfies acquires of the same period.
-    package var remaining: Nanoseconds
+/// How often an occurrence of a scheduled job has failed.
+package struct FailedAttempts: Hashable, Sendable {
+    package var occurrence: String
+    package var count: UInt16
 
-    package init(_ completion: Completion, remaining: Nanoseconds) {
-        self.completion = completion
-        self.remaining = remaining
-    }
+    package init(_ occurrence: String, count: UInt16) { (self.occurrence, self.count) = (occurrence, count) }
 
-    /// Appends the encoded value: remaining time 8, ``Completion``.
+    /// Layout: occurrence with a two-byte length, count 2.
     package func encode(into bytes: inout [UInt8]) {
-        bytes.append(uint64: UInt64(bitPattern: remaining.rawValue))
-        completion.encode(into: &bytes)
+        bytes.append(prefixedText: occurrence)
+        bytes.append(uint16: count)
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
-        remaining = try reader.nanoseconds()
-        completion = try Completion(decoding: &reader)
+        (occurrence, count) = (try reader.prefixedText(), try reader.uint16())
     }
 }

@@ -10,6 +10,8 @@ package indirect enum EndNote: Hashable, Sendable {
     case succeeded
     /// The claim waited for work that another claim completed.
     case alreadyDone(Completion)
+    /// The claim waited for work that has failed as often as the claim allows.
+    case attemptsExhausted(FailedAttempts)
 
     /// Creates the note of an administrator. The reason may be empty.
     package init(by: String, note: String) { self = .administrator(by: by, note: note) }
@@ -22,8 +24,15 @@ package indirect enum EndNote: Hashable, Sendable {
     package var note: String { if case .administrator(_, let note) = self { note } else { "" } }
     /// The claim that received the lease; zero in other notes.
     package var successor: ClaimID { if case .transferred(let claim) = self { claim } else { ClaimID(0) } }
-    /// The success that ended the wait, if there is one.
-    package var completion: Completion? { if case .alreadyDone(let completion) = self { completion } else { nil } }
+
+    /// Why a waiting run of a job may not start. Nil in other notes.
+    package var jobRefusal: LeaseError? {
+        switch self {
+        case .alreadyDone(let completion): .alreadyDone(completion)
+        case .attemptsExhausted(let attempts): .attemptsExhausted(attempts)
+        case .administrator, .transferred, .succeeded: nil
+        }
+    }
 }
 
 /// The encoding of a note, preceded by its length in two bytes. The length is zero if there is no note.
@@ -32,38 +41,42 @@ package indirect enum EndNote: Hashable, Sendable {
 ///
 ///     administrator  0, the administrator, the reason
 ///     transferred    the successor, no label, empty
-///     succeeded      0, no label, "succeeded"
-///     already done   the claim that did the work, its label, token 8, started 8, ended 8
+///     succeeded      0, no label, empty
+///     exhausted      0, no label, ``FailedAttempts``
+///     already done   the claim that did the work, its label, token 8, started 8, ended 8, occurrence length 2, occurrence
 extension EndNote? {
     private static let headerBytes = 9
 
     package func encode(into bytes: inout [UInt8]) {
         guard let note = self else { return bytes.append(uint16: 0) }
         switch note {
-        case .administrator(let by, let text): Self.encode(ClaimID(0), by, text, into: &bytes)
-        case .transferred(let successor): Self.encode(successor, "", "", into: &bytes)
-        case .succeeded: Self.encode(ClaimID(0), "", "succeeded", into: &bytes)
+        case .administrator(let by, let text): Self.encode(ClaimID(0), by, text.utf8, into: &bytes)
+        case .transferred(let successor): Self.encode(successor, "", [], into: &bytes)
+        case .succeeded: Self.encode(ClaimID(0), "", [], into: &bytes)
+        case .attemptsExhausted(let attempts):
+            var rest: [UInt8] = []
+            attempts.encode(into: &rest)
+            Self.encode(ClaimID(0), "", rest, into: &bytes)
         case .alreadyDone(let completion):
-            let start = bytes.count
-            Self.encode(completion.claimID, completion.holder, "", into: &bytes)
+            var rest: [UInt8] = []
             for field in [completion.token.rawValue, completion.startedAt.rawValue, completion.endedAt.rawValue] {
-                bytes.append(uint64: field)
+                rest.append(uint64: field)
             }
-            let length = bytes.count - start - 2
-            (bytes[start], bytes[start + 1]) = (
-                UInt8(truncatingIfNeeded: length), UInt8(truncatingIfNeeded: length >> 8)
-            )
+            rest.append(prefixedText: completion.occurrence)
+            Self.encode(completion.claimID, completion.holder, rest, into: &bytes)
         }
     }
 
-    private static func encode(_ claim: ClaimID, _ label: String, _ text: String, into bytes: inout [UInt8]) {
+    private static func encode(
+        _ claim: ClaimID, _ label: String, _ rest: some Collection<UInt8>, into bytes: inout [UInt8]
+    ) {
         let label = label.utf8.prefix(Limits.noteBytes)
-        let text = text.utf8.prefix(Limits.storedNoteTextBytes)
-        bytes.append(uint16: UInt16(headerBytes + label.count + text.count))
+        let rest = rest.prefix(Limits.storedNoteTextBytes)
+        bytes.append(uint16: UInt16(headerBytes + label.count + rest.count))
         bytes.append(uint64: claim.rawValue)
         bytes.append(UInt8(label.count))
         bytes.append(contentsOf: label)
-        bytes.append(contentsOf: text)
+        bytes.append(contentsOf: rest)
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
@@ -79,7 +92,9 @@ extension EndNote? {
         let label = try reader.slice(labelLength)
         let rest = try reader.slice(length - Self.headerBytes - labelLength)
         switch (claim.rawValue > 0, labelLength > 0) {
-        case (false, false): self = .succeeded
+        case (false, false):
+            var reader = ByteReader(rest)
+            self = rest.byteCount == 0 ? .succeeded : .attemptsExhausted(try FailedAttempts(decoding: &reader))
         case (false, true): self = EndNote(by: Text.string(label), note: Text.string(rest))
         case (true, false): self = EndNote(successor: claim)
         case (true, true):
@@ -88,7 +103,8 @@ extension EndNote? {
             let (startedAt, endedAt) = (WallTime(try reader.uint64()), WallTime(try reader.uint64()))
             self = .alreadyDone(
                 Completion(
-                    claimID: claim, token: token, holder: Text.string(label), startedAt: startedAt, endedAt: endedAt))
+                    of: try reader.prefixedText(), claimID: claim, token: token, holder: Text.string(label),
+                    startedAt: startedAt, endedAt: endedAt))
         }
     }
 }

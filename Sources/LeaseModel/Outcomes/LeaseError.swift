@@ -46,8 +46,10 @@ package enum LeaseError: Error, Hashable, Sendable {
     case budgetExceeded(service: String, available: UInt32, expected: UInt32)
     /// The disruption budget would refuse every acquire or none, or its service is the acquired lease itself.
     case budgetInvalid
-    /// The acquire asked for the lease once per period, and its work has already succeeded in this period.
+    /// The occurrence of the job has already succeeded.
     case alreadyDone(Completion)
+    /// The occurrence of the job has failed as often as the acquire allows.
+    case attemptsExhausted(FailedAttempts)
     /// The content of a record is longer than 16 KiB.
     case recordTooLong
     /// The record does not have the version that the write names. Zero means that it does not exist.
@@ -113,6 +115,7 @@ package enum LeaseError: Error, Hashable, Sendable {
         case .budgetExceeded: "budget_exceeded"
         case .budgetInvalid: "budget_invalid"
         case .alreadyDone: "already_done"
+        case .attemptsExhausted: "attempts_exhausted"
         case .denied: "denied"
         case .recordTooLong: "record_too_long"
         case .versionMismatch: "version_mismatch"
@@ -143,6 +146,7 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///     quotaExceeded   limit 8, prefix with a two-byte length
 ///     budgetExceeded  available 4, expected 4, service with a two-byte length
 ///     alreadyDone     ``Completion``
+///     attemptsExhausted    ``FailedAttempts``
 ///     versionMismatch      version 8
 ///     partitionCountMismatch  count 2
 ///     recordQuotaExceeded  prefix with a two-byte length
@@ -171,6 +175,7 @@ extension LeaseError {
             bytes.append(uint32: expected)
             bytes.append(prefixedText: service)
         case .alreadyDone(let completion): completion.encode(into: &bytes)
+        case .attemptsExhausted(let attempts): attempts.encode(into: &bytes)
         case .versionMismatch(let version): bytes.append(uint64: version)
         case .partitionCountMismatch(let count): bytes.append(uint16: UInt16(clamping: count))
         case .recordQuotaExceeded(let prefix): bytes.append(prefixedText: prefix)
@@ -236,6 +241,7 @@ extension LeaseError {
         case 27: self = .partitionCountMismatch(current: Int(try reader.uint16()))
         case 28: self = .transferBlocked
         case 29: self = .stateFull
+        case 30: self = .attemptsExhausted(try FailedAttempts(decoding: &reader))
         default: throw .unsupported
         }
     }
@@ -271,6 +277,7 @@ extension LeaseError {
         case .partitionCountMismatch: 27
         case .transferBlocked: 28
         case .stateFull: 29
+        case .attemptsExhausted: 30
         }
     }
 }

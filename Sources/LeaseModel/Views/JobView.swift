@@ -1,12 +1,12 @@
 package import LeaseholdBase
 
-/// One run of a scheduled job: a tenure whose acquire named a period.
+/// One run of a scheduled job: a tenure whose acquire named an occurrence.
 package struct JobRun: Hashable, Sendable {
     /// The claim, its holder and its times. They have the same form after a failure as after a success.
     package var tenure: Completion
     /// Why the tenure ended. A failure with `released` is work that its holder has given up.
     package var reason: EndReason
-    /// See ``Acquire/isForced``.
+    /// See ``JobTerms/isForced``.
     package var isForced: Bool
 
     package init(_ tenure: Completion, reason: EndReason, isForced: Bool) {
@@ -39,24 +39,24 @@ extension JobRun? {
 package struct JobView: Hashable, Sendable {
     /// The name of its lease.
     package var name: String
-    /// The period of the last success that was not forced. Before that, the period of the first run.
+    /// The last period that a success without force has named, or else the first that any run has named, or zero.
     package var period: Nanoseconds
     package var lastSuccess: JobRun?
     package var lastFailure: JobRun?
-    /// How much longer acquires of the same period are refused. Zero if the job can run.
-    package var doneFor: Nanoseconds
-    /// The log time until the job is overdue. Zero or negative if it is.
+    /// The completed occurrences that the cluster remembers, newest first.
+    package var done: [String]
+    /// The log time until the job is overdue. Zero or negative if it is. Zero without a period.
     package var overdueIn: Nanoseconds
 
     package init(
-        name: String, period: Nanoseconds, lastSuccess: JobRun?, lastFailure: JobRun?, doneFor: Nanoseconds,
+        name: String, period: Nanoseconds, lastSuccess: JobRun?, lastFailure: JobRun?, done: [String],
         overdueIn: Nanoseconds
     ) {
         (self.name, self.period, self.lastSuccess, self.lastFailure) = (name, period, lastSuccess, lastFailure)
-        (self.doneFor, self.overdueIn) = (doneFor, overdueIn)
+        (self.done, self.overdueIn) = (done, overdueIn)
     }
 
-    package var isOverdue: Bool { overdueIn <= .zero }
+    package var isOverdue: Bool { period > .zero && overdueIn <= .zero }
 
     /// Whether the last run has failed.
     package var isFailing: Bool {
@@ -66,24 +66,30 @@ package struct JobView: Hashable, Sendable {
 
     /// An upper bound of the size of the encoded job, in bytes.
     package var maxEncodedBytes: Int {
-        100 + name.utf8.count + (lastSuccess?.tenure.holder.utf8.count ?? 0)
-            + (lastFailure?.tenure.holder.utf8.count ?? 0)
+        let runs = [lastSuccess, lastFailure].compactMap { $0?.tenure }
+        return (done + runs.flatMap { [$0.holder, $0.occurrence] }).reduce(90 + name.utf8.count) {
+            $0 + 2 + $1.utf8.count
+        }
     }
 
-    /// Appends the encoded job: name with a two-byte length, period 8, done for 8, overdue in 8 (signed), last success,
-    /// last failure.
+    /// Appends the encoded job: name with a two-byte length, period 8, overdue in 8 (signed), last success,
+    /// last failure, number of occurrences 1, each with a two-byte length.
     fileprivate func encode(into bytes: inout [UInt8]) {
         bytes.append(prefixedText: name)
-        for time in [period, doneFor, overdueIn] { bytes.append(uint64: UInt64(bitPattern: time.rawValue)) }
+        for time in [period, overdueIn] { bytes.append(uint64: UInt64(bitPattern: time.rawValue)) }
         lastSuccess.encode(into: &bytes)
         lastFailure.encode(into: &bytes)
+        bytes.append(UInt8(clamping: done.count))
+        for occurrence in done.prefix(Int(UInt8.max)) { bytes.append(prefixedText: occurrence) }
     }
 
     fileprivate init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         name = try reader.prefixedText()
-        (period, doneFor) = (try reader.nanoseconds(), try reader.nanoseconds())
+        period = try reader.nanoseconds()
         overdueIn = Nanoseconds(Int64(bitPattern: try reader.uint64()))
         (lastSuccess, lastFailure) = (try JobRun?(decoding: &reader), try JobRun?(decoding: &reader))
+        done = []
+        for _ in 0..<(try reader.byte()) { done.append(try reader.prefixedText()) }
     }
 }
 

@@ -95,7 +95,6 @@ extension StateMachine {
 
     /// Ends a waiter instead of granting it the lease.
     mutating func endWaiterWithoutRight(_ slot: ClaimSlot, into output: inout ApplyOutput) {
-        entryState.waitersRevoked += 1
         marks.hit(.waiterWithoutRight)
         endClaim(slot, .revoked, note: Self.lostRightNote, into: &output)
     }

@@ -20,8 +20,8 @@ struct EntryState: Sendable {
     var expirationsOnAccess = 0
     /// The number of claims of each lease that this entry has renewed, added up.
     var claimsOfRenewedLeases: UInt64 = 0
-    /// How many waiters this entry has ended because they have lost their right.
-    var waitersRevoked: UInt64 = 0
+    /// How many waiters this entry has ended because they have lost their right, or have no attempts left.
+    var waitersRefused: UInt64 = 0
     /// How far the command may fill the state. Set before each command that can add any.
     var allowance = StateAllowance.ordinary
 
@@ -30,6 +30,6 @@ struct EntryState: Sendable {
         self.isAnythingDue = isAnythingDue
         lastCountedWaiter = nil
         (queuePositionsCounted, expirationsRecorded, expirationsOnAccess) = (0, 0, 0)
-        (claimsOfRenewedLeases, waitersRevoked) = (0, 0)
+        (claimsOfRenewedLeases, waitersRefused) = (0, 0)
     }
 }

@@ -59,6 +59,8 @@ package struct StateMachine: Sendable {
         _modify { yield &claimStore.quotaStore }
     }
     var jobStore: JobStore
+    /// The runs whose job found no room, since this machine was created or loaded. Not part of the replicated state.
+    package internal(set) var unrecordedRunCount = 0
     var recordStore: RecordStore
     /// Who may do what.
     package internal(set) var rights = ClusterRights()
@@ -114,8 +116,8 @@ package struct StateMachine: Sendable {
     /// Whether any deadline is pending, so that the leader must append entries regularly. Otherwise a leader change
     /// could delay expirations indefinitely.
     package var hasPendingDeadlines: Bool { claimStore.dueHeap.count > 0 || logTime < quarantineUntil }
-    /// Whether any scheduled job is stored. Without regular entries, a leader change could extend its period, and
-    /// the next run might be skipped. Entries a few seconds apart are enough.
+    /// Whether any scheduled job is stored. Without regular entries, a leader change would delay the time at which
+    /// it is overdue. Entries a few seconds apart are enough.
     package var hasJobs: Bool { jobStore.count > 0 }
     /// Whether any record has a TTL. It needs regular entries for the same reason.
     package var hasExpiringRecords: Bool { recordStore.expirations.count > 0 }

@@ -85,8 +85,6 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var waitDeadline = LogTime.never
     /// The ``EndReason`` of a forced end at the deadline, or zero.
     var forcedEndReason: UInt8 = 0
-    /// Whether the work runs regardless of its period. Set only with a period.
-    var isForced = false
     /// The encoded ``EndNote`` of the forced end.
     var noteLength: UInt16 = 0
     var noteSlot: UInt32 = 0
@@ -94,15 +92,18 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var budget = BudgetSlot.none
     /// The capacity of the claim. It stays 1 for members of a service, so that they need no details.
     var capacity: UInt32 = 1
-    /// The period in which the work needs to succeed once, or zero.
-    var oncePer = Nanoseconds.zero
-    /// When the acquire was applied. Set only with a period.
-    var requestedAt = LogTime.zero
+    /// The occurrence of a job. Its length is zero for other claims.
+    var occurrenceSlot: UInt32 = 0
+    var occurrenceLength: UInt8 = 0
+    var job = JobTerms()
     /// The worker of a partition group. Its ID is ``WorkerID/none`` for other claims.
     var worker = GroupWorker(id: .none, partitionCount: 0)
 
+    /// Whether the claim is the run of a scheduled job.
+    var isRun: Bool { occurrenceLength > 0 }
+
     var isEmpty: Bool {
-        lockDelay == .zero && waitDeadline == .never && forcedEndReason == 0 && budget == .none && oncePer == .zero
+        lockDelay == .zero && waitDeadline == .never && forcedEndReason == 0 && budget == .none && !isRun
             && capacity == 1
             && worker.id == .none
     }

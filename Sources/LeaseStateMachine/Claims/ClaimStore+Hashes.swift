@@ -47,9 +47,11 @@ extension ClaimStore {
             hash.add(budget.rule.member.rawValue)
             hash.add(budgetStore.name(budget.service))
         }
-        hash.add(UInt64(bitPattern: details.oncePer.rawValue))
-        hash.add(details.requestedAt.rawValue)
-        if details.isForced { hash.add(1) }
+        if details.isRun {
+            hash.add(occurrence(ofClaim: slot))
+            hash.add(UInt64(bitPattern: details.job.period.rawValue))
+            hash.add(UInt64(details.job.maxAttempts) << 1 | (details.job.isForced ? 1 : 0))
+        }
         hash.add(details.worker.id.rawValue)
         hash.add(UInt64(details.worker.partitionCount))
         return hash.value

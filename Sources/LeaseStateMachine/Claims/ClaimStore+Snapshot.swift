@@ -142,9 +142,8 @@ extension ClaimStore {
             let details = details[claim.details]
             bytes.append(uint64: UInt64(bitPattern: details.lockDelay.rawValue))
             bytes.append(uint64: details.waitDeadline.rawValue)
-            bytes.append(uint64: UInt64(bitPattern: details.oncePer.rawValue))
-            bytes.append(uint64: details.requestedAt.rawValue)
-            if details.oncePer > .zero { bytes.append(details.isForced ? 1 : 0) }
+            bytes.append(shortBytes: occurrence(ofClaim: slot))
+            if details.isRun { details.job.encode(into: &bytes) }
             bytes.append(uint32: details.capacity)
             details.worker.encode(into: &bytes)
             bytes.append(details.forcedEndReason)
@@ -321,7 +320,7 @@ extension SnapshotLoader {
     private mutating func readDetails(_ body: inout ByteReader) throws -> ClaimDetails {
         var details = ClaimDetails(
             lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
-        try readPeriod(&body, into: &details)
+        try readRun(&body, into: &details)
         try readCapacity(&body, into: &details)
         details.worker = try GroupWorker(decoding: &body)
         details.forcedEndReason = try body.byte()
@@ -337,20 +336,19 @@ extension SnapshotLoader {
 
     private func readCapacity(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
         details.capacity = try body.uint32()
-        let mayDiffer = details.oncePer == .zero && !machine.claimStore.leases[lease].isService
+        let mayDiffer = !details.isRun && !machine.claimStore.leases[lease].isService
         guard (1...(mayDiffer ? Limits.shared : 1)).contains(details.capacity) else {
             throw SnapshotItemError("invalid capacity of a claim")
         }
     }
 
-    /// Reads the period in which a claim's work needs to succeed once.
-    private func readPeriod(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
-        details.oncePer = Nanoseconds(Int64(clamping: try body.uint64()))
-        details.requestedAt = LogTime(try body.uint64())
-        if details.oncePer == .zero, details.requestedAt == .zero { return }
-        details.isForced = try body.byte() != 0
-        guard Limits.oncePer.contains(details.oncePer), details.requestedAt <= machine.logTime,
-            !machine.claimStore.leases[lease].isService
-        else { throw SnapshotItemError("invalid period of a claim") }
+    private mutating func readRun(_ body: inout ByteReader, into details: inout ClaimDetails) throws {
+        let occurrence = try body.slice(Int(try body.uint16()))
+        guard occurrence.byteCount > 0 else { return }
+        let terms = try JobTerms(decoding: &body)
+        guard occurrence.isOccurrence, terms.isValid, !machine.claimStore.leases[lease].isService else {
+            throw SnapshotItemError("invalid job of a claim")
+        }
+        machine.claimStore.addRun(of: occurrence, terms, to: &details)
     }
 }

@@ -26,7 +26,7 @@ extension StateMachine {
             marks.hit(.workerRefused)
             return .refused(error)
         }
-        if let error = completionError(for: command) { return .refused(error) }
+        if let error = jobError(for: command) { return .refused(error) }
         if let member = command.budget?.member, member.rawValue > 0 {
             // The member that a budget names must belong to the service. Otherwise the budget cannot detect its end.
             guard claimStore.isMember(member, of: claimStore.lease(named: command.service)) else {
@@ -126,11 +126,7 @@ extension StateMachine {
         var details = ClaimDetails(lockDelay: command.lockDelay, capacity: isMember ? 1 : command.capacity)
         longestHold.record(
             LongestHold.holdTime(ttl: ttl, lockDelay: details.lockDelay, capacity: command.capacity), at: logTime)
-        if command.oncePer > .zero {
-            details.oncePer = command.oncePer
-            details.requestedAt = logTime
-            details.isForced = command.isForced
-        }
+        if let terms = command.job { claimStore.addRun(of: command.occurrence, terms, to: &details) }
         if let worker = command.worker { details.worker = worker }
         if isGranted {
             claim.token = FencingToken(appliedIndex.rawValue)

@@ -67,8 +67,8 @@ extension StateMachine {
         guard claimStore.claims[slot].phase == .holding, let next = claimStore.claim(successor),
             claimStore.claims[next].lease == lease, claimStore.claims[next].phase == .waiting
         else { return .refused(.notWaiting) }
-        if mayNotBeGranted(next) {
-            endWaiterWithoutRight(next, into: &output)
+        if mustRefuse(waiter: next) {
+            refuse(waiter: next, into: &output)
             grantWaiters(ofLease: lease, into: &output)
             return .refused(.notWaiting)
         }

@@ -96,12 +96,16 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case doneWithoutRecord
     /// Due expirations were recorded early, because a limit would otherwise have refused the command.
     case expiredToMakeRoom
-    /// The success of work that is needed once per period was recorded.
+    /// An occurrence of a job was completed.
     case completionRecorded
     /// An acquire was refused because its work had already succeeded.
     case acquireAlreadyDone
     /// A waiter ended because its work had succeeded in the meantime.
     case waiterAlreadyDone
+    /// An acquire was refused because its occurrence had failed too often.
+    case acquireWithoutAttempts
+    /// A waiter ended because its occurrence had failed too often.
+    case waiterWithoutAttempts
     /// The success of a forced run was recorded.
     case forcedSuccessRecorded
     /// The failure of a scheduled job was recorded.

@@ -30,12 +30,15 @@ extension Job {
         var bytes: [UInt8] = []
         let start = SnapshotFormat.beginItem(.job, in: &bytes)
         bytes.append(uint64: UInt64(bitPattern: period.rawValue))
-        bytes.append(uint64: (periodStart ?? .never).rawValue)
         bytes.append(uint64: awaitedSince.rawValue)
         unsafe bytes.append(shortBytes: name.span.bytes)
         unsafe bytes.append(shortBytes: owner.span.bytes)
         lastSuccess.encode(into: &bytes)
         lastFailure.encode(into: &bytes)
+        bytes.append(UInt8(completions.count))
+        for run in completions { run.encode(into: &bytes) }
+        bytes.append(UInt8(failures.count))
+        for attempts in failures { attempts.encode(into: &bytes) }
         SnapshotFormat.endItem(start, in: &bytes)
         return bytes
     }
@@ -44,22 +47,25 @@ extension Job {
 extension SnapshotLoader {
     mutating func readJob(_ body: inout ByteReader) throws {
         let period = Nanoseconds(Int64(clamping: try body.uint64()))
-        let (periodStart, awaitedSince) = (LogTime(try body.uint64()), LogTime(try body.uint64()))
+        let awaitedSince = LogTime(try body.uint64())
         let name = try body.slice(Int(try body.uint16()))
         let owner = try body.slice(Int(try body.uint16()))
-        let job = Job(
-            name: name.array, owner: owner.array, period: period,
-            periodStart: periodStart == .never ? nil : periodStart, awaitedSince: awaitedSince,
+        var job = Job(
+            name: name.array, owner: owner.array, period: period, awaitedSince: awaitedSince,
             lastSuccess: try JobRun?(decoding: &body), lastFailure: try JobRun?(decoding: &body))
+        for _ in 0..<(try body.byte()) { job.completions.append(try Completion(decoding: &body)) }
+        for _ in 0..<(try body.byte()) { job.failures.append(try FailedAttempts(decoding: &body)) }
         guard name.leaseNameError == nil, machine.jobStore.job(named: name) == nil,
             owner.byteCount <= Limits.principalBytes, owner.isPrintableText,
+            max(job.completions.count, job.failures.count) <= Limits.occurrencesPerJob,
             SettingKey.jobs.range.contains(UInt64(machine.jobStore.count + 1))
         else { throw SnapshotItemError("job exceeds a limit") }
-        guard Limits.oncePer.contains(period), awaitedSince <= machine.logTime,
-            job.periodStart == nil || periodStart <= awaitedSince && job.lastSuccess != nil
+        guard JobTerms(period: period).isValid, awaitedSince <= machine.logTime
         else { throw SnapshotItemError("invalid period or time of a job") }
         let runs = [job.lastSuccess, job.lastFailure].compactMap { $0?.tenure }
-        guard !runs.isEmpty, runs.allSatisfy({ isValid(run: $0) }) else {
+        guard !runs.isEmpty, (runs + job.completions).allSatisfy({ isValid(run: $0) }),
+            job.failures.allSatisfy({ $0.count > 0 && JobRequest($0.occurrence).isValid })
+        else {
             throw SnapshotItemError("invalid run of a job")
         }
         machine.jobStore.store(job)
@@ -70,6 +76,6 @@ extension SnapshotLoader {
         guard canHaveIssued(run.token, to: run.claimID), (1...Limits.holderBytes).contains(holder.count) else {
             return false
         }
-        return unsafe holder.span.bytes.isPrintableText
+        return unsafe holder.span.bytes.isPrintableText && JobRequest(run.occurrence).isValid
     }
 }

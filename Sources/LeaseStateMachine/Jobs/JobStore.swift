@@ -1,66 +1,6 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// What the cluster remembers about the work under a lease that is needed once per period. It outlives the lease.
-struct Job: Sendable {
-    /// The name of the lease, in UTF-8.
-    let name: [UInt8]
-    /// The principal of the first run. The job counts against its share.
-    let owner: [UInt8]
-    /// See ``JobView/period``.
-    var period: Nanoseconds
-    /// When the last success that was not forced had requested the lease. The period counts from here, so that neither
-    /// a long run nor a failover to another machine delays the next run. Nil without such a success, and after a
-    /// restore.
-    var periodStart: LogTime?
-    /// When the last success ended. Without a success, when the first failure ended.
-    var awaitedSince: LogTime
-    var lastSuccess: JobRun?
-    var lastFailure: JobRun?
-
-    /// From this time on, the job satisfies no acquire.
-    var doneUntil: LogTime { periodStart.map { $0 + Self.coveredTime(ofPeriod: period) } ?? .zero }
-
-    /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
-    var overdueAt: LogTime { awaitedSince + period / 4 * 5 }
-
-    /// From this time on, a new job may take the place of this one. A job that runs on schedule keeps its place.
-    var evictableAt: LogTime { periodStart == nil ? awaitedSince : overdueAt }
-
-    /// Returns the success that satisfies an acquire made at `time` with this period, or nil. The shorter of the two
-    /// periods counts, because repeating work is better than skipping it.
-    func success(satisfyingRequestAt time: LogTime, oncePer period: Nanoseconds) -> Completion? {
-        guard let periodStart, time < periodStart + Self.coveredTime(ofPeriod: min(period, self.period)) else {
-            return nil
-        }
-        return lastSuccess?.tenure
-    }
-
-    /// Three quarters of the period. With the full period, the next scheduled run would be skipped on a machine whose
-    /// clock is ahead.
-    private static func coveredTime(ofPeriod period: Nanoseconds) -> Nanoseconds { period / 4 * 3 }
-
-    fileprivate var weight: Int { StateWeight.job(nameBytes: name.count, ownerBytes: owner.count) }
-
-    fileprivate var digest: UInt128 {
-        var hash = StateHash(.job)
-        unsafe hash.add(name.span.bytes)
-        unsafe hash.add(owner.span.bytes)
-        hash.add(UInt64(bitPattern: period.rawValue))
-        hash.add((periodStart ?? .never).rawValue)
-        hash.add(awaitedSince.rawValue)
-        for run in [lastSuccess, lastFailure] {
-            hash.add(UInt64(run?.reason.rawValue ?? 0))
-            guard let run else { continue }
-            hash.add(run.isForced ? 1 : 0)
-            hash.add(run.tenure.claimID.rawValue)
-            hash.add(run.tenure.token.rawValue)
-            unsafe hash.add(Array(run.tenure.holder.utf8).span.bytes)
-        }
-        return hash.value
-    }
-}
-
 /// All scheduled jobs, with indexes by name, by the time at which they are overdue, and in the order of eviction.
 ///
 /// A copy shares its memory with the original. The first change after a copy takes O(jobs) for the references.
@@ -149,15 +89,6 @@ struct JobStore: Sendable {
         unsafe principalUsage.add(count: -1, bytes: -job.weight, for: job.owner.span.bytes)
         digest &-= job.digest
         return true
-    }
-
-    /// Lets every job run again. Its last success and failure stay.
-    /// - Complexity: O(jobs × log jobs).
-    mutating func endPeriods() {
-        for case var job? in jobs where job.periodStart != nil {
-            job.periodStart = nil
-            store(job)
-        }
     }
 
     /// Returns a description of each violated invariant.

@@ -1,7 +1,7 @@
 package import LeaseModel
 internal import LeaseholdBase
 
-/// Scheduled jobs: work that needs to succeed only once per period, whichever client does it.
+/// Scheduled jobs: work that needs to succeed only once for each occurrence, whichever client does it.
 extension StateMachine {
     /// Ends a claim whose work has succeeded, and records the success. Waiters for the same work end as well. The lease
     /// then goes to the first waiter that asked for something else.
@@ -17,86 +17,97 @@ extension StateMachine {
         }
         let row = claimStore.claims[slot]
         // A holder that has lost its right can release the lease, but must not keep others from working.
-        guard row.phase == .holding, claimStore.details(ofClaim: slot).oncePer > .zero, !isRestored(id),
+        guard row.phase == .holding, claimStore.details(ofClaim: slot).isRun, !isRestored(id),
             !hasLostRight(slot)
         else {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
         // The waiters learn of the success even if the store has no room for the job.
-        let job = job(after: slot, .released, hasSucceeded: true)
+        let success = claimStore.details(ofClaim: slot).job.isForced ? nil : endingRun(of: slot)
         endClaim(slot, .released, note: .succeeded, skippingLockDelay: true, into: &output)
-        endSatisfiedWaiters(by: job, ofLease: row.lease, into: &output)
+        if let success { endSatisfiedWaiters(by: success, ofLease: row.lease, into: &output) }
         grantWaiters(ofLease: row.lease, into: &output)
         return .released(claim: id, .released)
     }
 
-    /// Ends the waiters whose work has now succeeded.
+    /// Ends the waiters whose occurrence has now succeeded.
     /// - Complexity: O(waiters of the lease).
-    private mutating func endSatisfiedWaiters(by job: Job, ofLease lease: LeaseSlot, into output: inout ApplyOutput) {
+    private mutating func endSatisfiedWaiters(
+        by success: Completion, ofLease lease: LeaseSlot, into output: inout ApplyOutput
+    ) {
         // Without waiters, the lease may already have been removed. Its queue is then empty.
         var next = claimStore[.waiting, lease].first
         claimStore.work += Int(claimStore[.waiting, lease].count) * Work.visit
         while next != .none {
-            let (waiter, details) = (next, claimStore.details(ofClaim: next))
+            let waiter = next
             next = claimStore.claims[waiter].next
-            guard details.oncePer > .zero, !details.isForced,
-                let success = job.success(satisfyingRequestAt: details.requestedAt, oncePer: details.oncePer)
-            else { continue }
+            guard isSatisfied(waiter, by: success) else { continue }
             marks.hit(.waiterAlreadyDone)
             endClaim(waiter, .cancelled, note: .alreadyDone(success), into: &output)
         }
     }
 
-    /// Returns the error for an acquire whose work has already succeeded in this period, or nil.
-    mutating func completionError(for command: borrowing AcquireView) -> LeaseError? {
-        guard command.oncePer > .zero, !command.isForced,
-            let success = jobStore.job(named: command.name)?
-                .success(satisfyingRequestAt: logTime, oncePer: command.oncePer)
+    private func isSatisfied(_ waiter: ClaimSlot, by success: Completion) -> Bool {
+        let details = claimStore.details(ofClaim: waiter)
+        guard details.isRun, !details.job.isForced else { return false }
+        #if PLANTED_BUGS
+        if planted(.successEndsAllWaiters) { return true }
+        #endif
+        return claimStore.occurrence(ofClaim: waiter).equals(text: success.occurrence)
+    }
+
+    /// Returns the error for an acquire whose occurrence has succeeded, or has failed too often. Otherwise nil.
+    mutating func jobError(for command: borrowing AcquireView) -> LeaseError? {
+        guard let terms = command.job, !terms.isForced, let job = jobStore.job(named: command.name) else { return nil }
+        if let success = job.completion(of: command.occurrence) {
+            marks.hit(.acquireAlreadyDone)
+            return .alreadyDone(success)
+        }
+        guard let attempts = job.exhaustedAttempts(of: command.occurrence, under: terms) else { return nil }
+        marks.hit(.acquireWithoutAttempts)
+        return .attemptsExhausted(attempts)
+    }
+
+    /// The failures of a waiter's occurrence, if they forbid its grant.
+    ///
+    /// This is checked before a grant, and not at a failure: one entry can record the expirations of many jobs, and must
+    /// not visit all their queues.
+    func exhaustedAttempts(ofWaiter slot: ClaimSlot) -> FailedAttempts? {
+        let terms = claimStore.details(ofClaim: slot).job
+        guard terms.maxAttempts > 0,
+            let job = jobStore.job(named: claimStore.name(ofLease: claimStore.claims[slot].lease))
         else { return nil }
-        marks.hit(.acquireAlreadyDone)
-        return .alreadyDone(success)
+        return job.exhaustedAttempts(of: claimStore.occurrence(ofClaim: slot), under: terms)
     }
 
     // MARK: Runs
 
-    /// Records the success or the failure of a holder that ends, if its acquire named a period.
+    /// Records the success or the failure of a holder that ends, if it is the run of a job.
     mutating func recordRun(of slot: ClaimSlot, _ reason: EndReason, hasSucceeded: Bool) {
         let (claim, details) = (claimStore.claims[slot], claimStore.details(ofClaim: slot))
         // A cancel ends a grant that its client never used. After a transfer, the successor does the work.
-        guard details.oncePer > .zero, !isRestored(claim.id), reason != .cancelled, reason != .transferred else {
-            return
-        }
+        guard details.isRun, !isRestored(claim.id), reason != .cancelled, reason != .transferred else { return }
         claimStore.work += Work.jobRun
-        let job = job(after: slot, reason, hasSucceeded: hasSucceeded)
-        guard unsafe jobStore.job(named: job.name.span.bytes) != nil || makeRoom(for: job) else { return }
-        marks.hit(!hasSucceeded ? .jobFailureRecorded : details.isForced ? .forcedSuccessRecorded : .completionRecorded)
+        let known = jobStore.job(named: claimStore.name(ofLease: claim.lease))
+        var job =
+            known
+            ?? Job(
+                name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.principal(ofClaim: slot).array,
+                awaitedSince: logTime)
+        guard known != nil || makeRoom(for: job) else { return }
+        let run = JobRun(endingRun(of: slot), reason: reason, isForced: details.job.isForced)
+        marks.hit(!hasSucceeded ? .jobFailureRecorded : run.isForced ? .forcedSuccessRecorded : .completionRecorded)
+        job.record(run, hasSucceeded: hasSucceeded, period: details.job.period, at: logTime)
         jobStore.store(job)
     }
 
-    /// The job of a claim, with the run that ends now.
-    private func job(after slot: ClaimSlot, _ reason: EndReason, hasSucceeded: Bool) -> Job {
-        let (claim, details) = (claimStore.claims[slot], claimStore.details(ofClaim: slot))
-        var job =
-            jobStore.job(named: claimStore.name(ofLease: claim.lease))
-            ?? Job(
-                name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.principal(ofClaim: slot).array,
-                period: details.oncePer, awaitedSince: logTime)
-        let tenure = Completion(
-            claimID: claim.id, token: claim.token, holder: Text.string(claimStore.holder(ofClaim: slot)),
-            startedAt: claim.grantedAtWallTime, endedAt: wallTime)
-        let run = JobRun(tenure, reason: reason, isForced: details.isForced)
-        if hasSucceeded {
-            (job.lastSuccess, job.awaitedSince) = (run, logTime)
-            if !run.isForced { (job.period, job.periodStart) = (details.oncePer, details.requestedAt) }
-            #if PLANTED_BUGS
-            if planted(.periodFromRelease), !run.isForced { job.periodStart = logTime }
-            if planted(.forcedRunUsesPeriod) { job.periodStart = details.requestedAt }
-            #endif
-        } else {
-            job.lastFailure = run
-        }
-        return job
+    private func endingRun(of slot: ClaimSlot) -> Completion {
+        let claim = claimStore.claims[slot]
+        return Completion(
+            of: Text.string(claimStore.occurrence(ofClaim: slot)), claimID: claim.id, token: claim.token,
+            holder: Text.string(claimStore.holder(ofClaim: slot)), startedAt: claim.grantedAtWallTime, endedAt: wallTime
+        )
     }
 
     /// Makes room for a new job. Returns false if there is none.
@@ -110,6 +121,7 @@ extension StateMachine {
         guard isShareUsed || UInt64(jobStore.count) >= settings.jobs else { return true }
         guard let evicted = jobStore.firstToEvict(of: isShareUsed ? job.owner : nil), mayEvict(evicted) else {
             marks.hit(.jobNotRemembered)
+            unrecordedRunCount += 1
             return false
         }
         marks.hit(.jobEvicted)
@@ -124,7 +136,7 @@ extension StateMachine {
         return job.evictableAt <= logTime
     }
 
-    /// Removes a job. It is no longer overdue, and its next acquire is granted whatever its last success was.
+    /// Removes a job. It is no longer overdue, and all its occurrences can run again.
     mutating func forgetJob(named name: RawSpan) -> Outcome {
         claimStore.work += Work.jobRun
         let wasKnown = jobStore.remove(named: name)
@@ -134,10 +146,9 @@ extension StateMachine {
 
     // MARK: Reads
 
-    /// The last recorded success of a lease's work, or nil if the job satisfies no acquire.
-    package func completion(ofLeaseNamed name: RawSpan) -> RecentCompletion? {
-        guard let job = jobStore.job(named: name), job.doneUntil > logTime else { return nil }
-        return job.lastSuccess.map { RecentCompletion($0.tenure, remaining: job.doneUntil - logTime) }
+    /// The last success of the job of a lease.
+    package func completion(ofLeaseNamed name: RawSpan) -> Completion? {
+        jobStore.job(named: name)?.lastSuccess?.tenure
     }
 
     /// The number of jobs that have not succeeded for a period and a quarter.
@@ -154,8 +165,8 @@ extension StateMachine {
             guard !page.hasMore else { return false }
             let view = JobView(
                 name: String(decoding: job.name, as: UTF8.self), period: job.period, lastSuccess: job.lastSuccess,
-                lastFailure: job.lastFailure, doneFor: max(.zero, job.doneUntil - logTime),
-                overdueIn: job.overdueAt - logTime)
+                lastFailure: job.lastFailure, done: job.completions.map(\.occurrence),
+                overdueIn: job.period == .zero ? .zero : job.overdueAt - logTime)
             bytes += view.maxEncodedBytes
             page.jobs.append(view)
             return true

@@ -158,7 +158,7 @@ extension ClaimStore {
             updateDetails(of: slot) { $0.capacity = Limits.shared }
         }
         #endif
-        texts.remove(previous.noteSlot, length: Int(previous.noteLength))
+        removeTexts(of: previous)
         dueHeap.update(slot, key: time.rawValue)
         recordDueTime(time, onLease: claims[slot].lease)
         recordUnreplacedMember(slot)
@@ -187,6 +187,20 @@ extension ClaimStore {
 
     func details(ofClaim slot: ClaimSlot) -> ClaimDetails {
         claims[slot].details == .none ? ClaimDetails() : details[claims[slot].details]
+    }
+
+    /// Empty unless the claim is the run of a job.
+    @_lifetime(borrow self)
+    func occurrence(ofClaim slot: ClaimSlot) -> RawSpan {
+        let details = details(ofClaim: slot)
+        return texts.bytes(details.occurrenceSlot, length: Int(details.occurrenceLength))
+    }
+
+    /// Stores the occurrence for a claim that is about to be added.
+    mutating func addRun(of occurrence: RawSpan, _ terms: JobTerms, to details: inout ClaimDetails) {
+        details.occurrenceSlot = texts.insert(occurrence)
+        details.occurrenceLength = UInt8(truncatingIfNeeded: occurrence.byteCount)
+        details.job = terms
     }
 
     /// The reason of a forced end, if an administrator has ended the claim.
@@ -228,9 +242,14 @@ extension ClaimStore {
         guard claims[slot].details != .none else { return }
         let removed = details[claims[slot].details]
         if removed.budget != .none { budgetStore.remove(removed.budget) }
-        texts.remove(removed.noteSlot, length: Int(removed.noteLength))
+        removeTexts(of: removed)
         details.remove(claims[slot].details)
         claims[slot].details = .none
+    }
+
+    private mutating func removeTexts(of details: ClaimDetails) {
+        texts.remove(details.noteSlot, length: Int(details.noteLength))
+        texts.remove(details.occurrenceSlot, length: Int(details.occurrenceLength))
     }
 
     func queueViolations(ofLease slot: LeaseSlot) -> [String] {

@@ -67,7 +67,7 @@ extension StateMachine {
     /// An entry grants a lease to at most one waiter, because its index is the token. The next entry, which is due
     /// immediately, continues. A first waiter that has expired is never granted (trap 49), but recorded as expired by
     /// the next entry. If its disruption budget has no room, the waiter keeps its position and the slot stays free.
-    /// Otherwise, a waiter that has lost the right to hold the lease ends, and the next one follows.
+    /// Otherwise, a waiter that has lost its right, or has no attempts left, ends, and the next one follows.
     mutating func grantWaiters(ofLease lease: LeaseSlot, into output: inout ApplyOutput) {
         let queue = claimStore.leases[lease].queue
         guard queue != .none, claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
@@ -89,12 +89,12 @@ extension StateMachine {
                 marks.hit(.grantBlockedByBudget)
                 return claimStore.updatePendingGrant(ofLease: lease)
             }
-            guard mayNotBeGranted(first) else { break }
+            guard mustRefuse(waiter: first) else { break }
             // A blocked principal may have thousands of claims in the queue. The next entry continues.
-            guard entryState.waitersRevoked < settings.expirationsPerEntry else {
+            guard entryState.waitersRefused < settings.expirationsPerEntry else {
                 return claimStore.updatePendingGrant(ofLease: lease)
             }
-            endWaiterWithoutRight(first, into: &output)
+            refuse(waiter: first, into: &output)
             first = claimStore[.waiting, lease].first
             guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
         }
@@ -105,6 +105,20 @@ extension StateMachine {
         guard claimStore.hasSlotForFirstWaiter(ofLease: lease) else { return }
         marks.hit(.grantDeferred)
         entryState.deferredGrants.append(lease)
+    }
+
+    /// Whether a waiter must end instead of being granted.
+    func mustRefuse(waiter slot: ClaimSlot) -> Bool {
+        mayNotBeGranted(slot) || exhaustedAttempts(ofWaiter: slot) != nil
+    }
+
+    mutating func refuse(waiter slot: ClaimSlot, into output: inout ApplyOutput) {
+        entryState.waitersRefused += 1
+        guard !mayNotBeGranted(slot), let attempts = exhaustedAttempts(ofWaiter: slot) else {
+            return endWaiterWithoutRight(slot, into: &output)
+        }
+        marks.hit(.waiterWithoutAttempts)
+        endClaim(slot, .cancelled, note: .attemptsExhausted(attempts), into: &output)
     }
 
     /// Makes a waiter a holder, with this entry's index as its token.

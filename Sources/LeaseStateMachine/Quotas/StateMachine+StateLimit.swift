@@ -156,7 +156,7 @@ extension ClaimStore {
         var weight = StateWeight.claim(textBytes: text + Int(details.noteLength))
         if details.budget != .none { weight += StateWeight.claimOption }
         if details.worker.id != .none { weight += StateWeight.claimOption }
-        if details.oncePer > .zero { weight += StateWeight.job(nameBytes: name, ownerBytes: owner) }
+        if details.isRun { weight += StateWeight.job(nameBytes: name, ownerBytes: owner) }
         return weight
     }
 }
@@ -167,7 +167,7 @@ extension AcquireView {
         var weight = StateWeight.claim(textBytes: name.byteCount + ownerBytes + holder.byteCount + value.byteCount)
         if budget != nil { weight += StateWeight.claimOption }
         if worker != nil { weight += StateWeight.claimOption }
-        if oncePer > .zero { weight += StateWeight.job(nameBytes: name.byteCount, ownerBytes: ownerBytes) }
+        if job != nil { weight += StateWeight.job(nameBytes: name.byteCount, ownerBytes: ownerBytes) }
         return weight
     }
 }

@@ -47,8 +47,7 @@ extension StateMachine {
     /// shorter quarantine is safe if no claim with a longer hold time was granted after the backup; see
     /// ``suggestedQuarantine``.
     ///
-    /// **Jobs.** Recorded successes no longer satisfy acquires. The time that has passed since the backup is unknown,
-    /// and repeating work is better than skipping it.
+    /// **Jobs.** Completed occurrences stay completed. Those that succeeded after the backup can run again.
     /// - Parameters:
     ///   - clock: The wall clock of the machine that restores the state.
     ///   - quarantine: How long nothing is granted. With zero, only fencing tokens protect resources.
@@ -67,7 +66,6 @@ extension StateMachine {
         #if PLANTED_BUGS
         if planted(.quarantineSkipped) { quarantineUntil = .zero }
         #endif
-        jobStore.endPeriods()
         marks.hit(.restored)
         return base
     }

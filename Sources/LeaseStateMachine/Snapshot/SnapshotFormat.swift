@@ -39,8 +39,8 @@ internal import LeaseholdBase
 ///                deadline), instance 8, sequence 8, granted 8 in log time and 8 in wall-clock time, label length 1,
 ///                principal length 1, value length 2, whether details follow 1, details, label, principal, value;
 ///                in the order of IDs.
-///                Details: lock-delay 8, wait deadline 8, period 8 (zero for none), time of its acquire 8, with a
-///                period whether the run is forced 1, capacity 4 (1 for a member of a service), reason of a forced
+///                Details: lock-delay 8, wait deadline 8, occurrence length 2, occurrence, with an
+///                occurrence ``JobTerms``, capacity 4 (1 for a member of a service), reason of a forced
 ///                end 1, note length 2, note, budget kind 1 (zero for none), and with a budget amount 4, member 8,
 ///                service length 2, service
 ///     instance   instance 8, lowest unanswered 8, last contact 8, principal length 1, principal; least recent first,
@@ -51,14 +51,15 @@ internal import LeaseholdBase
 ///                last renewal 8 in wall-clock time (zero if unknown), time without a leader 8,
 ///                reason 1, name length 1, label length 1, note length 2, name, label, note,
 ///                principal length 1, principal; in the order of recording
-///     job        period 8, start of the period 8 (all bits set for none), awaited since 8, name and owner with two-byte
-///                lengths, last success and last failure as ``JobRun``; after the tenures, in the byte order of names
+///     job        period 8, awaited since 8, name and owner with two-byte lengths, last success and last failure as
+///                ``JobRun``, count 1, each ``Completion``, count 1, each ``FailedAttempts``; after the tenures, in the
+///                byte order of names
 ///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
 ///                two-byte length; after the jobs, in the byte order of names
 ///     end        total size of all payloads before this item 8, checksum of their checksums 4
 enum SnapshotFormat {
     /// The format version that this build reads and writes. No released version wrote an earlier one.
-    static let format: UInt8 = 6
+    static let format: UInt8 = 7
     static let chunkHeaderBytes = 20
     /// The size of an item's header.
     static let itemHeaderBytes = 3

@@ -107,7 +107,7 @@ extension StateMachine {
         }
         // The claim may end before it is applied. The estimate of that command cannot see it.
         work *= 2
-        if command.oncePer > .zero { work += Work.jobRun }
+        if command.job != nil { work += Work.jobRun }
         guard let lease = claimStore.lease(named: command.name) else { return work }
         return work + accessWork(lease, at: time) + grantWork(lease, at: time, pending)
     }
@@ -205,9 +205,14 @@ extension StateMachine {
             + runWork(of: claimStore.leases[lease].holders.first)
     }
 
-    /// The work of recording the run of a claim, if there is one and it has a period.
+    /// The work of recording the run of a claim, if it is one. A failure can use up the attempts of the waiters.
     private func runWork(of slot: ClaimSlot) -> Int {
-        slot != .none && claimStore.details(ofClaim: slot).oncePer > .zero ? Work.jobRun : 0
+        guard slot != .none, claimStore.details(ofClaim: slot).isRun else { return 0 }
+        let waiters = claimStore[.waiting, claimStore.claims[slot].lease]
+        guard claimStore.claims[slot].phase == .holding, waiters.count > 0,
+            claimStore.details(ofClaim: waiters.first).job.maxAttempts > 0
+        else { return Work.jobRun }
+        return Work.jobRun + min(Int(waiters.count), Int(clamping: settings.expirationsPerEntry)) * Work.claimChange
     }
 
     private func mayHaveDueWork(_ lease: LeaseSlot, at time: LogTime) -> Bool {

@@ -33,10 +33,8 @@ struct AcquireOptions: Sendable {
     let budget: DisruptionBudget?
     let renewal: Lease.Renewal
     let use: LeaseUse
-    /// The work under the lease succeeds once in this period.
-    let oncePer: Duration?
-    /// The work runs regardless of its period, and does not use it up.
-    var isForced = false
+    /// Set for the run of a scheduled job.
+    var job: JobRequest?
     /// A lost tenure that the cluster may still count as held. It is resumed if possible. Only for leases with
     /// unlimited capacity.
     var previousLease: HeldLease?
@@ -46,18 +44,16 @@ struct AcquireOptions: Sendable {
     init(
         _ name: String, _ ttl: Duration, _ value: some Sequence<UInt8>, _ wait: LeaseWait, for use: LeaseUse,
         capacity: Int = 1, lockDelay: Duration = .zero, budget: DisruptionBudget? = nil,
-        renewal: Lease.Renewal = .always, oncePer: Duration? = nil
+        renewal: Lease.Renewal = .always
     ) {
         (self.name, self.ttl, self.value, self.wait, self.use) = (name, ttl, [UInt8](value), wait, use)
         (self.capacity, self.lockDelay, self.budget, self.renewal) = (capacity, lockDelay, budget, renewal)
-        self.oncePer = oncePer
     }
 
     func acquire(holder: String) -> Acquire {
         Acquire(
             name: name, holder: holder, ttl: Nanoseconds(ttl), value: value, capacity: UInt32(clamping: capacity),
-            wait: wait.core, lockDelay: Nanoseconds(lockDelay), budget: budget?.core,
-            oncePer: oncePer.map { Nanoseconds($0) })
+            wait: wait.core, lockDelay: Nanoseconds(lockDelay), budget: budget?.core, job: job)
     }
 
     func request(holder: String) -> AcquireRequest {
@@ -65,15 +61,16 @@ struct AcquireOptions: Sendable {
         if case .whileChecked(let interval) = renewal { checkInterval = Nanoseconds(interval) }
         var acquire = acquire(holder: holder)
         acquire.wantsRecord = use != .registration
-        acquire.isForced = isForced
         acquire.worker = worker
         return AcquireRequest(acquire: acquire, previous: previousLease, checkInterval: checkInterval, use: use)
     }
 }
 
-/// Its answer is nil if the work under the lease has already succeeded in this period.
 struct AcquireRequest: CallRequest {
-    typealias Answer = SharedTenure?
+    enum Answer {
+        case granted(SharedTenure)
+        case alreadyDone(Completion)
+    }
 
     let acquire: Acquire
     let previous: HeldLease?
@@ -101,8 +98,8 @@ struct AcquireRequest: CallRequest {
     func convert(_ answer: RequestAnswer, of call: Call, in engine: inout ClientEngine) throws(LeaseholdError) -> Answer
     {
         switch answer {
-        case .acquired(let acquired): try engine.handleGrant(acquired, to: self, of: call)
-        case .outcome(.refused(.alreadyDone)) where acquire.oncePer != nil: nil
+        case .acquired(let acquired): .granted(try engine.handleGrant(acquired, to: self, of: call))
+        case .outcome(.refused(.alreadyDone(let success))) where acquire.job != nil: .alreadyDone(success)
         default: throw LeaseholdError(unexpected: answer)
         }
     }
@@ -111,27 +108,29 @@ struct AcquireRequest: CallRequest {
 extension LeaseClient {
     /// Acquires a lease. If the task is cancelled after the grant, the lease is released again (trap 66).
     func acquire(_ options: AcquireOptions, _ timeout: Duration?) async throws(LeaseholdError) -> SharedTenure {
-        guard let tenure = try await acquireUnlessDone(options, timeout) else { throw .unknown(.unexpectedAnswer) }
+        guard case .granted(let tenure) = try await acquireUnlessDone(options, timeout) else {
+            throw .unknown(.unexpectedAnswer)
+        }
         return tenure
     }
 
-    /// Acquires a lease. Returns nil if its work has already succeeded in the period of the options.
+    /// Acquires a lease, unless the occurrence of its job has already succeeded.
     func acquireUnlessDone(
         _ options: AcquireOptions, _ timeout: Duration?
-    ) async throws(LeaseholdError) -> SharedTenure? {
+    ) async throws(LeaseholdError) -> AcquireRequest.Answer {
         if Task.isCancelled { throw .notDone(.cancelled) }
         // Even a second read can wait for the first one, behind a writer that has joined the queue in between.
         if options.wait != .none, options.capacity < Lease.unlimited, HeldLeases.includes(options.name, of: thread) {
             throw .notDone(.deadlock)
         }
-        let tenure: SharedTenure?
+        let answer: AcquireRequest.Answer
         do throws(LeaseholdError) {
-            tenure = try await thread.perform(options.request(holder: holder), timeout: timeout)
+            answer = try await thread.perform(options.request(holder: holder), timeout: timeout)
         } catch {
             // The client cancels the acquire before it ends.
             throw error.isStop ? .notDone(.stopped) : error
         }
-        guard let tenure, Task.isCancelled else { return tenure }
+        guard case .granted(let tenure) = answer, Task.isCancelled else { return answer }
         _ = try await thread.release(tenure, timeout: timeout)
         throw .unknown(.cancelled)
     }

@@ -46,54 +46,6 @@ extension LeaseClient {
         return try await runScoped(body, under: acquireForCaller(options, timeout), onLoss, timeout)
     }
 
-    /// Runs a body once per period on one of several clients, for example a scheduled job that all machines start.
-    ///
-    /// The client that gets the lease runs the body. The others wait until it has returned, and get nil. If the body
-    /// throws, or its lease is lost, the next client runs it. After a success, calls return nil until three quarters of
-    /// the period have passed since its request. A whole period would skip the next run on a machine whose clock is
-    /// ahead.
-    ///
-    /// The success is recorded with the release of the lease. If the release fails, or the client dies first, another
-    /// client runs the body again. A second run must therefore be harmless.
-    /// ``jobs(prefix:after:limit:timeout:)`` reads the last success and the last failure.
-    ///
-    /// ```swift
-    /// let report = try await client.withLease("jobs/report", oncePer: .seconds(3_600), ttl: .seconds(15)) { lease in
-    ///     try await makeReport(under: lease.token)
-    /// }
-    /// if report == nil { print("another machine has made it") }
-    /// ```
-    /// - Parameters:
-    ///   - name: 1 to 255 bytes of UTF-8 without control characters.
-    ///   - period: From one minute to 31 days. If clients use different periods, the shorter one applies.
-    ///   - force: Whether to run the body even after a success in this period, for a run by hand. It still waits for
-    ///     the lease. Its success is recorded, but makes no other client skip its run.
-    ///   - ttl: How long the lease lasts after its last renewal.
-    ///   - value: Data about the holder that others can read, at most 4 KiB.
-    ///   - wait: How long to wait while another client runs the body. The default is one period.
-    ///   - renewal: Whether the lease is renewed always, or only while the body calls ``Lease/ensureHeld()``.
-    ///   - onLoss: What happens if the body does not return after a loss.
-    ///   - timeout: Limits the acquire, without the time in the queue, and the release.
-    ///   - body: The work under the lease.
-    /// - Returns: The result of the body, or nil if another client has run it in this period.
-    /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
-    public func withLease<Result: ~Copyable>(
-        _ name: String, oncePer period: Duration, force: Bool = false, ttl: Duration,
-        value: some Sequence<UInt8> = [UInt8](),
-        wait: LeaseWait? = nil, renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody,
-        timeout: Duration? = nil, _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
-    ) async throws -> Result? {
-        var options = AcquireOptions(
-            name, ttl, value, wait ?? .upTo(period), for: .scoped, renewal: renewal, oncePer: period)
-        options.isForced = force
-        let tenure: SharedTenure?
-        do throws(LeaseholdError) { tenure = try await acquireUnlessDone(options, timeout) } catch {
-            throw error.forCaller
-        }
-        guard let tenure else { return nil }
-        return try await runScoped(body, under: tenure, onLoss, timeout, recordsSuccess: true)
-    }
-
     /// Holds a lease as a reader while a body runs: beside other readers, but never beside a writer.
     ///
     /// ```swift

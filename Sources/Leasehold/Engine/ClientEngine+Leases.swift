@@ -17,7 +17,7 @@ extension ClientEngine {
         let now = thread.now
         let tenure = SharedTenure(
             details, lease: lease, for: request.use, checkInterval: request.checkInterval, now: now,
-            clock: thread.environment)
+            clock: thread.environment, occurrence: request.acquire.job?.occurrence)
         if let record = acquired.record { tenure.setRecord(LeaseRecord(record), version: record.version) }
         thread.callbackQueue.notify(.acquired(name: details.name, token: Lease.Token(details.token)))
         // The grant may arrive in the same turn in which the client begins to drain.

@@ -38,7 +38,9 @@ extension LeaseholdError {
         case .nameReserved: self = .refused(.nameReserved)
         case .denied(let principal, let right, let name, let readable):
             self = .notDone(.denied(Self.describeDenial(of: right, to: principal, name: name, readable: readable)))
-        // `alreadyDone` answers only an acquire with a period, which handles it as a result.
+        case .attemptsExhausted(let failed):
+            self = .refused(.attemptsExhausted(occurrence: failed.occurrence, attempts: Int(failed.count)))
+        // `alreadyDone` answers only `runJob`, which handles it as a result.
         case .alreadyDone: self = .unknown(.unexpectedAnswer)
         case .requestReused, .malformed, .settingInvalid: self = .refused(.malformed)
         }

@@ -16,7 +16,7 @@ extension LeaseholdError {
                 true
             case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
                 .notSupported, .malformed, .recordTooLong, .versionMismatch, .versionRequired, .nameReserved,
-                .partitionCountMismatch:
+                .partitionCountMismatch, .jobInvalid, .attemptsExhausted:
                 false
             }
         case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped),

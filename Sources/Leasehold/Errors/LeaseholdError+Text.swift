@@ -50,6 +50,8 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
         case .budgetExceeded: "budget_exceeded"
         case .partitionCountMismatch: "partition_count_mismatch"
+        case .jobInvalid: "usage"
+        case .attemptsExhausted: "attempts_exhausted"
         case .budgetInvalid: "budget_invalid"
         case .recordTooLong: "record_too_long"
         case .versionMismatch: "version_mismatch"
@@ -93,6 +95,10 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
             "no other member of \(service) may be unavailable now: \(available) of \(expected) are available"
         case .partitionCountMismatch(let current):
             "the group has \(current) partitions: use that count, or stop all its workers before you change it"
+        case .jobInvalid(let reason): reason
+        case .attemptsExhausted(let occurrence, let attempts):
+            "the job was not run, because attempt \(attempts) for \(occurrence) has failed, and no more are allowed: "
+                + "repair it, and run it without the limit"
         case .budgetInvalid:
             "such a budget would allow every request or none, or it counts the holders of the lease itself"
         case .recordTooLong:

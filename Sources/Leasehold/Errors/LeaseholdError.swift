@@ -65,6 +65,10 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case budgetInvalid
         /// The members and owners of the partition group use this other number of partitions.
         case partitionCountMismatch(current: Int)
+        /// The period, zone, occurrence or maximum of attempts of a job is invalid. Contains the reason.
+        case jobInvalid(String)
+        /// The occurrence of a job has failed as often as the call allows.
+        case attemptsExhausted(occurrence: String, attempts: Int)
         /// The content of a record is longer than 16 KiB.
         case recordTooLong
         /// The record has another version than the write names. Zero means that it does not exist.

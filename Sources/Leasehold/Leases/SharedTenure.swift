@@ -13,6 +13,7 @@ final class SharedTenure: Sendable {
     /// The core's handle.
     let lease: LeaseHandle
     let use: LeaseUse
+    let occurrence: String?
     private let state: Monitor<State>
     /// A simulated clock, if the client has one.
     private let environment: (any ClientEnvironment)?
@@ -57,9 +58,10 @@ final class SharedTenure: Sendable {
 
     init(
         _ details: HeldLease, lease: LeaseHandle, for use: LeaseUse, checkInterval: Nanoseconds?, now: MonotonicTime,
-        clock environment: (any ClientEnvironment)? = nil
+        clock environment: (any ClientEnvironment)? = nil, occurrence: String? = nil
     ) {
         self.use = use
+        self.occurrence = occurrence
         self.environment = environment
         self.details = details
         self.lease = lease

@@ -3,12 +3,14 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdWire
 
-/// Work that runs once per period, with its last success and its last failure.
+/// Work that runs once for each occurrence, with its last success and its last failure.
 ///
 /// The cluster knows a job from the end of its first run, until ``LeaseAdministrator/forgetJob(_:timeout:)``.
 public struct ScheduledJob: Hashable, Sendable {
     /// One run of a job.
     public struct Run: Hashable, Sendable {
+        /// The occurrence for which it ran.
+        public let occurrence: String
         /// The label of the client that ran the job.
         public let holder: String
         /// The fencing token of the run.
@@ -19,10 +21,11 @@ public struct ScheduledJob: Hashable, Sendable {
         public let endedAt: WallClockTime
         /// Why the tenure ended. In a failure, `released` means that the body threw or the command failed.
         public let reason: TenureEndReason
-        /// Whether the run was forced, and so did not use up the period.
+        /// Whether the run was forced, and so did not count for its occurrence.
         public let isForced: Bool
 
         init(_ run: JobRun) {
+            occurrence = run.tenure.occurrence
             holder = run.tenure.holder
             token = Lease.Token(run.tenure.token)
             grantedAt = WallClockTime(run.tenure.startedAt)
@@ -34,8 +37,8 @@ public struct ScheduledJob: Hashable, Sendable {
 
     /// The name of the job's lease.
     public let name: String
-    /// The period of the last success that was not forced. Before that, the period of the first run.
-    public let period: Duration
+    /// The time between occurrences, with 31 days for a month. Nil if no run had a period: the job is never overdue.
+    public let period: Duration?
     /// The last run that succeeded.
     public let lastSuccess: Run?
     /// The last run that failed or lost its lease. It stays after a later success.
@@ -45,11 +48,11 @@ public struct ScheduledJob: Hashable, Sendable {
     /// Whether a period and a quarter have passed since the last success. Without a success, the time counts from the
     /// first failure.
     public let isOverdue: Bool
-    /// How much longer runs are skipped because of a success. Zero if the job can run.
-    public let doneFor: Duration
+    /// The last eight occurrences that have succeeded, newest first. Their runs are skipped.
+    public let done: [String]
 
     init(_ job: JobView) {
-        (name, period, doneFor) = (job.name, Duration(job.period), Duration(job.doneFor))
+        (name, period, done) = (job.name, job.period == .zero ? nil : Duration(job.period), job.done)
         (lastSuccess, lastFailure) = (job.lastSuccess.map(Run.init), job.lastFailure.map(Run.init))
         (isFailing, isOverdue) = (job.isFailing, job.isOverdue)
     }
@@ -91,7 +94,7 @@ extension LeaseClient {
 extension LeaseAdministrator {
     /// Forgets a scheduled job that was retired, so that it is no longer overdue.
     ///
-    /// A job that is still scheduled runs at its next request, even within the period of its last success.
+    /// A job that is still scheduled runs at its next request, even for an occurrence that has succeeded.
     /// - Parameters:
     ///   - name: The name of the job's lease.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.

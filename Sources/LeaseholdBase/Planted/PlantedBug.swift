@@ -140,11 +140,13 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case waitNeverCancelled = "wait-never-cancelled"
     case termsForgottenInQueue = "terms-forgotten-in-queue"
 
-    // MARK: Work once per period
+    // MARK: Scheduled jobs
     case successMissingFromSnapshot = "success-missing-from-snapshot"
     case failureRecordsSuccess = "failure-records-success"
-    case periodFromRelease = "period-from-release"
-    case forcedRunUsesPeriod = "forced-run-uses-period"
+    case successEndsAllWaiters = "success-ends-all-waiters"
+    case onlyLastOccurrenceDone = "only-last-occurrence-done"
+    case expiredAttemptIgnored = "expired-attempt-ignored"
+    case forcedRunCompletes = "forced-run-completes"
     case doneJobEvicted = "done-job-evicted"
 
     // MARK: Time

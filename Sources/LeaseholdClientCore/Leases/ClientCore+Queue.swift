@@ -124,7 +124,8 @@ extension ClientCore {
         case .holding where granted != nil && granted?.record == nil: leases.renewNow(lease, now: context.now)
         case .holding(let token, _):
             handleQueuedGrant(of: lease, token, status, granted?.record, to: index, sentAt: sentAt)
-        case .ended(_, .alreadyDone(let completion)): complete(index, alreadyDone: completion)
+        case .ended(_, .alreadyDone(let completion)): complete(index, refusingRun: .alreadyDone(completion))
+        case .ended(_, .attemptsExhausted(let attempts)): complete(index, refusingRun: .attemptsExhausted(attempts))
         case .ended(.expired, _), .ended(.restored, _), .unknown: requeue(index)
         // The wait has ended. Earlier, another client has cancelled the acquire.
         case .ended(.cancelled, _) where context.now >= requests[index].earliestWaitEnd: requeue(index)

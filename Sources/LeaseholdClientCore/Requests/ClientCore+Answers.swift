@@ -280,8 +280,10 @@ extension ClientCore {
         case .holding where isCancelled, .waiting where isCancelled: (status, mustCancel) = (.ended(.cancelled), true)
         case .waiting(let position) where waitsHere:
             return enqueue(index, claim, acquire, request, position: position, sentAt: attempt.sentAt)
-        // The acquire waited until the work was done. This answers a retry.
-        case .ended(_, .alreadyDone(let completion)): return complete(index, alreadyDone: completion)
+        // The acquire waited until the work was done, or given up. This answers a retry.
+        case .ended(_, .alreadyDone(let completion)): return complete(index, refusingRun: .alreadyDone(completion))
+        case .ended(_, .attemptsExhausted(let attempts)):
+            return complete(index, refusingRun: .attemptsExhausted(attempts))
         // The claim expired before the client knew of it.
         case .ended(.expired, _) where (waitsHere || requests[index].isManaged) && !isCancelled: return requeue(index)
         // The wait ended before the client knew of the claim. Earlier, another client has cancelled the acquire.
@@ -334,9 +336,9 @@ extension ClientCore {
 
     // MARK: Completion
 
-    /// Completes an acquire whose work another claim has already done.
-    mutating func complete(_ index: Int, alreadyDone completion: Completion) {
-        complete(index, with: .done(.outcome(.refused(.alreadyDone(completion)))))
+    /// Completes an acquire whose occurrence has succeeded, or failed too often, while it waited.
+    mutating func complete(_ index: Int, refusingRun error: LeaseError) {
+        complete(index, with: .done(.outcome(.refused(error))))
     }
 
     /// Completes a request without an answer. The result depends on whether an attempt may still take effect (trap 25).

@@ -88,9 +88,7 @@ extension ClientCore {
             return .ttlOutOfRange(minimum: limits.shortestTTL, maximum: limits.longestTTL)
         }
         guard acquire.capacity > 0, acquire.lockDelay >= .zero else { return .malformed }
-        if let period = acquire.oncePer {
-            guard Limits.oncePer.contains(period), acquire.capacity == 1 else { return .malformed }
-        }
+        if let job = acquire.job, !job.isValid || acquire.capacity != 1 { return .malformed }
         return acquire.budget?.validationError(forLease: acquire.name)
     }
 
@@ -114,7 +112,7 @@ extension ClientCore {
     /// Releases a claim. A managed lease of that claim is lost at once, whatever the result of the request is (trap
     /// 60).
     /// - Parameter hasSucceeded: The work under the lease has succeeded, which the cluster records if the acquire named
-    ///   a period.
+    ///   an occurrence.
     package mutating func release(
         _ claim: ClaimReference, hasSucceeded: Bool = false, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {

@@ -13,7 +13,7 @@ extension Subcommand {
         summary: "Show past holders, newest first, and why each tenure ended.",
         details: """
             Times are in UTC, from the clocks of the leaders at that time. The cluster keeps a limited number of past
-            tenures per lease and in total. "succeeded" marks successful runs of leasehold run --once-per. Use leasehold
+            tenures per lease and in total. "succeeded" marks successful runs of scheduled jobs. Use leasehold
             get for the current holder.
             """,
         prerequisite: "while leasehold dev runs",

@@ -12,8 +12,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Show scheduled jobs with their last success and failure.",
         details: """
-            A job is listed from the end of its first leasehold run --once-per. It is failing if its last run has
-            failed, and overdue if it has not succeeded for a period and a quarter. Times are in UTC.
+            A job is listed from the end of its first run with --once-per or --once-for. It is failing if its last run
+            has failed, and overdue if it has not succeeded for a period and a quarter. Times are in UTC.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -50,7 +50,7 @@ extension Subcommand {
         flags: Flag.client,
         summary: "Forget a retired job, so that it is no longer overdue.",
         details: """
-            A job that is still scheduled runs at its next start, even within the period of its last success, and is
+            A job that is still scheduled runs at its next start, even for an occurrence that has succeeded, and is
             listed again. A run in progress is not affected.
             """,
         prerequisite: "while leasehold dev runs",
@@ -77,7 +77,7 @@ extension JobView {
         let day = Nanoseconds.seconds(86_400)
         let isInDays = period > day && period.rawValue % day.rawValue == 0
         return [
-            name, isInDays ? "\(period.rawValue / day.rawValue)d" : formatDuration(period),
+            name, period == .zero ? "" : isInDays ? "\(period.rawValue / day.rawValue)d" : formatDuration(period),
             isOverdue ? "overdue" : isFailing ? "failing" : "ok", lastSuccess.map { $0.text(notes: []) } ?? "",
             lastFailure.map { $0.text(notes: [$0.cause]) } ?? "",
         ]
@@ -87,7 +87,7 @@ extension JobView {
 extension JobRun {
     fileprivate func text(notes: [String]) -> String {
         let notes = notes + (isForced ? ["forced"] : [])
-        return "\(calendarTime(tenure.endedAt)) \(tenure.holder)"
+        return "\(calendarTime(tenure.endedAt)) \(tenure.holder) for \(tenure.occurrence)"
             + (notes.isEmpty ? "" : " (\(notes.joined(separator: ", ")))")
     }
 }

@@ -116,7 +116,8 @@ package enum JournalFormatter {
         case .acquire(let acquire):
             "acquire \(acquire.name) for \(acquire.holder) ttl \(formatDuration(acquire.ttl)) value "
                 + "\(acquire.value.count) bytes"
-                + (acquire.oncePer.map { " once per \(formatDuration($0))\(acquire.isForced ? " forced" : "")" } ?? "")
+                + (acquire.job.map { " once for \(printable($0.occurrence))\($0.terms.isForced ? " forced" : "")" }
+                    ?? "")
         case .renew(let items): "renew " + items.map { "\($0.name) claim \($0.claimID)" }.joined(separator: ", ")
         case .release(let claim): "release \(claim.name) claim \(claim.id)"
         case .cancel(let cancel): "cancel \(cancel.name) of \(cancel.target)"

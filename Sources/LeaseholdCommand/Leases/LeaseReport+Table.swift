@@ -15,14 +15,9 @@ extension LeaseReport {
         }
         if lease.waiterCount > 0 { members.append(("waiting", "\(lease.waiterCount)")) }
         if lease.recordVersion > 0 { members.append(("record version", "\(lease.recordVersion)")) }
-        if let recent = lastSuccess ?? nil {
-            let completion = recent.completion
+        if let run = lastSuccess ?? nil {
             members.append(
-                (
-                    "last success",
-                    "by \(completion.holder) at \(calendarTime(completion.endedAt)) UTC; not again for "
-                        + formatRemaining(recent.remaining)
-                ))
+                ("last success", "for \(run.occurrence) by \(run.holder) at \(calendarTime(run.endedAt)) UTC"))
         }
         var text = fieldTable(members)
         if !lease.holders.isEmpty {

@@ -2,6 +2,7 @@ internal import CommandLineToolkit
 internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
+internal import LeaseholdReports
 internal import LeaseholdSystem
 
 extension Subcommand {
@@ -13,10 +14,6 @@ extension Subcommand {
             .value(
                 "wait", "TIME", "how long to wait if the lease is held, or forever (default 0s)",
                 choices: ["forever"]),
-            .value(
-                "once-per", "PERIOD",
-                "run once per PERIOD on one machine: 1m to 31d; others wait, by default for PERIOD"),
-            .boolean("force", "with --once-per: run now, by hand; the next scheduled run is not skipped"),
             .boolean("quiet", "print nothing if another client holds the lease; the exit status is still 75"),
             .boolean("record", "give the command the record of the lease as a file, and save its changes"),
             .value("holder", "LABEL", "a label of the holder, for people (default HOST:PID)"),
@@ -29,7 +26,7 @@ extension Subcommand {
             .value("max-hold", "TIME", "end the command after this time, and exit with 124 (default no limit)"),
             .boolean("allow-hidden", "run even where processes of the command cannot be found or ended"),
             .lockDelay,
-        ] + Flag.capacity + Flag.budget + Flag.client,
+        ] + Flag.job + Flag.capacity + Flag.budget + Flag.client,
         takesCommandLine: true,
         summary: "Run a command only while a lease is held.",
         details: """
@@ -59,8 +56,10 @@ extension Subcommand {
 
             With --once-per, the same crontab can run on several machines. One machine runs the command, and the others
             wait until it has ended. If it succeeds (exit 0), they exit with 0 and print nothing; otherwise the next
-            machine runs it. A success counts for three quarters of PERIOD, starting with the request for the lease. If
-            a success cannot be recorded, the command runs again, so it must tolerate a second run:
+            machine runs it. The start of leasehold run decides the occurrence, such as 2026-12-29, which the command
+            gets as LEASE_OCCURRENCE. If cron does not use UTC, name its zone with --zone. The default of --wait is one
+            PERIOD, or one day with --once-for. With -o json, a skipped run prints the run that has succeeded. If a
+            success cannot be recorded, the command runs again, so it must tolerate a second run:
 
               0 3 * * *  /usr/bin/leasehold run cron/report --once-per 24h -- /usr/local/bin/report
 
@@ -100,8 +99,8 @@ extension Subcommand {
                     try arguments.output.write(completionReport(completion, of: name)) { "" }
                 } else if StandardStream.error.isTerminal, !arguments.has("quiet") {
                     StandardStream.error.write(
-                        "leasehold: not run: \(printable(completion.holder)) already completed \(printable(name)) at "
-                            + "\(calendarTime(completion.endedAt)) UTC\n")
+                        "leasehold: not run: \(printable(completion.holder)) already completed \(printable(name)) for "
+                            + "\(printable(completion.occurrence)) at \(calendarTime(completion.endedAt)) UTC\n")
                 }
             }
             return status
@@ -113,12 +112,6 @@ extension Subcommand {
 
     /// The JSON result if the work was already done.
     private static func completionReport(_ completion: Completion, of name: String) -> JSON {
-        .object([
-            ("name", .string(name)), ("already_done", .bool(true)), ("holder", .string(completion.holder)),
-            ("token", .decimalString(completion.token.rawValue)),
-            ("claim", .decimalString(completion.claimID.rawValue)),
-            ("granted_at_ms", .number(completion.startedAt.rawValue / 1_000_000)),
-            ("ended_at_ms", .number(completion.endedAt.rawValue / 1_000_000)),
-        ])
+        .object([("name", .string(name)), ("already_done", .bool(true))] + completion.members)
     }
 }

@@ -32,15 +32,14 @@ struct RunOptions {
         try Self.checkCombinations(arguments)
         partitionCount = try arguments.integer("partitions", in: 1...Limits.partitionsPerGroup)
         let ttl = try arguments.duration("ttl") ?? .seconds(15)
-        let period = try Self.period(arguments)
+        let job = try arguments.job()
         acquire = Acquire(
             name: arguments.positionals[0],
             holder: arguments.text("holder") ?? "\(CurrentProcess.hostName):\(CurrentProcess.id)", ttl: ttl,
             value: arguments.bytes("value") ?? [], capacity: try arguments.capacity(),
             lockDelay: try arguments.lockDelay(), budget: try arguments.budget(forLease: arguments.positionals[0]),
-            oncePer: period)
-        // With a default of one period, at most two processes of a job pile up on a machine.
-        wait = arguments.text("wait") == nil ? period.map(Wait.upTo) ?? .none : try arguments.wait()
+            job: job?.request)
+        wait = arguments.text("wait") == nil ? job?.defaultWait ?? .none : try arguments.wait()
         sendsTerminateFirst = try Self.readsTerminateFirst(arguments)
         stopGrace = try arguments.duration("grace") ?? CommandDeadlines.defaultGrace(ttl: ttl)
         grace = sendsTerminateFirst ? stopGrace : .zero
@@ -56,7 +55,6 @@ struct RunOptions {
         command = arguments.commandLine
         seesDescendants = try Self.checkSupervision(arguments)
         acquire.wantsRecord = arguments.has("record")
-        acquire.isForced = arguments.has("force")
     }
 
     /// Returns whether all descendants can be found and killed. If not, throws unless the user accepts that.
@@ -72,30 +70,20 @@ struct RunOptions {
                 + "risk, add --allow-hidden")
     }
 
-    private static func period(_ arguments: Arguments) throws(CommandError) -> Nanoseconds? {
-        guard let text = arguments.text("once-per") else {
-            guard arguments.has("force") else { return nil }
-            throw CommandError(.usage, "--force runs a scheduled job by hand: give its period with --once-per")
-        }
-        guard let period = parseDuration(text), Limits.oncePer.contains(period) else {
-            throw CommandError(.usage, "--once-per takes a duration from 1m to 31d, not '\(text)'")
-        }
-        return period
-    }
-
     private static func checkCombinations(_ arguments: Arguments) throws(CommandError) {
         let names = arguments.positionals
         if names.contains("") { throw CommandError(.nameInvalid, "a NAME is empty; is a variable unset?") }
         func isGiven(_ flag: String) -> Bool { arguments.has(flag) || arguments.text(flag) != nil }
-        if names.count > 1, let flag = ["once-per", "record", "budget-of", "partitions"].first(where: isGiven) {
+        if names.count > 1,
+            let flag = ["once-per", "once-for", "record", "budget-of", "partitions"].first(where: isGiven)
+        {
             throw CommandError(.usage, "--\(flag) applies to one lease, but \(names.count) names are given")
         }
-        let singleCommandFlags = ["wait", "once-per", "capacity", "shared", "lock-delay", "max-hold", "budget-of"]
+        let singleCommandFlags = [
+            "wait", "once-per", "once-for", "capacity", "shared", "lock-delay", "max-hold", "budget-of",
+        ]
         if isGiven("partitions"), let flag = singleCommandFlags.first(where: isGiven) {
             throw CommandError(.usage, "--\(flag) cannot be combined with --partitions; leave it out")
-        }
-        if isGiven("once-per"), try arguments.capacity() != 1 {
-            throw CommandError(.usage, "--once-per needs an exclusive lease; leave out --capacity and --shared")
         }
     }
 
@@ -137,6 +125,7 @@ struct RunOptions {
             ("LEASE_ENDPOINTS", endpoints.map(\.description).joined(separator: ",")),
             (OuterLease.variable, OuterLease.text(of: outerLeases + held)),
         ]
+        if let job = acquire.job { list.append(("LEASE_OCCURRENCE", job.occurrence)) }
         if let recordPath { list.append(("LEASE_RECORD", recordPath)) }
         if let partition, let partitionCount {
             list += [("LEASE_PARTITION", "\(partition)"), ("LEASE_PARTITION_COUNT", "\(partitionCount)")]

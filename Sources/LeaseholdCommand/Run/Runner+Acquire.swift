@@ -21,7 +21,7 @@ extension Runner {
     enum Acquisition {
         /// All leases are in ``grants``.
         case held
-        /// Another client has completed the work within its period.
+        /// Another client has completed the occurrence of the job.
         case alreadyDone(Completion)
         /// A signal ended the wait. No lease is held or requested.
         case interrupted(Signal)

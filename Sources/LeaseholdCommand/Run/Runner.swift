@@ -94,9 +94,13 @@ struct Runner: ~Copyable {
                 outcome = try runCommand(&run, guardian.channel, guardian: guardian.id)
             } catch { throw CommandError(error) }
             session.loop.stopWatching(signals)
+            // A supervisor signals all processes of a service, and the command may have ended before the next turn.
+            while let signal = try? signals.next() {
+                if [.interrupt, .terminate, .hangUp, .quit].contains(signal) { hasTerminationSignal = true }
+            }
             let lease = grants[run.firstLeaseToEnd].lease
             // After a signal or a stop, the command may have left a checkpoint without finishing its work.
-            let isDone = outcome == .ended(.exited(0)) && !hasTerminationSignal && plan.acquire.oncePer != nil
+            let isDone = outcome == .ended(.exited(0)) && !hasTerminationSignal && plan.acquire.job != nil
             if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone) }
             releaseAll(recordsSuccess: isDone)
             return try exitStatus(for: outcome, of: run, lease: lease)

@@ -16,7 +16,8 @@ extension EventReport: LineReport {
         if !event.value.isEmpty { line += "  " + (text ?? "base64:" + base64(event.value)) }
         guard let note = event.note else { return line }
         if note == .succeeded { return line + "  succeeded" }
-        if let completion = note.completion { return line + "  done by \(completion.holder)" }
+        if case .attemptsExhausted = note { return line + "  no attempts left" }
+        if case .alreadyDone(let completion) = note { return line + "  done by \(completion.holder)" }
         if note.successor.rawValue > 0 { return line + "  to claim \(note.successor)" }
         return line + "  by \(note.by)" + (note.note.isEmpty ? "" : ": \(note.note)")
     }

@@ -158,12 +158,25 @@ package enum APIRequest: Hashable, Sendable {
             name: name, holder: try arguments.text("holder") ?? caller,
             ttl: try arguments.duration("ttl") ?? .seconds(15),
             value: try value(arguments) ?? [], capacity: capacity, wait: wait, lockDelay: lockDelay)
-        (acquire.oncePer, acquire.isForced) = (try arguments.duration("once_per"), try arguments.boolean("force"))
-        if let period = acquire.oncePer, !Limits.oncePer.contains(period) || capacity != 1 {
-            throw .usage("'once_per' takes a duration from 1m to 31d, and needs capacity 1")
-        }
-        if acquire.isForced, acquire.oncePer == nil { throw .usage("'force' needs 'once_per': the period of the job") }
+        acquire.job = try job(arguments, capacity: capacity)
         return acquire
+    }
+
+    private static func job(_ arguments: APIArguments, capacity: UInt32) throws(HTTPError) -> JobRequest? {
+        let (period, isForced) = (try arguments.duration("period"), try arguments.boolean("force"))
+        let maxAttempts = UInt16(try arguments.number("max_attempts", in: 1...Int(UInt16.max)) ?? 0)
+        guard let occurrence = try arguments.text("occurrence") else {
+            guard period != nil || maxAttempts > 0 || isForced else { return nil }
+            throw .usage("'period', 'max_attempts' and 'force' need 'occurrence'")
+        }
+        if let period, !Limits.jobPeriod.contains(period) { throw .usage("'period' takes a duration from 1m to 366d") }
+        let job = JobRequest(occurrence, period: period ?? .zero, maxAttempts: maxAttempts, isForced: isForced)
+        guard job.isValid, capacity == 1 else {
+            throw .usage(
+                "'occurrence' takes 1 to \(Limits.occurrenceBytes) bytes without control characters, and needs capacity 1"
+            )
+        }
+        return job
     }
 
     private static func worker(of acquire: Acquire, _ arguments: APIArguments) throws(HTTPError) -> GroupWorker? {

@@ -126,8 +126,8 @@ extension APIRoute {
         ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
         ("workers", "worker holder member state owned_count declined_count"),
         ("partitions", "partition state owner token target declines"),
-        ("leases", leaseKeys), ("last_success", "holder token claim granted_at_ms ended_at_ms remaining_ms"),
-        ("jobs", "name period_ms overdue failing done_for_ms last_success last_failure"),
+        ("leases", leaseKeys), ("last_success", "occurrence holder token claim granted_at_ms ended_at_ms"),
+        ("jobs", "name period_ms overdue failing done last_success last_failure"),
         ("last_failure", runKeys + " reason"), ("problems", "code node cause next_step"),
         (
             "tenures",
@@ -141,7 +141,7 @@ extension APIRoute {
                 + "certificate_expires_soon certificate_rejected plaintext_connections disk"
         ),
     ]
-    private static let runKeys = "holder token claim granted_at_ms ended_at_ms forced"
+    private static let runKeys = "occurrence holder token claim granted_at_ms ended_at_ms forced"
     private static let recordKeys = "name version created_version bytes ttl_ms content"
     private static let numbers = [
         "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
@@ -174,8 +174,11 @@ extension APIRoute {
         if key == "assigned" {
             return .object([("type", .string("array")), ("items", .object([("type", .string("integer"))]))])
         }
+        if key == "done" {
+            return .object([("type", .string("array")), ("items", .object([("type", .string("string"))]))])
+        }
         if let nested = nestedKeys.first(where: { $0.key == key }) {
-            // The success of a job outlives its period, so it has no remaining time.
+            // Only the list of jobs tells whether a success was forced.
             let object = objectSchema(key == "last_success" && keys.contains("period_ms") ? runKeys : nested.keys)
             // The only objects that are not in a list.
             if key == "last_success" || key == "last_failure" || key == "record" || key == "automation" {

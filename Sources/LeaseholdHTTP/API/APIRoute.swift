@@ -62,7 +62,7 @@ package struct APIRoute: Sendable {
     static let leaseKeys = "name capacity holders waiter_count record_version index"
     private static let content = APIParameter("content", .boolean, "include the contents of records")
     private static let succeeded = APIParameter(
-        "succeeded", .boolean, "with the release of a claim with once_per: record that its work has succeeded")
+        "succeeded", .boolean, "with the release of a claim with an occurrence: record that its work has succeeded")
     private static let recordWrite = [
         APIParameter("Leasehold-Claim", .identifier, "the claim ID that holds the lease; required while it is held"),
         APIParameter(
@@ -98,8 +98,11 @@ package struct APIRoute: Sendable {
                 ),
                 APIParameter("lock_delay", .duration(), "how long an expired lease stays blocked for others"),
                 APIParameter(
-                    "once_per", .duration(), "refuse with already_done after a success in this period: 1m to 31d"),
-                APIParameter("force", .boolean, "with once_per: run regardless of the period, and do not use it up"),
+                    "occurrence", .text, "run a job, unless this has succeeded: 1 to 64 bytes, such as a date"),
+                APIParameter("period", .duration(), "with occurrence: 1m to 366d, to report an overdue job"),
+                APIParameter(
+                    "max_attempts", .number(1...Int(UInt16.max)), "with occurrence: refuse after this many failures"),
+                APIParameter("force", .boolean, "with occurrence: run in any case, and do not complete it"),
                 APIParameter("worker", .identifier, "for GROUP/members and GROUP/NUMBER: the worker's own random ID"),
                 APIParameter(
                     "partition_count", .number(1...Limits.partitionsPerGroup), "with worker: the size of its group"),

@@ -131,7 +131,7 @@ struct AcquireCall: HTTPCall {
         case (.holding, _):
             guard !isRepeatable else { throw channel.unknownOutcome("the answer came too late", advice: "") }
             _ = try? core.release(claim, now: now)
-        case (.ended(_, .alreadyDone), _): break
+        case (.ended(_, .alreadyDone), _), (.ended(_, .attemptsExhausted), _): break
         case (.ended(.cancelled, _), _) where isRepeatable && acquire.wait != .none:
             let message = "\(acquire.name) was not granted within the wait; try again with a new request"
             throw HTTPError(ErrorReport("held", message, details: ErrorReport.noHolderDetails(name: acquire.name)))

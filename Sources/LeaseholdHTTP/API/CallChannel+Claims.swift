@@ -68,7 +68,7 @@ extension CallChannel {
 
     /// The error for a claim that neither holds its lease nor waits for it.
     func error(for status: ClaimStatus, of claim: ClaimReference) -> HTTPError {
-        if case .ended(_, .alreadyDone(let success)) = status { return httpError(.alreadyDone(success)) }
+        if case .ended(_, let note) = status, let refusal = note?.jobRefusal { return httpError(refusal) }
         return HTTPError(
             ErrorReport(notExtended: status, claim.id, of: claim.name, describe: context.describe)
                 ?? .ended(.expired, describe: context.describe))

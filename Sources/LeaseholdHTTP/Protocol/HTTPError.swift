@@ -52,6 +52,7 @@ extension HTTPStatus {
         ("partition_count_mismatch", .conflict),
         ("capacity_mismatch", .conflict), ("budget_exceeded", .conflict), ("not_waiting", .conflict),
         ("transfer_blocked", .conflict), ("wrong_cluster", .conflict), ("already_done", .conflict),
+        ("attempts_exhausted", .conflict),
         ("ended", .gone), ("request_expired", .gone), ("body_too_long", .contentTooLarge),
         ("uri_too_long", .uriTooLong), ("host_unknown", .misdirectedRequest), ("overloaded", .tooManyRequests),
         ("quota_exceeded", .tooManyRequests), ("state_full", .tooManyRequests),

@@ -39,8 +39,12 @@ extension ErrorReport {
         case .denied: self.init("denied", reason)
         case .alreadyDone(let completion):
             self.init(
-                "already_done", "\(completion.holder) has already done the work in this period; skip this run",
+                "already_done", "\(completion.holder) has already completed \(completion.occurrence); skip this run",
                 details: completion.members)
+        case .attemptsExhausted(let attempts):
+            self.init(
+                error.code, reason,
+                details: [("occurrence", .string(attempts.occurrence)), ("attempts", .number(attempts.count))])
         case .requestReused: self.init("internal", "the request ID was used before with different content")
         case .versionMismatch(let current):
             self.init(error.code, reason, details: [("version", .decimalString(current))])

@@ -5,8 +5,9 @@ extension JobView {
     /// The job as `jobs` writes it.
     package var json: JSON {
         .object([
-            ("name", .string(name)), ("period_ms", .number(period.milliseconds)), ("overdue", .bool(isOverdue)),
-            ("failing", .bool(isFailing)), ("done_for_ms", .number(doneFor.milliseconds)),
+            ("name", .string(name)), ("period_ms", period == .zero ? .null : .number(period.milliseconds)),
+            ("overdue", .bool(isOverdue)),
+            ("failing", .bool(isFailing)), ("done", .array(done.map(JSON.string))),
             ("last_success", .nullable(lastSuccess.map { .object($0.members) })),
             ("last_failure", .nullable(lastFailure.map { .object($0.members + [("reason", .string($0.cause))]) })),
         ])
@@ -24,7 +25,7 @@ extension Completion {
     /// The keys of a run of a job in JSON.
     package var members: [JSON.Member] {
         [
-            ("holder", .string(holder)), ("token", .decimalString(token.rawValue)),
+            ("occurrence", .string(occurrence)), ("holder", .string(holder)), ("token", .decimalString(token.rawValue)),
             ("claim", .decimalString(claimID.rawValue)), ("granted_at_ms", .number(startedAt.rawValue / 1_000_000)),
             ("ended_at_ms", .number(endedAt.rawValue / 1_000_000)),
         ]

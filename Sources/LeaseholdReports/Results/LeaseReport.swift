@@ -11,8 +11,8 @@ package struct LeaseReport: Hashable, Sendable {
     package let staleness: Nanoseconds?
     /// The queue; nil if it was not requested.
     package var queue: [QueueView.Waiter]?
-    /// The last success of `run --once-per`; nil if it was not requested.
-    package var lastSuccess: RecentCompletion??
+    /// The last success of the lease's job; nil if it was not requested.
+    package var lastSuccess: Completion??
 
     package init(_ lease: LeaseView, _ metadata: ReadMetadata, stale: Bool) {
         self.lease = lease
@@ -28,7 +28,7 @@ package struct LeaseReport: Hashable, Sendable {
             ("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null),
             ("index", .number(index.rawValue)),
         ]
-        if let lastSuccess { members.append(("last_success", .nullable(lastSuccess.map(Self.json)))) }
+        if let lastSuccess { members.append(("last_success", .nullable(lastSuccess.map { .object($0.members) }))) }
         if let staleness { members.append(("staleness_ms", .number(staleness.milliseconds))) }
         if let queue {
             let waiters = queue.map { waiter in
@@ -45,10 +45,6 @@ package struct LeaseReport: Hashable, Sendable {
 
     /// The holders alone, as the members of a service.
     package var memberJSON: JSON { .array(lease.holders.map { Self.json($0, age: staleness) }) }
-
-    private static func json(_ recent: RecentCompletion) -> JSON {
-        .object(recent.completion.members + [("remaining_ms", .number(recent.remaining.milliseconds))])
-    }
 
     /// A holder in JSON.
     package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil, showsCapacity: Bool = false) -> JSON {

@@ -50,10 +50,10 @@ package struct BearerTokensResponse: Hashable, Sendable {
 package struct LeaseResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     package var lease: LeaseView
-    /// The last success of the lease's work, if it still counts.
-    package var completion: RecentCompletion?
+    /// The last success of the lease's job.
+    package var completion: Completion?
 
-    package init(metadata: ReadMetadata, lease: LeaseView, completion: RecentCompletion? = nil) {
+    package init(metadata: ReadMetadata, lease: LeaseView, completion: Completion? = nil) {
         self.metadata = metadata
         self.lease = lease
         self.completion = completion
@@ -63,7 +63,7 @@ package struct LeaseResponse: Hashable, Sendable {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         lease = try LeaseView(decoding: &reader)
-        if reader.remaining > 0 { completion = try RecentCompletion(decoding: &reader) }
+        if reader.remaining > 0 { completion = try Completion(decoding: &reader) }
         try reader.expectEnd()
     }
 }

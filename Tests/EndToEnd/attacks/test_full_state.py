@@ -32,7 +32,7 @@ KINDS = {
     "labels": lambda head, name, who: wire.acquire(*head, name, DAY, name[len(who) :], principal=who),
     # Each refusal is remembered, with the name and the holder's label.
     "outcomes": lambda head, name, who: wire.acquire(*head, name[:-6], DAY, LABEL, principal=who),
-    "jobs": lambda head, name, who: wire.acquire(*head, name, 3 * SECOND, LABEL, once_per=DAY, principal=who),
+    "jobs": lambda head, name, who: wire.acquire(*head, name, 3 * SECOND, LABEL, occurrence=b"o" * 64, principal=who),
 }
 #: The lengths of names and labels, one for each size class of the arenas.
 LENGTHS = (17, 25, 33, 41, 49, 57, 65, 81, 97, 113, 129, 161, 193, 225)

@@ -1,7 +1,12 @@
-"""`leasehold run --once-per`: several machines start the same job, and it succeeds once."""
+"""`leasehold run --once-per` and `--once-for`: several machines start the same job, and it succeeds once."""
 
+import datetime
+import json
+import os
 import pathlib
+import signal
 import subprocess
+import zoneinfo
 
 import pytest
 
@@ -26,9 +31,9 @@ def runs(stage):
     return path
 
 
-def start(line, host, job, script, ttl="60s"):
+def start(line, host, job, script, *flags, ttl="60s", occurrence="monday"):
     """Starts a job as cron does, without a terminal."""
-    command = [line.binary, "run", job, "--once-per", "1m", "--ttl", ttl, "--holder", host, "--", "sh", "-c", script]
+    command = [line.binary, "run", job, "--once-for", occurrence, *flags, "--ttl", ttl, "--holder", host, "--", "sh", "-c", script]
     return processes.start(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=line.environment)
 
 
@@ -44,10 +49,38 @@ def test_machine_that_starts_after_a_success_skips_the_job(line, runs):
     assert runs.read_text().split() == ["first"], "runs of a short job on two machines"
 
 
+def test_skip_names_the_run_of_its_own_occurrence(line):
+    for host, day in (("first", "monday"), ("second", "tuesday")):
+        assert mail(start(line, host, "cron/days", "echo $LEASE_OCCURRENCE", occurrence=day)) == (0, day + "\n")
+    status, output = mail(start(line, "third", "cron/days", "false", "-o", "json"))
+    assert (status, [json.loads(output)[key] for key in ("already_done", "occurrence", "holder")]) == (0, [True, "monday", "first"])
+
+
+@pytest.mark.parametrize("period, form", [("1d", "%F"), ("week", "%G-W%V"), ("month", "%Y-%m")])
+def test_occurrence_comes_from_the_calendar_of_the_zone(line, period, form):
+    # These zones never have the same date.
+    for zone in ("Pacific/Kiritimati", "Pacific/Pago_Pago"):
+        before = datetime.datetime.now(zoneinfo.ZoneInfo(zone))
+        _, output, error = line.run("run", zone, "--once-per", period, "--zone", zone, "--", "printenv", "LEASE_OCCURRENCE")
+        assert output.strip() in (before.strftime(form), datetime.datetime.now(before.tzinfo).strftime(form)), error
+
+
+def test_waiting_and_later_machines_give_up_after_the_last_attempt(line, runs):
+    job = ("cron/limited", f"echo ran >>{runs}; sleep 60", "--max-attempts", "1")
+    failing = start(line, "first", *job)
+    wait_for(runs.read_text, 30, "the first attempt")
+    waiting = start(line, "second", *job, ttl="3s")
+    wait_for(lambda: line.value(None, "get", "cron/limited")["waiter_count"] == 1, 30, "the waiting machine")
+    failing.terminate()
+    for status, output in (mail(waiting), mail(start(line, "third", *job))):
+        assert status != 0 and "attempts_exhausted" in output, output
+    assert runs.read_text() == "ran\n"
+
+
 def test_success_shows_in_get_and_history(stage, line):
     assert mail(start(line, "first", "cron/shown", "true")) == (0, "")
     success = line.value(None, "get", "cron/shown")["last_success"]
-    assert success["holder"] == "first" and 0 < success["remaining_ms"] <= 45_000, f"unexpected last success: {success}"
+    assert success["holder"] == "first" and success["occurrence"] == "monday", f"unexpected last success: {success}"
     tenure = line.value(None, "history", "cron/shown")
     assert [entry["succeeded"] for entry in tenure] == [True], "history of the short job"
 
@@ -89,18 +122,39 @@ def test_stopped_job_is_no_success_although_it_exits_with_0(line, runs):
     assert line.value(None, "get", "cron/stopped")["last_success"] is None, "last success of the stopped job"
 
 
+def test_job_is_no_success_if_it_has_ended_before_run_sees_the_signal(line, runs):
+    stopped = start(line, "first", "cron/service", f"trap 'exit 0' TERM; echo $$ >>{runs}; while :; do sleep 0.1; done")
+    wait_for(runs.read_text, 30, "start of the job")
+    command = int(runs.read_text())
+    stopped.send_signal(signal.SIGSTOP)
+    for process in (stopped.pid, command):
+        os.kill(process, signal.SIGTERM)
+    wait_for(lambda: not os.path.exists(f"/proc/{command}"), 30, "the end of the command")
+    stopped.send_signal(signal.SIGCONT)
+    assert mail(stopped)[0] == 0
+    assert line.value(None, "get", "cron/service")["last_success"] is None
+
+
 def test_jobs_shows_the_last_success_and_failure_until_the_job_is_forgotten(line):
     assert mail(start(line, "first", "listed/a", "exit 3"))[0] == 3
     assert "failing" in line.table("jobs", "listed/")
     assert mail(start(line, "second", "listed/a", "true")) == (0, "")
     (job,) = check_documented(line, "jobs", "listed/")
     assert (job["last_failure"]["holder"], job["last_failure"]["reason"]) == ("first", "failed")
-    assert (job["last_success"]["holder"], job["failing"], job["period_ms"]) == ("second", False, 60_000)
+    assert (job["last_success"]["holder"], job["failing"], job["period_ms"]) == ("second", False, None)
     assert [check_documented(line, "forget-job", "listed/a")["forgotten"] for _ in range(2)] == [True, False]
     assert line.value(None, "jobs", "listed/") == []
 
 
-def test_force_needs_a_period_of_at_most_31_days(line):
-    for flags, advice in (([], "give its period"), (["--once-per", "32d"], "1m to 31d")):
-        status, _, error = line.run("run", "cron/a", "--force", *flags, "--", "true")
+def test_invalid_flags_are_explained(line):
+    for flags, advice in (
+        ("--force", "add --once-per"),
+        ("--max-attempts 2", "add --once-per"),
+        ("--once-per 31d", "week, month"),
+        ("--once-per 1d --once-for a", "not both"),
+        ("--once-per 1d --zone Mars/Olympus", "time zone"),
+        ("--once-for a --zone UTC", "needs --once-per"),
+        ("--once-for " + "a" * 65, "64 bytes"),
+    ):
+        status, _, error = line.run("run", "cron/a", *flags.split(), "--", "true")
         assert status == 64 and advice in error, f"result with {flags}: {error}"

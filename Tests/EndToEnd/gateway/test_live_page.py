@@ -134,10 +134,10 @@ def test_scheduled_jobs_are_listed_with_failures_first(node, page):
     caller = Caller(node.http_address)
     assert not page.locator("#schedule").is_visible(), "the section without jobs"
     for name, succeeded in (("cron/backup", True), (HOSTILE[0] + "/job", False)):
-        claim = caller.post("acquire", name=name, holder="<b>host</b>", once_per="31d")["claim"]
+        claim = caller.post("acquire", name=name, holder="<b>host</b>", occurrence="<i>Q4</i>", period="31d")["claim"]
         caller.post("release", name=name, claim=claim, succeeded=succeeded)
     shows(page, "#job-count", "2 · 1 failing")
-    for words in (HOSTILE[0], "31 days", "failed · <b>host</b>"):
+    for words in (HOSTILE[0], "31 days", "for <i>Q4</i> · failed · <b>host</b>"):
         shows(page, "#job-rows tr:first-child", words)
     page.locator("#job-rows button", has_text="cron/backup").click()
     shows(page, "#detail-body", "<b>host</b>")
@@ -355,7 +355,7 @@ def test_axe_finds_no_problem_of_accessibility(browser, client, node, width, hei
     from axe_playwright_python.sync_playwright import Axe
 
     caller = Caller(node.http_address)
-    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", once_per="1h")["claim"])
+    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", occurrence="1")["claim"])
     # The check adds a script of its own.
     page = new_page(browser, viewport={"width": width, "height": height}, color_scheme=scheme, bypass_csp=True)
     page.goto(url(node))

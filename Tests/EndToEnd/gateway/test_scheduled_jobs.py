@@ -4,6 +4,7 @@ import json
 import os
 import re
 import sys
+import time
 
 import pytest
 
@@ -41,8 +42,12 @@ def examples(language):
 
 
 def run_job(caller, name, succeeded=True, **options):
-    claim = caller.post("acquire", name=name, **{"once_per": "31d", "ttl": "10m", **options})["claim"]
+    claim = caller.post("acquire", name=name, **{"occurrence": "Q4", "ttl": "10m", **options})["claim"]
     assert caller.post("release", name=name, claim=claim, succeeded=succeeded)["released"]
+
+
+def avoid_midnight():
+    wait_for(lambda: time.time() % 86400 < 86400 - 30, 60, "enough time before the next daily occurrence")
 
 
 def jobs(caller, prefix):
@@ -56,6 +61,7 @@ def python(address, code):
 
 
 def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
+    avoid_midnight()
     os.symlink(stage.binary, f"{stage.directory}/leasehold")
     line = CommandLine(stage.binary, cluster.endpoints, PATH=f"{stage.directory}:{os.environ['PATH']}")
     status, output, error = processes.run(["bash", "-c", examples("sh")[0]], 60, env=line.environment)
@@ -67,10 +73,11 @@ def test_requests_of_the_manual_record_a_success(address):
     status, output, error = processes.run(["bash", "-ec", examples("sh")[1].replace("127.0.0.1:7601", address)], 60)
     assert status == 0, error
     (job,) = json.loads(output.splitlines()[-1])["jobs"]
-    assert job["period_ms"] == 31 * 86_400_000 and 23 < job["done_for_ms"] / 86_400_000 <= 23.25
+    assert job["period_ms"] == 31 * 86_400_000 and job["done"] == ["2026-12"]
 
 
 def test_python_example_runs_after_a_failure_and_then_only_by_force(address, caller):
+    avoid_midnight()
     (example,) = examples("python")
     code = f"""
 make_report = lambda token: 1 / 0
@@ -78,9 +85,9 @@ try:
     {example}
 except ZeroDivisionError:
     make_report = lambda token: "made"
-{example}print(report)
-{example}print(report)
-print(client.once_per("reports/weekly", 7 * 86400, lambda lease: "by hand", force=True))
+{example}print(result.value)
+{example}print(result.value)
+print(client.run_job("reports/weekly", lambda lease: "by hand", once_per="week", force=True).value)
 """
     command, variables = python(address, code)
     assert processes.run(command, 60, env=variables) == (0, "made\nNone\nby hand\n", "")
@@ -89,14 +96,14 @@ print(client.once_per("reports/weekly", 7 * 86400, lambda lease: "by hand", forc
 
 
 def test_waiters_learn_of_a_success_with_a_record(address, caller):
-    job = {"name": "waited", "once_per": "31d", "wait": "31d", "ttl": "10m"}
+    job = {"name": "waited", "occurrence": "Q4", "wait": "31d", "ttl": "10m"}
     claim = caller.post("acquire", holder="first", **job)["claim"]
     polling = caller.post("acquire", 202, block=False, **job)["claim"]
     blocked = [Caller(address), Caller(address)]
     for other, fields in zip(blocked, ({}, {"Idempotency_Key": "waited"})):
         # A waiter learns of the success at its next renewal.
         other.send("POST", API + "acquire", {**job, "ttl": "6s"}, **fields)
-    command, variables = python(address, "exit(client.once_per('waited', 31 * 86400, lambda lease: 1, ttl=6))")
+    command, variables = python(address, "exit(client.run_job('waited', lambda lease: 1, once_for='Q4', ttl=6).ran)")
     program = processes.start(command, env=variables)
     wait_for(lambda: queue_length(caller, "waited") == 4, 30, "four waiters")
     path = API + "records/waited?release=true&succeeded=true"
@@ -108,9 +115,29 @@ def test_waiters_learn_of_a_success_with_a_record(address, caller):
     assert jobs(caller, "waited")[0]["last_failure"] is None
 
 
+def test_waiting_and_later_claims_learn_that_the_attempts_are_used_up(caller):
+    job = {"name": "limited", "occurrence": "Q4", "max_attempts": 1, "wait": "1h", "ttl": "10m"}
+    claim = caller.post("acquire", **job)["claim"]
+    waiting = caller.post("acquire", 202, block=False, **job)["claim"]
+    caller.post("release", name="limited", claim=claim)
+    for error in (caller.post("renew", 409, name="limited", claim=waiting), caller.post("acquire", 409, **job)):
+        assert (error["error"], error["occurrence"], error["attempts"]) == ("attempts_exhausted", "Q4", 1)
+
+
 def test_invalid_options_are_explained(caller):
-    for options in ({"force": True}, {"once_per": "59s"}, {"once_per": "31d1s"}, {"once_per": "1h", "capacity": 2}):
-        assert "once_per" in caller.post("acquire", 400, name="invalid", **options)["message"]
+    invalid = [{"force": True}, {"period": "1h"}, {"max_attempts": 1}, {"occurrence": ""}, {"occurrence": "a" * 65}]
+    invalid += [{key: value, "occurrence": "a"} for key, value in (("period", "0s"), ("max_attempts", 0), ("capacity", 2))]
+    for options in invalid:
+        assert next(iter(options)) in caller.post("acquire", 400, name="invalid", **options)["message"]
+
+
+def test_metric_counts_the_runs_of_a_job_without_room(stage):
+    cluster = start_http(stage)
+    caller = Caller(cluster.nodes[1].http_address)
+    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "jobs", "1")
+    for name in ("kept", "repeated", "repeated"):
+        run_job(caller, name)
+    wait_for(lambda: metrics_of(caller).get("leasehold_job_runs_unrecorded_total") == 2, 30, "the metric")
 
 
 def test_long_list_comes_in_pages(stage, cluster, caller):
@@ -141,7 +168,7 @@ def test_reading_needs_the_right_to_the_prefix_and_forgetting_needs_manage(stage
 @pytest.mark.timeout(240)
 def test_metric_counts_an_overdue_job_after_a_restart_until_it_is_forgotten(stage):
     node = start_http(stage).nodes[1]
-    run_job(Caller(node.http_address), "minutely", once_per="1m")
+    run_job(Caller(node.http_address), "minutely", period="1m")
     node.kill()
     node.start()
     wait_for(lambda: reachable(node.http_address), 30, "the restart")

@@ -230,11 +230,11 @@ def acquire(
     kind=1,
     principal=b"",
     budget=None,
-    once_per=0,
+    occurrence=b"",
 ):
     """Encodes an acquire. A budget is its kind, its amount, the claim of a member or zero, and the name of the service."""
     budget_kind, amount, member, service = budget or (0, 0, 0, b"")
-    options = budget_kind | (0x80 if once_per else 0)
+    options = budget_kind | (0x80 if occurrence else 0)
     return (
         _head(kind, instance, sequence, newest_seen, format_number, principal=principal)
         + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, options, len(name), len(holder), len(value))
@@ -242,7 +242,7 @@ def acquire(
         + holder
         + value
         + (struct.pack("<IQH", amount, member, len(service)) + service if budget else b"")
-        + (struct.pack("<Q", once_per) if once_per else b"")
+        + (struct.pack("<QHBH", 0, 0, 0, len(occurrence)) + occurrence if occurrence else b"")
     )
 
 

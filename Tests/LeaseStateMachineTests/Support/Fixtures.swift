@@ -55,7 +55,10 @@ enum Fixtures {
             Command(header, .forgetJob(name: "jobs/a")),
             Command(
                 header,
-                .acquire(Acquire(name: "n", holder: "h", ttl: .seconds(1), wait: .forever, oncePer: .seconds(3_600)))),
+                .acquire(
+                    Acquire(
+                        name: "n", holder: "h", ttl: .seconds(1), wait: .forever,
+                        job: JobRequest("é", period: .seconds(3_600), maxAttempts: 3, isForced: true)))),
             Command(header, .complete(ClaimReference(id: ClaimID(4), name: "n"))), Command(header, .endQuarantine),
             Command(header, .changeRights(.setRules([], replacing: 7))),
             Command(
@@ -86,7 +89,8 @@ enum Fixtures {
     ]
 
     static let completion = Completion(
-        claimID: ClaimID(4), token: FencingToken(5), holder: "é", startedAt: WallTime(6), endedAt: WallTime(7))
+        of: "2026-Q4", claimID: ClaimID(4), token: FencingToken(5), holder: "é", startedAt: WallTime(6),
+        endedAt: WallTime(7))
 
     static let errors: [LeaseError] = [
         .nameInvalid, .holderInvalid, .valueTooLong,
@@ -97,7 +101,8 @@ enum Fixtures {
         .budgetExceeded(service: "é", available: 3, expected: 7), .budgetInvalid,
         .recordTooLong, .versionMismatch(current: 7), .versionRequired, .recordQuotaExceeded(prefix: "é"),
         .nameReserved, .transferBlocked, .stateFull,
-        .alreadyDone(completion), .denied(principal: "client/é", .manage, name: "n"),
+        .alreadyDone(completion), .attemptsExhausted(FailedAttempts("é", count: 3)),
+        .denied(principal: "client/é", .manage, name: "n"),
         .denied(principal: "client/é", .read, name: "", readable: ["a/", "é"]),
     ]
 
@@ -109,6 +114,7 @@ enum Fixtures {
             .ended(.revoked, note: EndNote(by: "a", note: "b")),
             .ended(.transferred, note: EndNote(successor: ClaimID(9))), .ended(.released, note: .succeeded),
             .ended(.cancelled, note: .alreadyDone(completion)),
+            .ended(.cancelled, note: .attemptsExhausted(FailedAttempts("é", count: 3))),
         ] + EndReason.allCases.map { .ended($0) }
 
     static let outcomes: [Outcome] =

@@ -76,7 +76,7 @@ struct TestLog {
     /// An acquire with all options.
     @discardableResult mutating func acquireWithOptions(
         _ name: String, _ client: UInt64, capacity: UInt32 = 1, wait: Wait = .forever, ttl: Nanoseconds = .seconds(10),
-        lockDelay: Nanoseconds = .zero, oncePer: Nanoseconds? = nil
+        lockDelay: Nanoseconds = .zero, job: JobRequest? = nil
     ) -> Outcome? {
         apply(
             Command(
@@ -85,7 +85,7 @@ struct TestLog {
                     Acquire(
                         name: name, holder: "h\(client)", ttl: ttl, capacity: capacity, wait: wait,
                         lockDelay: lockDelay,
-                        oncePer: oncePer))))
+                        job: job))))
     }
 
     @discardableResult mutating func forceEnd(_ claim: UInt64, _ end: ForcedEndMode, name: String = "")

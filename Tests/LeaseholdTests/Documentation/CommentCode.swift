@@ -45,10 +45,10 @@ enum CommentCode {
 
     static func scheduling(client: LeaseClient) async throws {
         @Sendable func makeReport(under token: Lease.Token) async throws -> String { "\(token)" }
-        let report = try await client.withLease("jobs/report", oncePer: .seconds(3_600), ttl: .seconds(15)) { lease in
+        let result = try await client.runJob("jobs/report", oncePer: .day, zone: "Europe/Berlin") { lease in
             try await makeReport(under: lease.token)
         }
-        if report == nil { print("another machine has made it") }
+        if case .skipped(let run) = result { print("\(run.holder) has made the report of \(run.occurrence)") }
     }
 
     static func serving(client: LeaseClient, server: Server) async throws {

@@ -167,10 +167,12 @@ extension ModelRun {
         if random.chance(1, in: 60) { acquire.lockDelay = .seconds(90_000) }
         // Mostly for the same leases, because clients must request the same work.
         if random.chance(name.utf8.count == 2 ? 4 : 1, in: 5), acquire.capacity == 1 || random.chance(1, in: 40) {
-            acquire.oncePer = .seconds(
-                [60, 60, 90, 31 * 86_400, random.chance(1, in: 10) ? 59 : 60][random.integer(in: 0...4)])
+            let periods: [Int64] = [0, 60, 60, 90, 366 * 86_400, random.chance(1, in: 10) ? 59 : 60]
+            let number = random.chance(1, in: 4) ? random.below(66) : 1 + model.index.rawValue / 100 % 60
+            acquire.job = JobRequest(
+                String(repeating: "o", count: Int(number)), period: .seconds(periods[random.integer(in: 0...5)]),
+                maxAttempts: UInt16(random.below(3)), isForced: random.chance(1, in: 5))
         }
-        acquire.isForced = random.chance(1, in: acquire.oncePer == nil ? 100 : 5)
         if random.chance(1, in: 8) { acquire.budget = budget() }
         return acquire
     }
@@ -203,16 +205,16 @@ extension ModelRun {
         model.claims.first { $0.name == name && $0.grant != nil }?.id
     }
 
-    /// Mostly a claim for work that must succeed once per period.
+    /// Mostly the run of a job.
     private mutating func success() -> ClaimReference {
-        let holder = model.claims.first { $0.grant != nil && $0.oncePer != nil }
+        let holder = model.claims.first { $0.grant != nil && $0.job != nil }
         guard let holder, random.chance(4, in: 5) else { return reference() }
         return ClaimReference(id: holder.id)
     }
 
     /// Sometimes the success of work that other clients wait for.
     mutating func awaitedSuccess() -> Command? {
-        let waiter = model.claims.first { $0.grant == nil && $0.oncePer != nil }
+        let waiter = model.claims.first { $0.grant == nil && $0.job != nil }
         guard let waiter, let holder = holder(of: waiter.name), random.chance(1, in: 4) else { return nil }
         return Command(header(), .complete(ClaimReference(id: holder)))
     }

@@ -50,7 +50,7 @@ struct LogCoverage {
         "state_full", "quota", "quota_exceeded", "forced end scheduled", "forced end", "transferred", "event broken",
         "event revoked",
         "event granted to waiter", "already_done", "quarantine ended", "job forgotten", "job overdue",
-        "rights", "denied", "budget_exceeded", "budget_invalid",
+        "attempts_exhausted", "rights", "denied", "budget_exceeded", "budget_invalid",
     ]
 
     var missing: [String] {

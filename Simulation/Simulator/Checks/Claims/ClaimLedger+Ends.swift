@@ -93,6 +93,7 @@ extension ClaimLedger {
         leaseIndexByClaim[claim.rawValue] = nil
         let tracked = leases[lease].claims.remove(at: claimIndex)
         let name = leases[lease].name
+        endedRuns.record(tracked, on: name)
         if [.released, .transferred].contains(reason) {
             checkOwner(of: tracked, command?.header.principal, entry, "ends", &findings)
         }
@@ -111,7 +112,8 @@ extension ClaimLedger {
         case .cancelled:
             if case .cancel(let cancel) = command?.operation, cancel.target == tracked.request { return }
             if tracked.isWaiting, tracked.waitsUntil <= entry.logTime { return }
-            if case .complete = command?.operation, tracked.isWaiting, tracked.isOncePerPeriod { return }
+            if case .complete = command?.operation, endedRuns.mayComplete(tracked) { return }
+            if endedRuns.mayExhaustAttempts(of: tracked, on: name) { return }
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as cancelled", "the command does not cancel that acquire")
         case .revoked, .broken:

@@ -95,7 +95,7 @@ extension ClaimLedger {
             ttl: length(acquire.ttl), deadline: entry.logTime + length(acquire.ttl), renewedAt: entry.stampedAt,
             renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
-            isOncePerPeriod: acquire.oncePer != nil, capacity: acquire.capacity)
+            job: acquire.job, capacity: acquire.capacity)
         tracked.session = session
         if case .upTo(let time) = acquire.wait { tracked.waitsUntil = entry.logTime + length(time) }
         return tracked

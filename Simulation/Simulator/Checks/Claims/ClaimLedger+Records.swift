@@ -111,7 +111,7 @@ extension ClaimLedger {
             return false
         }
         if write.claim == .release(claim.claim) || write.claim == .complete(claim.claim) { return reason == .released }
-        if case .complete = write.claim { return reason == .cancelled && claim.isWaiting && claim.isOncePerPeriod }
+        if case .complete = write.claim { return reason == .cancelled && endedRuns.mayComplete(claim) }
         guard write.content == nil, claim.session != nil, claim.administrativeEnd == nil else { return false }
         if reason == .revoked {
             checkRight(of: header.principal, .manage, name, entry, "deletes a locked key", &findings)

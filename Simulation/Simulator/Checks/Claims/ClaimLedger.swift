@@ -23,6 +23,7 @@ final class ClaimLedger {
     var level: UInt64 { machine.settings.level }
     /// Who may do what after the last entry.
     var rights = RightsModel()
+    var endedRuns = EndedRuns()
     /// All bearer tokens.
     var bearerTokens = BearerTokenLedger()
     /// The result of the last entry.

@@ -24,8 +24,8 @@ struct TrackedClaim: Hashable {
     var lockDelay: UInt64 = 0
     /// True if the grant also depends on a disruption budget. Only the log tells when that allows it.
     var hasBudget = false
-    /// True if the claim may end because another holder completed the work of the period.
-    var isOncePerPeriod = false
+    /// Set for the run of a job, which may end because of other runs of its occurrence.
+    var job: JobRequest?
     /// The claim may take a slot only while at most this many are taken.
     var capacity: UInt32 = 1
     /// The Consul session that has locked this key.

@@ -175,8 +175,11 @@ extension Acquire {
             wait = try fields.number("wait") == .max ? .forever : .upTo(try fields.time("wait"))
         }
         if fields.has("lockDelay") { lockDelay = try fields.time("lockDelay") }
-        if fields.has("oncePer") { oncePer = try fields.time("oncePer") }
-        isForced = fields.has("forced")
+        if fields.has("occurrence") {
+            job = JobRequest(
+                try fields.string("occurrence"), period: try fields.time("period"),
+                maxAttempts: UInt16(try fields.number("maxAttempts", max: 0xFFFF)), isForced: try fields.bool("forced"))
+        }
         if fields.has("worker") {
             worker = GroupWorker(
                 id: WorkerID(try fields.number("worker")),
@@ -283,6 +286,7 @@ extension LeaseError {
                     remaining: try fields.time("remaining")))
         case "ended": self = .ended(try fields.reason("reason"))
         case "already_done": self = .alreadyDone(try fields.completion())
+        case "attempts_exhausted": self = .attemptsExhausted(try fields.failedAttempts())
         case "ttl_out_of_range":
             self = .ttlOutOfRange(minimum: try fields.time("minimum"), maximum: try fields.time("maximum"))
         case "partition_count_mismatch":

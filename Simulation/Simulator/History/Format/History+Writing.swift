@@ -135,8 +135,12 @@ extension Acquire {
         case .forever: members.append(field("wait", UInt64.max))
         }
         if lockDelay != .zero { members.append(field("lockDelay", lockDelay)) }
-        if let oncePer { members.append(field("oncePer", oncePer)) }
-        if isForced { members.append(field("forced", true)) }
+        if let job {
+            members += [
+                field("occurrence", job.occurrence), field("period", job.terms.period),
+                field("maxAttempts", UInt64(job.terms.maxAttempts)), field("forced", job.terms.isForced),
+            ]
+        }
         if let worker {
             members += [field("worker", worker.id.rawValue), field("partitions", UInt64(worker.partitionCount))]
         }
@@ -252,15 +256,20 @@ extension EndNote? {
         case .transferred(let successor): return [field("successor", successor.rawValue)]
         case .succeeded: return [field("succeeded", true)]
         case .alreadyDone(let completion): return [("done", .object(completion.members))]
+        case .attemptsExhausted(let attempts): return attempts.members
         }
     }
+}
+
+extension FailedAttempts {
+    fileprivate var members: [JSON.Member] { [field("occurrence", occurrence), field("attempts", UInt64(count))] }
 }
 
 extension Completion {
     fileprivate var members: [JSON.Member] {
         [
             field("claim", claimID.rawValue), field("token", token.rawValue), field("holder", holder),
-            field("started", startedAt.rawValue), field("ended", endedAt.rawValue),
+            field("started", startedAt.rawValue), field("ended", endedAt.rawValue), field("occurrence", occurrence),
         ]
     }
 }
@@ -275,6 +284,7 @@ extension LeaseError {
             ]
         case .ended(let reason): [field("is", code), field("reason", "\(reason)")]
         case .alreadyDone(let completion): [field("is", code)] + completion.members
+        case .attemptsExhausted(let attempts): [field("is", code)] + attempts.members
         case .ttlOutOfRange(let minimum, let maximum):
             [field("is", code), field("minimum", minimum), field("maximum", maximum)]
         case .partitionCountMismatch(let count): [field("is", code), field("partitions", UInt64(count))]

@@ -99,13 +99,18 @@ struct JSONFields {
     func note() throws(HistoryLineError) -> EndNote? {
         if has("succeeded") { return .succeeded }
         if has("done") { return .alreadyDone(try fields("done").completion()) }
+        if has("attempts") { return .attemptsExhausted(try failedAttempts()) }
         if has("successor") { return EndNote(successor: ClaimID(try number("successor"))) }
         return has("by") ? EndNote(by: try string("by"), note: try string("note")) : nil
     }
 
+    func failedAttempts() throws(HistoryLineError) -> FailedAttempts {
+        FailedAttempts(try string("occurrence"), count: UInt16(try number("attempts", max: 0xFFFF)))
+    }
+
     func completion() throws(HistoryLineError) -> Completion {
         Completion(
-            claimID: try claim(), token: try token(), holder: try string("holder"),
+            of: try string("occurrence"), claimID: try claim(), token: try token(), holder: try string("holder"),
             startedAt: WallTime(try number("started")), endedAt: WallTime(try number("ended")))
     }
 

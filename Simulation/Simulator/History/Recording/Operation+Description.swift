@@ -19,7 +19,7 @@ extension Operation.Input: CustomStringConvertible {
                 + (acquire.capacity == 1 ? "" : ", capacity \(acquire.capacity)")
                 + (acquire.wait == .none ? "" : ", waiting \(Self.describe(acquire.wait))")
                 + (acquire.lockDelay == .zero ? "" : ", lock-delay \(seconds(acquire.lockDelay))")
-                + (acquire.oncePer.map { ", once per \(seconds($0))\(acquire.isForced ? ", forced" : "")" } ?? "")
+                + (acquire.job.map { ", once for \($0.occurrence)\($0.terms.isForced ? ", forced" : "")" } ?? "")
                 + (acquire.budget.map { ", with \($0.limit) of \($0.service)" } ?? "")
         case .renew(let items): return "renew " + items.map { "\($0.name) \($0.claimID)" }.joined(separator: ", ")
         case .release(let claim): return "release \(claim.name) \(claim.id)"

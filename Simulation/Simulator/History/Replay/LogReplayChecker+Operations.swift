@@ -98,7 +98,10 @@ extension LogReplayChecker {
     /// ended the claim meanwhile.
     private func isQueueOutcome(_ operation: Operation, _ requestAttempts: [Attempt], reported: Outcome) -> Bool {
         if case .refused(.alreadyDone(let completion)) = reported {
-            return wasAlreadyDone(operation, requestAttempts, by: completion)
+            return wasEndedInQueue(operation, requestAttempts, with: .alreadyDone(completion))
+        }
+        if case .refused(.attemptsExhausted(let failures)) = reported {
+            return wasEndedInQueue(operation, requestAttempts, with: .attemptsExhausted(failures))
         }
         guard case .acquire(let acquire, _) = operation.input, acquire.wait != .none,
             case .acquired(let claim, let status) = reported, let request = operation.requestID,
@@ -124,10 +127,9 @@ extension LogReplayChecker {
         }
     }
 
-    /// Whether an acquire waited until another holder had completed the work, as a renewal or a retry reported.
-    private func wasAlreadyDone(_ operation: Operation, _ requestAttempts: [Attempt], by completion: Completion) -> Bool
-    {
-        let end = ClaimStatus.ended(.cancelled, note: .alreadyDone(completion))
+    /// Whether an acquire waited until other runs of its job ended it, as a renewal or a retry reported.
+    private func wasEndedInQueue(_ operation: Operation, _ requestAttempts: [Attempt], with note: EndNote) -> Bool {
+        let end = ClaimStatus.ended(.cancelled, note: note)
         let window = operation.invokedAt...operation.completedAt
         return requestAttempts.contains { attempt in
             guard let claim = attempt.outcome.acquiredClaim else { return false }

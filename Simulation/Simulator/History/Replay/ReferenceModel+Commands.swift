@@ -13,8 +13,7 @@ extension ReferenceModel {
             return .refused(.capacityMismatch)
         }
         if let worker = acquire.worker, let error = refusal(of: worker, on: acquire.name) { return .refused(error) }
-        let schedule = acquire.oncePer.map { Schedule(period: $0, from: logTime, isForced: acquire.isForced) }
-        if let success = success(of: acquire.name, satisfying: schedule) { return .refused(.alreadyDone(success)) }
+        if let error = refusal(ofRun: acquire.job, on: acquire.name) { return .refused(error) }
         if let budget = acquire.budget, let member = budget.member, !isMember(member, of: budget.service) {
             return .refused(.claimUnknown)
         }
@@ -25,7 +24,7 @@ extension ReferenceModel {
         var claim = Claim(
             id: id, name: acquire.name, holder: acquire.holder, ttl: acquire.ttl, deadline: logTime + acquire.ttl,
             value: acquire.value, principal: header.principal, request: header.request, capacity: acquire.capacity,
-            lockDelay: acquire.lockDelay, budget: acquire.budget, oncePer: schedule)
+            lockDelay: acquire.lockDelay, budget: acquire.budget, job: acquire.job)
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
         claim.worker = acquire.worker
         if let refusal = limitError(for: claim, holds: holds) {
@@ -68,12 +67,11 @@ extension ReferenceModel {
         guard acquire.capacity > 0, acquire.lockDelay >= .zero, acquire.lockDelay <= Limits.ttl.upperBound else {
             return .malformed
         }
-        if let period = acquire.oncePer {
-            guard period >= .seconds(60), period <= .seconds(31 * 86_400), acquire.capacity == 1 else {
-                return .malformed
-            }
-        } else if acquire.isForced {
-            return .malformed
+        if let job = acquire.job {
+            let period = job.terms.period
+            guard period == .zero || period >= .seconds(60) && period <= .seconds(366 * 86_400), acquire.capacity == 1,
+                (1...64).contains(job.occurrence.utf8.count), job.occurrence.isPrintable
+            else { return .malformed }
         }
         if let worker = acquire.worker, !isValid(worker, in: acquire) { return .malformed }
         return acquire.budget.flatMap { validationError(of: $0, for: acquire.name) }
@@ -160,19 +158,19 @@ extension ReferenceModel {
             ?? .refused(.claimUnknown)
     }
 
-    /// Ends the claim after successful work. Clients that wait to do the same work once per period learn that it is
-    /// done.
+    /// Ends the claim after successful work. Clients that wait for the same occurrence learn that it is done.
     mutating func complete(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
-        guard let offset = activeClaimIndex(claim.id, claim.name, header.principal), claims[offset].grant != nil,
-            claims[offset].oncePer != nil, claim.id > restoredThrough, !hasLostRight(claims[offset])
+        guard let offset = activeClaimIndex(claim.id, claim.name, header.principal),
+            let success = endingRun(of: claims[offset]), claim.id > restoredThrough, !hasLostRight(claims[offset])
         else { return release(claim, header) }
         let former = claims[offset]
         endClaim(former, .released, note: .succeeded, freesSlot: true)
         for waiter in queue(for: former.name) {
-            let remembered = success(of: former.name, satisfying: waiter.oncePer)
-            guard let success = remembered ?? success(ofForgotten: former, satisfying: waiter.oncePer) else { continue }
+            guard former.job?.terms.isForced == false, waiter.job?.terms.isForced == false,
+                waiter.job?.occurrence == success.occurrence
+            else { continue }
             endClaim(waiter, .cancelled, note: .alreadyDone(success))
         }
         grantNextWaiter(of: former.name)

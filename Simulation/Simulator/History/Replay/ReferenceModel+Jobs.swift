@@ -1,66 +1,72 @@
 import LeaseModel
 import LeaseholdBase
 
-/// Scheduled jobs: work that must succeed once per period.
+/// Scheduled jobs: work that must succeed once for each occurrence.
 extension ReferenceModel {
-    /// What an acquire with a period has asked for.
-    struct Schedule {
-        var period: Nanoseconds
-        /// When the acquire was applied.
-        var from: LogTime
-        var isForced: Bool
-    }
-
     /// What is remembered about a job.
     struct Job {
         var name: String
         var owner: String
-        var period: Nanoseconds
-        /// When the last success that was not forced had requested the lease.
-        var requestedAt: LogTime?
+        var period: Nanoseconds?
         /// The end of the last success, or else of the first failure.
         var since: LogTime
         var success: JobRun?
         var failure: JobRun?
+        /// All successes that were not forced, oldest first. Only the last eight count.
+        var completions: [Completion] = []
+        /// The occurrence of each failure that still counts, oldest first.
+        var attempts: [String] = []
 
-        fileprivate var doneUntil: LogTime { requestedAt.map { $0 + period / 4 * 3 } ?? .zero }
-        fileprivate var evictableAt: LogTime { requestedAt == nil ? since : since + period / 4 * 5 }
+        fileprivate var evictableAt: LogTime {
+            completions.isEmpty ? since : since + (period.map { $0 / 4 * 5 } ?? .seconds(366 * 86_400))
+        }
     }
 
-    /// The success that makes a request unnecessary. The shorter of the two periods counts, reduced to three quarters.
-    func success(of name: String, satisfying asked: Schedule?) -> Completion? {
-        guard let asked, !asked.isForced, let job = jobs.first(where: { $0.name == name }),
-            let requestedAt = job.requestedAt, asked.from - requestedAt < min(asked.period, job.period) / 4 * 3
-        else { return nil }
-        return job.success?.tenure
+    /// Why a run may not start.
+    func refusal(ofRun asked: JobRequest?, on name: String) -> LeaseError? {
+        guard let asked, !asked.terms.isForced, let job = jobs.first(where: { $0.name == name }) else { return nil }
+        if let success = job.completions.suffix(8).first(where: { $0.occurrence == asked.occurrence }) {
+            return .alreadyDone(success)
+        }
+        let count = UInt16(clamping: job.attempts.count { $0 == asked.occurrence })
+        guard asked.terms.maxAttempts > 0, count >= asked.terms.maxAttempts else { return nil }
+        return .attemptsExhausted(FailedAttempts(asked.occurrence, count: count))
     }
 
-    /// The success of a claim that has just ended, if it makes a waiter's request unnecessary although its job is not
-    /// remembered.
-    func success(ofForgotten claim: Claim, satisfying asked: Schedule?) -> Completion? {
-        guard let asked, let own = claim.oncePer, let grant = claim.grant, !asked.isForced, !own.isForced,
-            !jobs.contains(where: { $0.name == claim.name }),
-            asked.from - own.from < min(asked.period, own.period) / 4 * 3
-        else { return nil }
+    /// Nil unless the claim holds the lease for a job.
+    func endingRun(of claim: Claim) -> Completion? {
+        guard let job = claim.job, let grant = claim.grant else { return nil }
         return Completion(
-            claimID: claim.id, token: grant.token, holder: claim.holder, startedAt: grant.wallTime, endedAt: wallTime)
+            of: job.occurrence, claimID: claim.id, token: grant.token, holder: claim.holder, startedAt: grant.wallTime,
+            endedAt: wallTime)
     }
 
     /// Records the end of a tenure, if it was a run of a job.
     mutating func recordRun(of claim: Claim, _ reason: EndReason, hasSucceeded: Bool) {
-        guard let asked = claim.oncePer, let grant = claim.grant, claim.id > restoredThrough,
+        guard let asked = claim.job?.terms, let tenure = endingRun(of: claim), claim.id > restoredThrough,
             [.released, .expired, .revoked, .broken].contains(reason)
         else { return }
         if !jobs.contains(where: { $0.name == claim.name }), makeRoomForJob(of: claim.principal) {
-            jobs.append(Job(name: claim.name, owner: claim.principal, period: asked.period, since: logTime))
+            jobs.append(Job(name: claim.name, owner: claim.principal, since: logTime))
         }
         guard let position = jobs.firstIndex(where: { $0.name == claim.name }) else { return }
-        let tenure = Completion(
-            claimID: claim.id, token: grant.token, holder: claim.holder, startedAt: grant.wallTime, endedAt: wallTime)
+        var job = jobs[position]
+        defer { jobs[position] = job }
         let run = JobRun(tenure, reason: reason, isForced: asked.isForced)
-        guard hasSucceeded else { return jobs[position].failure = run }
-        (jobs[position].success, jobs[position].since) = (run, logTime)
-        if !asked.isForced { (jobs[position].period, jobs[position].requestedAt) = (asked.period, asked.from) }
+        let period = asked.period == .zero ? nil : asked.period
+        job.period = job.period ?? period
+        if hasSucceeded { (job.success, job.since) = (run, logTime) } else { job.failure = run }
+        if asked.isForced { return }
+        if hasSucceeded {
+            job.period = period ?? job.period
+            job.completions.append(tenure)
+            job.attempts.removeAll { $0 == tenure.occurrence }
+        } else {
+            job.attempts.append(tenure.occurrence)
+            var latest: Set<String> = []
+            for occurrence in job.attempts.reversed() where latest.count < 8 { latest.insert(occurrence) }
+            job.attempts.removeAll { !latest.contains($0) }
+        }
     }
 
     /// At a limit, removes the job that has been overdue, or without a success, for the longest time. A principal that has used up its
@@ -90,8 +96,9 @@ extension ReferenceModel {
             .sorted { $0.name.precedes($1.name) }
         let views = found.prefix(limit).map { job in
             JobView(
-                name: job.name, period: job.period, lastSuccess: job.success, lastFailure: job.failure,
-                doneFor: max(.zero, job.doneUntil - logTime), overdueIn: job.period / 4 * 5 - (logTime - job.since))
+                name: job.name, period: job.period ?? .zero, lastSuccess: job.success, lastFailure: job.failure,
+                done: job.completions.suffix(8).reversed().map(\.occurrence),
+                overdueIn: job.period.map { $0 / 4 * 5 - (logTime - job.since) } ?? .zero)
         }
         return JobViewPage(jobs: views, hasMore: found.count > limit)
     }

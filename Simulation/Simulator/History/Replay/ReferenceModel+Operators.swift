@@ -58,9 +58,10 @@ extension ReferenceModel {
         guard former.grant != nil, queue(for: former.name).contains(where: { $0.id == transfer.successor }) else {
             return .refused(.notWaiting)
         }
-        if let next = claims.first(where: { $0.id == transfer.successor }), hasLostRight(next) {
-            revokedWaiters += 1
-            end(next, .revoked, note: Self.lostRightNote)
+        if let next = claims.first(where: { $0.id == transfer.successor }), let (reason, note) = refusal(ofWaiter: next)
+        {
+            refusedWaiters += 1
+            end(next, reason, note: note)
             return .refused(.notWaiting)
         }
         let capacities = queue(for: former.name).filter { $0.id <= transfer.successor }.map(\.capacity)

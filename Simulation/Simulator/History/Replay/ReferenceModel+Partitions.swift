@@ -21,7 +21,7 @@ extension ReferenceModel {
     func isValid(_ worker: GroupWorker, in acquire: Acquire) -> Bool {
         let (group, suffix) = Self.split(acquire.name)
         guard worker.id.rawValue > 0, (1...4_096).contains(worker.partitionCount), (1...247).contains(group.utf8.count),
-            acquire.lockDelay == .zero, acquire.budget == nil, acquire.oncePer == nil
+            acquire.lockDelay == .zero, acquire.budget == nil, acquire.job == nil
         else { return false }
         if suffix == "members" { return acquire.capacity == Limits.unlimited && acquire.wait == .none }
         return acquire.capacity == 1 && (0..<worker.partitionCount).contains { "\($0)" == suffix }

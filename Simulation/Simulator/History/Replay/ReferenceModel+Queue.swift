@@ -60,19 +60,26 @@ extension ReferenceModel {
     }
 
     /// Grants a free slot to the next waiter, unless this entry has granted this lease already or the budget is
-    /// exhausted. If the waiter has expired, only that is recorded. Waiters that have lost their right end instead.
+    /// exhausted. If the waiter has expired, only that is recorded. Waiters that may not hold the lease end instead.
     mutating func grantNextWaiter(of name: String) {
         guard !grantedByEntry.contains(name) else { return }
         while let first = claims.first(where: { $0.name == name && $0.grant == nil }), isAlive(first) {
             guard hasFreeSlot(name, for: first.capacity) else { return }
             if let budget = first.budget { expireService(budget.service) }
             guard allows(first.budget) else { return }
-            guard hasLostRight(first) else { return grant(first.id) }
+            guard let (reason, note) = refusal(ofWaiter: first) else { return grant(first.id) }
             // The next entry continues.
-            guard revokedWaiters < Int(settings.expirationsPerEntry) else { return }
-            revokedWaiters += 1
-            endClaim(first, .revoked, note: Self.lostRightNote, freesSlot: true)
+            guard refusedWaiters < Int(settings.expirationsPerEntry) else { return }
+            refusedWaiters += 1
+            endClaim(first, reason, note: note, freesSlot: true)
         }
+    }
+
+    /// How a waiter ends that may not hold the lease.
+    func refusal(ofWaiter claim: Claim) -> (EndReason, EndNote)? {
+        if hasLostRight(claim) { return (.revoked, Self.lostRightNote) }
+        guard case .attemptsExhausted(let attempts) = refusal(ofRun: claim.job, on: claim.name) else { return nil }
+        return (.cancelled, .attemptsExhausted(attempts))
     }
 
     /// Grants the claim. The index of this entry is its token, and its deadline does not change.

@@ -10,9 +10,9 @@ extension ReferenceModel {
             switch note {
             case nil: 0
             case .administrator(let by, let text): 11 + by.utf8.count + text.utf8.count
-            case .transferred: 11
-            case .succeeded: 20
-            case .alreadyDone(let success): 35 + success.holder.utf8.count
+            case .transferred, .succeeded: 11
+            case .attemptsExhausted(let attempts): 15 + attempts.occurrence.utf8.count
+            case .alreadyDone(let success): 37 + success.holder.utf8.count + success.occurrence.utf8.count
             }
         return texts.reduce(bytes + noteBytes) { $0 + $1.utf8.count } * 3 / 2
     }
@@ -23,7 +23,7 @@ extension ReferenceModel {
             claim.name, claim.holder, claim.principal, bytes: claim.value.count, note: claim.scheduledEnd?.note)
         if claim.budget != nil { weight += 512 }
         if claim.worker != nil { weight += 512 }
-        if claim.oncePer != nil { weight += 1_280 + claim.name.utf8.count + claim.principal.utf8.count }
+        if claim.job != nil { weight += 6_400 + claim.name.utf8.count + claim.principal.utf8.count }
         return weight
     }
 
@@ -55,7 +55,7 @@ extension ReferenceModel {
         }
         for instance in instances where counts(instance.principal) { sum += weight(of: instance) }
         for record in records.values where counts(record.owner) { sum += weight(of: record) }
-        for job in jobs where counts(job.owner) { sum += 1_280 + job.name.utf8.count + job.owner.utf8.count }
+        for job in jobs where counts(job.owner) { sum += 6_400 + job.name.utf8.count + job.owner.utf8.count }
         return sum
     }
 

@@ -25,8 +25,7 @@ struct ReferenceModel {
         var lockDelay: Nanoseconds
         /// The drain budget that the claim needs.
         var budget: BudgetRule?
-        /// The period in which the work must succeed once, and the time of the request.
-        var oncePer: Schedule?
+        var job: JobRequest?
         /// The worker of a partition group.
         var worker: GroupWorker?
         /// When the claim stops waiting, or nil.
@@ -153,7 +152,7 @@ struct ReferenceModel {
     /// Number of claims of each lease that this entry has renewed, added up.
     var claimsOfRenewedLeases = 0
     /// Number of waiters that this entry has ended because they have lost their right.
-    var revokedWaiters = 0
+    var refusedWaiters = 0
     /// The size up to which the command of this entry may fill the state.
     var limitOfCommand = 0
     /// Requests that were executed without space to remember them. If repeated, they are not a first execution.
@@ -182,7 +181,7 @@ struct ReferenceModel {
         events.removeAll()
         recordedExpirations = 0
         claimsOfRenewedLeases = 0
-        revokedWaiters = 0
+        refusedWaiters = 0
         var result = Result()
         if header.kind == .command { result = unsafe perform(try? Command(decoding: payload.span.bytes)) }
         performMaintenance()
@@ -309,7 +308,6 @@ struct ReferenceModel {
     /// Turns the state into that of a cluster that was restored from a backup. Its log starts after `base`.
     mutating func restore(from base: LogIndex, quarantine: Nanoseconds) {
         for claim in claims where claim.grant == nil { endClaim(claim, .restored) }
-        for position in jobs.indices { jobs[position].requestedAt = nil }
         index = base
         restoredThrough = ClaimID(base.rawValue)
         quarantineEnd = quarantine == .zero ? .zero : logTime + quarantine

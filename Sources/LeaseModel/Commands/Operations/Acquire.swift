@@ -41,23 +41,18 @@ package struct Acquire: Hashable, Sendable {
     package var lockDelay: Nanoseconds
     /// Grants the lease only while enough members of a service are available.
     package var budget: BudgetRule?
-    /// The period in which the work needs to succeed only once (``Limits/oncePer``). If an earlier success is recent
-    /// enough, the acquire is refused with ``LeaseError/alreadyDone(_:)``, immediately or while it waits. Requires
-    /// capacity 1.
-    package var oncePer: Nanoseconds?
-    /// Whether the work runs although it has succeeded in this period. Its success then satisfies no other acquire.
-    /// Requires ``oncePer``.
-    package var isForced = false
+    /// Set for the run of a scheduled job. Requires capacity 1.
+    package var job: JobRequest?
     /// Whether a grant is answered with the record of the lease (``GrantedRecord``).
     package var wantsRecord = false
     /// The worker of a partition group that registers, or acquires a partition. Such a claim has no lock-delay, budget
-    /// or period, and a registration does not wait.
+    /// or job, and a registration does not wait.
     package var worker: GroupWorker?
 
     package init(
         name: String, holder: String, ttl: Nanoseconds, value: [UInt8] = [], capacity: UInt32 = 1,
         wait: Wait = .none, lockDelay: Nanoseconds = .zero, budget: BudgetRule? = nil,
-        oncePer: Nanoseconds? = nil
+        job: JobRequest? = nil
     ) {
         self.name = name
         self.holder = holder
@@ -67,7 +62,7 @@ package struct Acquire: Hashable, Sendable {
         self.wait = wait
         self.lockDelay = lockDelay
         self.budget = budget
-        self.oncePer = oncePer
+        self.job = job
     }
 }
 
@@ -84,15 +79,14 @@ package struct AcquireView: ~Escapable {
     package var budget: PackedBudgetRule?
     /// The service of the budget, or empty.
     package let service: RawSpan
-    /// Zero without a period.
-    package var oncePer = Nanoseconds.zero
-    package var isForced = false
+    /// The run of a job, without its occurrence.
+    package var job: JobTerms?
+    /// The occurrence of the job, or empty.
+    package let occurrence: RawSpan
     package var worker: GroupWorker?
 
-    /// The bit of the options that announces a period.
-    fileprivate static var hasPeriod: UInt8 { 0x80 }
-    /// The bit of the options for ``Acquire/isForced``.
-    fileprivate static var forced: UInt8 { 0x20 }
+    /// The bit of the options that announces a job.
+    fileprivate static var hasJob: UInt8 { 0x80 }
     /// The bit of the options that announces a worker.
     fileprivate static var hasWorker: UInt8 { 0x40 }
 
@@ -108,14 +102,13 @@ package struct AcquireView: ~Escapable {
         name = try reader.slice(nameBytes)
         holder = try reader.slice(holderBytes)
         value = try reader.slice(valueBytes)
-        isForced = options & Self.forced != 0
-        let budgetKind = options & ~(Self.hasPeriod | Self.forced | Self.hasWorker)
+        let budgetKind = options & ~(Self.hasJob | Self.hasWorker)
         if budgetKind > 0 { budget = try PackedBudgetRule(budgetKind, &reader) }
         service = try reader.slice(budgetKind > 0 ? Int(try reader.uint16()) : 0)
         if options & Self.hasWorker != 0 { worker = try GroupWorker(decoding: &reader) }
-        guard options & Self.hasPeriod != 0 else { return }
-        oncePer = try reader.duration()
-        guard oncePer > .zero else { throw .invalid }
+        let isRun = options & Self.hasJob != 0
+        if isRun { job = try JobTerms(decoding: &reader) }
+        occurrence = try reader.slice(isRun ? Int(try reader.uint16()) : 0)
     }
 
     /// Creates the acquire that is part of the write of a record: with capacity 1, without waiting.
@@ -125,6 +118,7 @@ package struct AcquireView: ~Escapable {
         holder = write.holder
         value = RawSpan()
         service = RawSpan()
+        occurrence = RawSpan()
         ttl = write.claimTTL
         lockDelay = write.lockDelay
     }
@@ -137,10 +131,11 @@ package struct AcquireView: ~Escapable {
         if value.byteCount > Limits.valueBytes { return .valueTooLong }
         if let error = settings.error(forTTL: ttl) { return error }
         guard capacity > 0, lockDelay <= Limits.ttl.upperBound else { return .malformed }
-        guard oncePer == .zero || Limits.oncePer.contains(oncePer) && capacity == 1 else { return .malformed }
-        if isForced, oncePer == .zero { return .malformed }
+        if let job {
+            guard job.isValid, occurrence.isOccurrence, capacity == 1 else { return .malformed }
+        }
         if let worker {
-            guard worker.mayClaim(name, capacity: capacity), lockDelay == .zero, budget == nil, oncePer == .zero,
+            guard worker.mayClaim(name, capacity: capacity), lockDelay == .zero, budget == nil, job == nil,
                 capacity == 1 || wait == .none
             else { return .malformed }
         }
@@ -152,18 +147,17 @@ package struct AcquireView: ~Escapable {
 }
 
 /// Layout: TTL 8, wait 8, lock-delay 8, capacity 4, options 1, name length 2, holder length 2, value length 4, name,
-/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 32 for a forced run, 64 with a worker and
-/// 128 with a period. A budget adds amount 4, member 8, service length 2, service. A worker adds ID 8, count 2. A period
-/// adds 8 bytes, which are not zero.
+/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 64 with a worker and 128 with a job. A
+/// budget adds amount 4, member 8, service length 2, service. A worker adds ID 8, count 2. A job adds ``JobTerms``,
+/// occurrence length 2, occurrence.
 extension Acquire {
     init(_ view: borrowing AcquireView, wantsRecord: Bool) {
         self.init(
             name: Text.string(view.name), holder: Text.string(view.holder), ttl: view.ttl, value: view.value.array,
             capacity: view.capacity, wait: view.wait, lockDelay: view.lockDelay,
             budget: view.budget.map { BudgetRule($0, of: Text.string(view.service)) },
-            oncePer: view.oncePer > .zero ? view.oncePer : nil)
+            job: view.job.map { JobRequest(Text.string(view.occurrence), terms: $0) })
         self.wantsRecord = wantsRecord
-        isForced = view.isForced
         worker = view.worker
     }
 
@@ -175,9 +169,8 @@ extension Acquire {
         bytes.append(uint32: capacity)
         let terms = budget.map { PackedBudgetRule($0) }
         var options = terms?.kind.rawValue ?? 0
-        if isForced { options |= AcquireView.forced }
         if worker != nil { options |= AcquireView.hasWorker }
-        if oncePer != nil { options |= AcquireView.hasPeriod }
+        if job != nil { options |= AcquireView.hasJob }
         bytes.append(options)
         bytes.append(uint16: UInt16(clamping: name.utf8.count))
         bytes.append(uint16: UInt16(clamping: holder.utf8.count))
@@ -190,6 +183,9 @@ extension Acquire {
             bytes.append(prefixedText: budget.service)
         }
         worker?.encode(into: &bytes)
-        if let oncePer { bytes.append(duration: oncePer) }
+        if let job {
+            job.terms.encode(into: &bytes)
+            bytes.append(prefixedText: job.occurrence)
+        }
     }
 }

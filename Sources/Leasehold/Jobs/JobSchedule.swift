@@ -1,0 +1,48 @@
+package import LeaseModel
+package import LeaseholdBase
+package import LeaseholdClientCore
+internal import LeaseholdSystem
+
+/// How a run gets its occurrence, for `runJob` and `leasehold run`.
+package enum JobSchedule {
+    case calendar(CalendarPeriod, zone: String)
+    case named(String)
+
+    /// With one period, at most two runs of a job pile up on a machine.
+    package var defaultWait: Nanoseconds {
+        if case .calendar(let period, _) = self { period.length } else { .seconds(86_400) }
+    }
+
+    /// The request of a run that starts at a time. All its acquires must use it, however long they wait.
+    package func request(at time: WallTime, maxAttempts: Int?, isForced: Bool) throws(LeaseholdError) -> JobRequest {
+        guard maxAttempts != 0, let limit = UInt16(exactly: maxAttempts ?? 0) else {
+            throw .refused(.jobInvalid("the maximum of attempts must be from 1 to \(UInt16.max)"))
+        }
+        switch self {
+        case .calendar(let period, let zone):
+            let occurrence = period.occurrence(at: time, in: try Self.rules(ofZone: zone))
+            return JobRequest(occurrence, period: period.length, maxAttempts: limit, isForced: isForced)
+        case .named(let occurrence):
+            let request = JobRequest(occurrence, maxAttempts: limit, isForced: isForced)
+            if request.isValid { return request }
+            throw .refused(
+                .jobInvalid("an occurrence must have 1 to \(Limits.occurrenceBytes) bytes, and no control characters"))
+        }
+    }
+
+    /// Reads the database each time, so that a program sees its updates.
+    private static func rules(ofZone name: String) throws(LeaseholdError) -> ZoneRules {
+        if name == "UTC" { return .utc }
+        let folder = CurrentProcess.environment("TZDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/usr/share/zoneinfo"
+        // Without dots, a name cannot leave the folder.
+        if name.isAlphanumeric(or: "/_+-"), let file = try? FileSystem.readAll("\(folder)/\(name)"),
+            let rules = try? unsafe ZoneRules(file: file.span.bytes)
+        {
+            return rules
+        }
+        throw .refused(
+            .jobInvalid(
+                "the time zone '\(printable(name))' cannot be read from \(folder): use a name such as Europe/Berlin, "
+                    + "and install tzdata"))
+    }
+}

@@ -1,0 +1,97 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdSystem
+
+extension LeaseClient {
+    /// Runs a body once per day, or another period of the calendar, on one of several clients.
+    ///
+    /// The start of the call decides its occurrence, such as `2026-12-29`. The client that gets the lease runs the
+    /// body, and the others wait. After a success, all calls for that occurrence are skipped. If the body throws, is
+    /// stopped, or loses its lease, the call throws, and the next client runs the body.
+    ///
+    /// The success is recorded with the release of the lease. If the release fails, or the client dies first, another
+    /// client runs the body again. A second run must therefore be harmless.
+    ///
+    /// ```swift
+    /// let result = try await client.runJob("jobs/report", oncePer: .day, zone: "Europe/Berlin") { lease in
+    ///     try await makeReport(under: lease.token)
+    /// }
+    /// if case .skipped(let run) = result { print("\(run.holder) has made the report of \(run.occurrence)") }
+    /// ```
+    /// - Parameters:
+    ///   - name: 1 to 255 bytes of UTF-8 without control characters.
+    ///   - period: All clients of a job must use the same period and zone.
+    ///   - zone: The time zone of the scheduler that starts the job, from the system's database.
+    ///   - maxAttempts: After this many failures of the occurrence on any clients, the call throws
+    ///     ``LeaseholdError/Refusal/attemptsExhausted(occurrence:attempts:)``. The default is no limit.
+    ///   - force: Whether to run the body whatever has happened before, for a run by hand. It still waits for the
+    ///     lease. It neither completes the occurrence nor counts as an attempt.
+    ///   - ttl: How long the lease lasts after its last renewal.
+    ///   - wait: How long to wait while another client holds the lease. The default is one period.
+    ///   - renewal: Whether the lease is renewed always, or only while the body checks it.
+    ///   - onLoss: What happens if the body does not return after a loss.
+    ///   - timeout: Limits the acquire, without the time in the queue, and the release.
+    ///   - body: The work. It can read ``Lease/occurrence``.
+    /// - Returns: The result of the body, or the run that has completed the occurrence.
+    /// - Throws: The same errors as `withLease`.
+    @discardableResult
+    public func runJob<Value>(
+        _ name: String, oncePer period: JobPeriod, zone: String = "UTC", maxAttempts: Int? = nil, force: Bool = false,
+        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, renewal: Lease.Renewal = .always,
+        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
+    ) async throws -> JobResult<Value> {
+        guard let period = period.calendar else {
+            throw LeaseholdError.refused(
+                .jobInvalid(
+                    "a period must be a week, a month, or whole minutes that divide a day; otherwise use onceFor"))
+        }
+        return try await runJob(
+            name, .calendar(period, zone: zone), maxAttempts, force, ttl, wait, renewal, onLoss, timeout, body)
+    }
+
+    /// Runs a body once for an occurrence that you name, such as `2026-Q4`, on one of several clients.
+    ///
+    /// The occurrence has 1 to 64 bytes without control characters. The cluster remembers the last eight that have
+    /// succeeded. The default wait is one day. Everything else is as in
+    /// ``runJob(_:oncePer:zone:maxAttempts:force:ttl:wait:renewal:onLoss:timeout:_:)``.
+    @discardableResult
+    public func runJob<Value>(
+        _ name: String, onceFor occurrence: String, maxAttempts: Int? = nil, force: Bool = false,
+        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, renewal: Lease.Renewal = .always,
+        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
+    ) async throws -> JobResult<Value> {
+        try await runJob(name, .named(occurrence), maxAttempts, force, ttl, wait, renewal, onLoss, timeout, body)
+    }
+
+    private func runJob<Value>(
+        _ name: String, _ schedule: JobSchedule, _ maxAttempts: Int?, _ isForced: Bool, _ ttl: Duration,
+        _ wait: LeaseWait?, _ renewal: Lease.Renewal, _ onLoss: LossPolicy, _ timeout: Duration?,
+        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
+    ) async throws -> JobResult<Value> {
+        // The calendar of a simulated cluster advances with its clock.
+        let now = thread.environment.map { WallTime($0.now.rawValue) } ?? SystemClocks.wall
+        let job = try schedule.request(at: now, maxAttempts: maxAttempts, isForced: isForced)
+        var options = AcquireOptions(
+            name, ttl, [], wait ?? .upTo(Duration(schedule.defaultWait)), for: .scoped, renewal: renewal)
+        options.job = job
+        let answer: AcquireRequest.Answer
+        do throws(LeaseholdError) { answer = try await acquireUnlessDone(options, timeout) } catch {
+            throw error.forCaller
+        }
+        switch answer {
+        case .alreadyDone(let success):
+            return .skipped(ScheduledJob.Run(JobRun(success, reason: .released, isForced: false)))
+        case .granted(let tenure):
+            let value = try await runScoped(body, under: tenure, onLoss, timeout, recordsSuccess: true)
+            return .ran(value, occurrence: job.occurrence)
+        }
+    }
+}
+
+extension Lease {
+    /// The occurrence for which `runJob` has acquired the lease. Nil for other leases.
+    public var occurrence: String? { tenure.occurrence }
+}

@@ -1,0 +1,56 @@
+internal import CommandLineToolkit
+internal import LeaseModel
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdSystem
+
+extension Flag {
+    /// The flags that make a command a scheduled job.
+    static let job: [Flag] = [
+        .value("once-per", "PERIOD", "run once per PERIOD of the calendar, such as 15m, 1h, 1d, week or month"),
+        .value("zone", "NAME", "the time zone of --once-per, such as Europe/Berlin (default UTC)"),
+        .value("once-for", "TEXT", "run once for the occurrence with this name, such as 2026-Q4"),
+        .value("max-attempts", "COUNT", "give up an occurrence after COUNT failures (default no limit)"),
+        .boolean("force", "run a job now, by hand; no scheduled run is skipped because of it"),
+    ]
+}
+
+extension Arguments {
+    /// The run of a job that starts now, if the flags ask for one.
+    func job() throws(CommandError) -> (request: JobRequest, defaultWait: Wait)? {
+        let maxAttempts: Int? = try integer("max-attempts", in: 1...Int(UInt16.max))
+        guard let schedule = try jobSchedule() else {
+            guard has("force") || maxAttempts != nil else { return nil }
+            throw CommandError(.usage, "--force and --max-attempts apply to jobs: add --once-per or --once-for")
+        }
+        guard try capacity() == 1 else {
+            throw CommandError(.usage, "a job needs an exclusive lease; leave out --capacity and --shared")
+        }
+        do throws(LeaseholdError) {
+            let request = try schedule.request(at: SystemClocks.wall, maxAttempts: maxAttempts, isForced: has("force"))
+            return (request, .upTo(schedule.defaultWait))
+        } catch { throw CommandError(.usage, error.reason) }
+    }
+
+    private func jobSchedule() throws(CommandError) -> JobSchedule? {
+        guard let word = text("once-per") else {
+            guard text("zone") == nil else { throw CommandError(.usage, "--zone needs --once-per") }
+            return text("once-for").map(JobSchedule.named)
+        }
+        guard text("once-for") == nil else { throw CommandError(.usage, "give --once-per or --once-for, not both") }
+        let period: CalendarPeriod? =
+            switch word {
+            case "week": .week
+            case "month": .month
+            default: parseDuration(word).flatMap(CalendarPeriod.init(length:))
+            }
+        guard let period else {
+            throw CommandError(
+                .usage,
+                "--once-per takes week, month, or whole minutes that divide a day, such as 15m or 1d, not '\(word)'; "
+                    + "for other schedules, use --once-for")
+        }
+        return .calendar(period, zone: text("zone") ?? "UTC")
+    }
+}

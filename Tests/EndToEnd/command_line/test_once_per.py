@@ -33,7 +33,22 @@ def runs(stage):
 
 def start(line, host, job, script, *flags, ttl="60s", occurrence="monday"):
     """Starts a job as cron does, without a terminal."""
-    command = [line.binary, "run", job, "--once-for", occurrence, *flags, "--ttl", ttl, "--holder", host, "--", "sh", "-c", script]
+    command = [
+        line.binary,
+        "run",
+        job,
+        "--once-for",
+        occurrence,
+        *flags,
+        "--ttl",
+        ttl,
+        "--holder",
+        host,
+        "--",
+        "sh",
+        "-c",
+        script,
+    ]
     return processes.start(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=line.environment)
 
 
@@ -53,7 +68,10 @@ def test_skip_names_the_run_of_its_own_occurrence(line):
     for host, day in (("first", "monday"), ("second", "tuesday")):
         assert mail(start(line, host, "cron/days", "echo $LEASE_OCCURRENCE", occurrence=day)) == (0, day + "\n")
     status, output = mail(start(line, "third", "cron/days", "false", "-o", "json"))
-    assert (status, [json.loads(output)[key] for key in ("already_done", "occurrence", "holder")]) == (0, [True, "monday", "first"])
+    assert (status, [json.loads(output)[key] for key in ("already_done", "occurrence", "holder")]) == (
+        0,
+        [True, "monday", "first"],
+    )
 
 
 @pytest.mark.parametrize("period, form", [("1d", "%F"), ("week", "%G-W%V"), ("month", "%Y-%m")])

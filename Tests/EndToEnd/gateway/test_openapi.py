@@ -74,7 +74,8 @@ def test_responses_match_the_openapi_description(stage):
     caller.ask("PUT", API + "records/known", "content", If_Match="0")
     caller.post("release", name="known", claim=caller.post("acquire", name="known")["claim"])
     for succeeded in (False, True):
-        caller.post("release", name="job", claim=caller.post("acquire", name="job", occurrence=str(succeeded))["claim"], succeeded=succeeded)
+        claim = caller.post("acquire", name="job", occurrence="Q4")["claim"]
+        caller.post("release", name="job", claim=claim, succeeded=succeeded)
     claim = caller.post("acquire", name="known", ttl="1h")["claim"]
     pathlib.Path(stage.directory, "hooks.py").write_text(HOOKS)
     pathlib.Path(stage.directory, "schemathesis.toml").write_text(CONFIGURATION % claim)

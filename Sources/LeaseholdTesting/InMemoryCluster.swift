@@ -124,7 +124,7 @@ public final class InMemoryCluster: Sendable {
             let administrator = client.administrator(named: "test")
             result = .success(try await administrator.revoke(lease.name, claim: lease.claimID, immediately: true))
         } catch { result = .failure(error) }
-        await client.stop()
+        await client.close()
         _ = try result.get()
     }
 }

@@ -11,10 +11,11 @@ private final class TestTenure: ManagedTenure {
     /// The clock of the work under the tenure.
     var now: MonotonicTime
 
-    init(_ lease: LeaseHandle, _ details: HeldLease, isScoped: Bool, checkInterval: Nanoseconds?, now: MonotonicTime) {
+    init(_ lease: LeaseHandle, _ details: HeldLease, isScoped: Bool, progressTimeout: Nanoseconds?, now: MonotonicTime)
+    {
         (self.lease, self.details, self.now) = (lease, details, now)
         validity = TenureValidity(
-            heldUntil: details.heldUntil, checkInterval: checkInterval, isScoped: isScoped, now: now)
+            heldUntil: details.heldUntil, progressTimeout: progressTimeout, isScoped: isScoped, now: now)
     }
 
     func withValidity<Answer>(_ body: (inout TenureValidity, MonotonicTime) -> Answer) -> Answer {
@@ -41,13 +42,13 @@ struct TenureRegistryTests {
         /// Acquires a lease.
         func acquire(
             _ claim: UInt64, ttl: Nanoseconds = .seconds(15), isScoped: Bool = false,
-            checkInterval: Nanoseconds? = nil, isAbandoned: Bool = false
+            progressTimeout: Nanoseconds? = nil, isAbandoned: Bool = false
         ) throws -> (tenure: TestTenure, isUsable: Bool) {
             let granted = try harness.holding(claim, "jobs/\(claim)", ttl: ttl)
             let lease = try #require(granted)
             let details = try #require(harness.core.lease(lease))
             let tenure = TestTenure(
-                lease, details, isScoped: isScoped, checkInterval: checkInterval, now: harness.now)
+                lease, details, isScoped: isScoped, progressTimeout: progressTimeout, now: harness.now)
             let isUsable = tenures.add(tenure, isAbandoned: isAbandoned, &harness.core, now: harness.now)
             return (tenure, isUsable)
         }
@@ -275,7 +276,7 @@ struct TenureRegistryTests {
 
     @Test func trap60_tenureSeenAsExpiredIsNotRenewed() throws {
         let client = Client()
-        let tenure = try client.acquire(10, checkInterval: .seconds(60)).tenure
+        let tenure = try client.acquire(10, progressTimeout: .seconds(60)).tenure
         client.harness.run(.milliseconds(5_500))
         let requests = client.harness.takeRequests()
         let renewal = try #require(requests.last)
@@ -285,7 +286,7 @@ struct TenureRegistryTests {
         client.harness.extend(renewal, tokens: [10], for: .seconds(15))
         #expect(client.takeTransitions() == [.expired])
         // An earlier check by the work does not extend the renewal.
-        client.tenures.extendRenewalLimit(of: tenure, &client.harness.core, now: client.harness.now)
+        client.tenures.updateWorkDeadline(of: tenure, &client.harness.core, now: client.harness.now)
         client.harness.run(.seconds(20))
         let others = client.harness.takeRequests()
         #expect(others.isEmpty)

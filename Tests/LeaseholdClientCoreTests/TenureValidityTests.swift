@@ -29,14 +29,14 @@ struct TenureValidityTests {
     }
 
     @Test func trap52_renewalLimitFollowsTheLastCheck() {
-        var validity = TenureValidity(heldUntil: time(1_000), checkInterval: .milliseconds(80), now: time(0))
+        var validity = TenureValidity(heldUntil: time(1_000), progressTimeout: .milliseconds(80), now: time(0))
         #expect(validity.renewalLimit == time(90))
         let early = validity.recordCheck(now: time(9))
         #expect(early.0 == .held(until: time(1_000)) && !early.mustReport)
         let due = validity.recordCheck(now: time(10))
         #expect(due.mustReport && validity.renewalLimit == time(100))
         #expect(validity.refinedReason(.expired, now: time(99)) == .expired)
-        #expect(validity.refinedReason(.expired, now: time(100)) == .workStalled)
+        #expect(validity.refinedReason(.expired, now: time(100)) == .hung)
         #expect(validity.refinedReason(.restored, now: time(100)) == .restored)
     }
 

@@ -9,17 +9,17 @@ struct AdministrationTests {
     @Test func tokenIsCurrentDuringItsTenure() async throws {
         let client = cluster.client()
         let first = try await client.acquire("jobs/nightly", ttl: .seconds(15))
-        guard case .current(let remaining, 1) = try await client.check(first.token, of: "jobs/nightly") else {
+        guard case .current(let remaining, 1) = try await client.check("jobs/nightly", token: first.token) else {
             Issue.record("the token of a holder is not current")
             return
         }
         #expect((Duration.seconds(1)...(.seconds(15))).contains(remaining))
 
         try await first.release()
-        #expect(try await client.check(first.token, of: "jobs/nightly") == .notCurrent(newest: nil))
+        #expect(try await client.check("jobs/nightly", token: first.token) == .notCurrent(newest: nil))
         let second = try await client.acquire("jobs/nightly", ttl: .seconds(15))
-        #expect(try await client.check(first.token, of: "jobs/nightly") == .notCurrent(newest: second.token))
-        await client.stop()
+        #expect(try await client.check("jobs/nightly", token: first.token) == .notCurrent(newest: second.token))
+        await client.close()
     }
 
     @Test func brokenLeaseReportsTheReasonAndIsHeldForItsGracePeriod() async throws {
@@ -36,7 +36,7 @@ struct AdministrationTests {
 
         #expect(!lease.isHeld)
         #expect(try await lease.waitUntilLost().reason == .broken(by: "ann", note: "host maintenance"))
-        await client.stop()
+        await client.close()
     }
 
     @Test func immediatelyRevokedLeaseCanBeAcquiredByAnotherClient() async throws {
@@ -53,8 +53,8 @@ struct AdministrationTests {
         await #expect(throws: LeaseholdError.refused(.ended(.revoked(by: "", note: "")))) {
             try await cluster.revoke(lease)
         }
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func historyListsTheNewestTenureFirst() async throws {
@@ -71,7 +71,7 @@ struct AdministrationTests {
         #expect(tenures.map(\.holder) == ["one", "one"])
         let duration = try #require(tenures.last).duration
         #expect((Duration.seconds(29)...(.seconds(31))).contains(duration))
-        await client.stop()
+        await client.close()
     }
 
     @Test func holderTransfersItsLeaseToAChosenWaiter() async throws {
@@ -91,7 +91,7 @@ struct AdministrationTests {
         #expect(!lease.isHeld)
         try await successor.release()
         #expect(try await second.value.token > token)
-        for client in clients { await client.stop() }
+        for client in clients { await client.close() }
     }
 
     @Test func quotaRefusesTheClaimThatExceedsIt() async throws {
@@ -107,7 +107,7 @@ struct AdministrationTests {
         try await administrator.setQuota(prefix: "jobs/", maxClaims: nil)
         _ = try await client.acquire("jobs/weekly", ttl: .seconds(15))
         #expect(try await administrator.quotas().isEmpty)
-        await client.stop()
+        await client.close()
     }
 
     @Test(arguments: [["a"], ["a", "b"]]) func resultOfABodyThatABreakHasCancelledIsALoss(names: [String]) async throws
@@ -126,7 +126,7 @@ struct AdministrationTests {
         await cluster.advance(by: .seconds(25))
         let loss = await #expect(throws: LeaseLostError.self) { try await work.value }
         #expect(loss?.reason.code == "broken")
-        await client.stop()
+        await client.close()
     }
 
     @Test(arguments: [false, true]) func endByAnAdministratorIsReportedAlthoughTheBodyStops(isRevoked: Bool)
@@ -155,6 +155,6 @@ struct AdministrationTests {
         #expect(loss.reason == (isRevoked ? .revoked(by: "ann", note: "move") : .broken(by: "ann", note: "move")))
         #expect(try await waiting.value == loss)
         #expect(await events.first { ["lease_lost", "lease_released"].contains($0.name) } == .lost(loss))
-        await client.stop()
+        await client.close()
     }
 }

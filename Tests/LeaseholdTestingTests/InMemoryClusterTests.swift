@@ -12,10 +12,10 @@ struct InMemoryClusterTests {
 
         #expect(lease.isHeld)
         await #expect(throws: LeaseholdError.self) { _ = try await other.acquire("jobs/nightly", ttl: .seconds(15)) }
-        await client.stop()
+        await client.close()
         let next = try await other.acquire("jobs/nightly", ttl: .seconds(15))
         #expect(next.token > lease.token)
-        await other.stop()
+        await other.close()
     }
 
     @Test func isolatedClientLosesItsLeaseBeforeTheNextGrant() async throws {
@@ -36,16 +36,16 @@ struct InMemoryClusterTests {
         cluster.reconnect(client)
         await cluster.advance(by: .seconds(5))
         _ = try await client.acquire("jobs/weekly", ttl: .seconds(15))
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func inMemoryClustersAreIndependent() async throws {
         let (first, second) = (InMemoryCluster().client(), InMemoryCluster().client())
         _ = try await first.acquire("jobs/nightly", ttl: .seconds(15))
         _ = try await second.acquire("jobs/nightly", ttl: .seconds(15))
-        await first.stop()
-        await second.stop()
+        await first.close()
+        await second.close()
     }
 
     @Test func workerStopsWhenItsLeaseIsLost() async throws {
@@ -56,9 +56,9 @@ struct InMemoryClusterTests {
         cluster.isolate(client)
         await cluster.advance(by: .seconds(16))
 
-        #expect(throws: LeaseLostError.self) { try lease.ensureHeld() }
+        #expect(throws: LeaseLostError.self) { try lease.check() }
         print(lease.isHeld)  // false
         cluster.reconnect(client)
-        await client.stop()
+        await client.close()
     }
 }

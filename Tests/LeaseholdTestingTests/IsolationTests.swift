@@ -25,7 +25,7 @@ struct IsolationTests {
         func importAll(with client: LeaseClient) async throws -> (state: Int, local: Int, result: Int) {
             var count = 0
             let result = try await client.withLease("state", ttl: .seconds(15)) { lease in
-                try lease.ensureHeld()
+                try lease.check()
                 self.imported += 1
                 count += 1
                 await Task.yield()
@@ -88,7 +88,7 @@ struct IsolationTests {
         #expect(try await Importer().lead(with: client) == 2)
         #expect(try await Importer().register(with: client) == 2)
         #expect(try await Importer().callHelper(with: client) == 1)
-        await client.stop()
+        await client.close()
     }
 
     @Test func bodiesChangeParametersAndReturnUniqueValues() async throws {
@@ -100,7 +100,7 @@ struct IsolationTests {
         #expect(number == 1)
         let unique = try await client.withLease("unique", ttl: .seconds(15)) { _ in Unique() }
         #expect(unique.number == 7)
-        await client.stop()
+        await client.close()
     }
 
     @Test @MainActor func bodyRunsOnTheMainActor() async throws {
@@ -112,7 +112,7 @@ struct IsolationTests {
             number += 1
         }
         #expect(number == 1)
-        await client.stop()
+        await client.close()
     }
 
     @Test func lossCancelsTheBodyButNotItsCaller() async throws {
@@ -136,7 +136,7 @@ struct IsolationTests {
         await cluster.advance(by: .seconds(20))
         let (body, caller) = await task.value
         #expect(body && !caller)
-        await client.stop()
+        await client.close()
     }
 
     @Test func callersCancellationReachesTheBody() async throws {
@@ -151,7 +151,7 @@ struct IsolationTests {
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
         #expect(try await client.get("caller").isHeld == false)
-        await client.stop()
+        await client.close()
     }
 
     @Test func taskLocalValuesAndPriorityAreKept() async throws {
@@ -162,7 +162,7 @@ struct IsolationTests {
             try await client.withLease("priority", ttl: .seconds(15)) { _ in Task.currentPriority }
         }.value
         #expect(priority >= .background && priority <= .medium)
-        await client.stop()
+        await client.close()
     }
 
     /// A task executor that knows whether it runs the current code.
@@ -190,6 +190,6 @@ struct IsolationTests {
             }
             #expect(isKept)
         }
-        await client.stop()
+        await client.close()
     }
 }

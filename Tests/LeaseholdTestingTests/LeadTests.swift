@@ -25,21 +25,32 @@ struct LeadTests {
         #expect(second.token > first.token)
         leading.cancel()
         _ = await leading.result
-        await client.stop()
+        await client.close()
     }
 
-    @Test(.timeLimit(.minutes(5))) func leaderGivesUpAfterTooManyFailures() async throws {
-        struct Failed: Error {}
-        let client = cluster.client()
-        var count = 0
-        let policy = ErrorPolicy.retry(from: .zero, upTo: .seconds(3_600), maxFailures: 3)
-        await #expect(throws: Failed.self) {
-            try await client.lead("jobs/sql", ttl: .seconds(15), onError: policy) { _ in
-                count += 1
-                if count < 10 { throw Failed() }
-            }
+    private struct Failure: Error {}
+
+    @Test(.timeLimit(.minutes(5))) func failingLeaderLetsAStandbyGoFirstAndContinuesFromItsRecord() async throws {
+        let events = Events()
+        let (client, other) = (cluster.client(eventHandlers: [events]), cluster.client())
+        let record = try await client.lead("jobs/sql") { lease in
+            if let record = lease.record { return record }
+            Task { try await other.lead("jobs/sql") { try await $0.save("standby".utf8) } }
+            while try await client.waiters(for: "jobs/sql").isEmpty { await Task.yield() }
+            throw Failure()
         }
-        #expect(count == 3)
-        await client.stop()
+        #expect(record?.contentString == "standby")
+        #expect(await events.first { $0.name == "body_failed" }?.level == .warning)
+        await client.close()
+        await other.close()
+    }
+
+    @Test func errorEndsALeaderThatDoesNotRetry() async throws {
+        let client = cluster.client()
+        await #expect(throws: Failure.self) {
+            try await client.lead("jobs/sql", onError: .stop) { _ -> Void in throw Failure() }
+        }
+        #expect(try await client.get("jobs/sql").isHeld == false)
+        await client.close()
     }
 }

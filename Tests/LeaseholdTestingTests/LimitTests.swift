@@ -24,7 +24,7 @@ import Testing
         for call in calls.dropLast() { await #expect(throws: CancellationError.self) { try await call.value } }
         try await held.release()
         #expect(try await calls.last?.value.name == "jobs/1999")
-        await client.stop()
+        await client.close()
     }
 
     @Test func drainEndsOnlyTheCallsThatWaitForever() async throws {
@@ -37,7 +37,7 @@ import Testing
         await #expect(throws: LeaseholdError.notDone(.stopped)) { try await endless.value }
         try await held.release()
         #expect(try await request.value.isHeld)
-        await client.stop()
+        await client.close()
     }
 
     @Test func stopEndsWaitingCalls() async throws {
@@ -50,10 +50,10 @@ import Testing
             try await waitForCalls(count, of: client)
         }
         calls[1].cancel()
-        let stopping = Task { await client.stop() }
+        let stopping = Task { await client.close() }
         await #expect(throws: CancellationError.self) { try await calls[1].value }
         await #expect(throws: LeaseholdError.notDone(.stopped)) { try await calls[2].value }
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
         await stopping.value
     }
 
@@ -67,7 +67,7 @@ import Testing
         await #expect(throws: LeaseholdError.notDone(.clientLimitReached)) { try await limited.value }
         try await held.release()
         #expect(try await endless.value.isHeld)
-        await client.stop()
+        await client.close()
     }
 
     @Test func drainDeregistersMoreMembersThanTheRequestLimit() async throws {
@@ -88,7 +88,7 @@ import Testing
         await client.drain()
         #expect(try await other.members(of: "services/api").isEmpty)
         for member in members { member.cancel() }
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 }

@@ -23,8 +23,8 @@ struct OutageTests {
             #expect(try await other.members(of: "services/api").compactMap(\.valueString) == ["ready"])
         }
         #expect(try await other.members(of: "services/api").isEmpty)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func invalidMemberIsRefusedWithoutACluster() async throws {
@@ -33,7 +33,7 @@ struct OutageTests {
         await #expect(throws: LeaseholdError.refused(.nameInvalid)) {
             try await client.register("", value: [], ttl: .seconds(15)) { _ in Issue.record("the body runs") }
         }
-        await client.stop()
+        await client.close()
     }
 
     /// Nobody waits for the release of a lost lease, which would take another TTL.
@@ -54,7 +54,7 @@ struct OutageTests {
         #expect(loss?.reason == .expiredLocally)
         // The watchdog would advance the time for a call that waits.
         #expect(cluster.now == lostBy)
-        await client.stop()
+        await client.close()
     }
 
     /// A program whose time limit cancels it must end, although the time stands still.
@@ -73,9 +73,9 @@ struct OutageTests {
     @Test func observersKnowThatTheirAnswerIsStale() async throws {
         let (client, observer) = (cluster.client(holder: "one"), cluster.client())
         let lease = try await client.acquire("services/scheduler", ttl: .seconds(600), value: "a:1".utf8)
-        let observation = try observer.observe("services/scheduler")
-        let changes = Signal<LeaderChanges.Element>()
-        let following = Task { for try await change in observer.leaderChanges(of: lease.name) { changes.send(change) } }
+        let observation = try observer.observe("services/scheduler").cached()
+        let changes = Signal<HolderChanges.Element>()
+        let following = Task { for try await change in observer.observe(lease.name) { changes.send(change) } }
         let first = try #require(await changes.next())
         #expect(first.leader?.token == lease.token && !first.isStale)
         while observation.isStale { await Task.yield() }
@@ -92,7 +92,7 @@ struct OutageTests {
         #expect(confirmed.leader?.token == lease.token && !confirmed.isStale)
         while observation.isStale { await Task.yield() }
         _ = try await lease.release()
-        for client in [client, observer] { await client.stop() }
+        for client in [client, observer] { await client.close() }
         try await following.value
         while !observation.isStale { await Task.yield() }
     }
@@ -106,8 +106,8 @@ struct OutageTests {
         await #expect(throws: LeaseholdError.self) { _ = try await client.get("jobs/nightly") }
         let next = try await other.acquire("jobs/nightly", ttl: .seconds(15), wait: .forever)
         #expect(next.token > lease.token)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     enum Polled: CaseIterable { case lease, cluster, events }
@@ -126,6 +126,6 @@ struct OutageTests {
         }
         while try await isHeld() { try await Task.sleep(for: .milliseconds(5)) }
         #expect(!lease.isHeld)
-        await other.stop()
+        await other.close()
     }
 }

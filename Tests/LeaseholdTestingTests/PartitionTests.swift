@@ -22,14 +22,14 @@ import Testing
             }
             defer { state.withLock { $0.owners[partition.number] = nil } }
             try? await Task.sleep(for: .seconds(3_600))
-            try await partition.lease.save(worker.utf8)
+            try await partition.save(worker.utf8)
         }
     }
 
     private func start(_ name: String, _ bodies: Bodies) -> (client: LeaseClient, task: Task<Void, any Error>) {
         let client = cluster.client(holder: name)
         let task = Task {
-            try await client.withPartitions(of: "orders", count: 6, ttl: .seconds(3_600)) {
+            try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(3_600)) {
                 try await bodies.run($0, as: name)
             }
         }
@@ -47,7 +47,7 @@ import Testing
         let second = start("second", bodies)
         await advance { bodies.count(of: "second") == 3 }
         #expect(bodies.count(of: "first") == 3 && bodies.startCount == 9)
-        #expect(try await second.client.record("orders/5")?.contentString == "first", "saved after the cancellation")
+        #expect(try await second.client.getRecord("orders/5")?.contentString == "first", "saved after the cancellation")
         let partitions = try await first.client.partitions(of: "orders")
         #expect(partitions.map(\.owner?.label) == ["first", "first", "first", "second", "second", "second"])
         #expect(partitions.allSatisfy { $0.owner == $0.target })
@@ -59,8 +59,8 @@ import Testing
         second.task.cancel()
         await #expect(throws: CancellationError.self) { try await second.task.value }
         #expect(try await first.client.partitions(of: "orders").isEmpty)
-        await first.client.stop()
-        await second.client.stop()
+        await first.client.close()
+        await second.client.close()
     }
 
     @Test func workerWithAnotherCountIsRefusedAndDisturbsNobody() async throws {
@@ -68,13 +68,13 @@ import Testing
         let first = start("first", bodies)
         await advance { bodies.count(of: "first") == 6 }
         await #expect(throws: LeaseholdError.refused(.partitionCountMismatch(current: 6))) {
-            try await other.withPartitions(of: "orders", count: 8) { _ in Issue.record("the body runs") }
+            try await other.runPartitions(of: "orders", count: 8) { _ in Issue.record("the body runs") }
         }
         await cluster.advance(by: .seconds(10))
         #expect(bodies.count(of: "first") == 6 && bodies.startCount == 6)
-        await first.client.stop()
+        await first.client.close()
         try await first.task.value
-        await other.stop()
+        await other.close()
     }
 
     @Test func partitionThatIsUsedAsAServiceDoesNotEndTheWorker() async throws {
@@ -88,40 +88,38 @@ import Testing
         }
         await advance { bodies.count(of: "first") == 6 }
         #expect(bodies.startCount == 6)
-        await first.client.stop()
+        await first.client.close()
         try await first.task.value
-        await other.stop()
+        await other.close()
     }
 
-    @Test func errorOfABodyEndsTheCallUnlessItIsRetried() async throws {
+    @Test func errorOfABodyIsRetriedUnlessThePolicyStops() async throws {
         struct Failure: Error {}
         let client = cluster.client()
         await #expect(throws: Failure.self) {
-            try await client.withPartitions(of: "orders", count: 1) { _ in throw Failure() }
+            try await client.runPartitions(of: "orders", count: 1, onError: .stop) { _ in throw Failure() }
         }
         #expect(try await client.partitions(of: "orders").isEmpty)
         let runCount = Atomic(0)
-        let hasEnded = Atomic(false)
-        async let _ = advance { hasEnded.load(ordering: .relaxed) }
-        await #expect(throws: Failure.self) {
-            try await client.withPartitions(of: "orders", count: 1, onError: .retry(maxFailures: 3)) { _ in
+        let task = Task {
+            try await client.runPartitions(of: "orders", count: 1) { _ in
                 runCount.add(1, ordering: .relaxed)
                 throw Failure()
             }
         }
-        hasEnded.store(true, ordering: .relaxed)
-        #expect(runCount.load(ordering: .relaxed) == 3)
-        await client.stop()
+        await advance { runCount.load(ordering: .relaxed) >= 3 }
+        await client.close()
+        try await task.value
     }
 
-    @Test func bodyThatIgnoresAMoveKeepsItsLeaseAndMeetsTheLossPolicy() async throws {
+    @Test func bodyThatIgnoresAMoveHangsAndMeetsTheLossPolicy() async throws {
         let (client, other) = (cluster.client(holder: "slow"), cluster.client())
         let mayReturn = Signal<Void>()
         let losses = Mutex<[TenureEndReason]>([])
         let startCount = Atomic(0)
         let policy = LossPolicy.notify(after: .seconds(1)) { loss in losses.withLock { $0.append(loss.reason) } }
         let task = Task {
-            try await client.withPartitions(of: "orders", count: 1, ttl: .seconds(3_600), onLoss: policy) { _ in
+            try await client.runPartitions(of: "orders", count: 1, ttl: .seconds(3_600), onLoss: policy) { _ in
                 startCount.add(1, ordering: .relaxed)
                 await Task { await mayReturn.next() }.value
             }
@@ -130,20 +128,20 @@ import Testing
         task.cancel()
         await cluster.advance(by: .seconds(10))
         #expect(losses.withLock { $0.isEmpty }, "the grace period and the policy's own come first")
-        await advance { losses.withLock { $0 == [.reassigned] } }
+        await advance { losses.withLock { $0 == [.hung] } }
         #expect(try await other.partitions(of: "orders").map(\.owner?.label) == ["slow"])
         mayReturn.send()
         await #expect(throws: CancellationError.self) { try await task.value }
-        #expect(try await other.partitions(of: "orders").isEmpty)
-        await client.stop()
-        await other.stop()
+        try await advance { try await other.partitions(of: "orders").isEmpty }
+        await client.close()
+        await other.close()
     }
 
     @Test func isolatedWorkerLosesItsPartitionsAndGetsThemAgain() async throws {
         let client = cluster.client()
         let runningCount = Atomic(0)
         let task = Task {
-            try await client.withPartitions(of: "orders", count: 2) { _ in
+            try await client.runPartitions(of: "orders", count: 2) { _ in
                 runningCount.add(1, ordering: .relaxed)
                 defer { runningCount.subtract(1, ordering: .relaxed) }
                 try await Task.sleep(for: .seconds(3_600))
@@ -157,7 +155,7 @@ import Testing
         await advance { runningCount.load(ordering: .relaxed) == 0 }
         cluster.reconnect(client)
         await advance { runningCount.load(ordering: .relaxed) == 2 }
-        await client.stop()
+        await client.close()
         try await task.value
     }
 }

@@ -26,7 +26,7 @@ struct ReadersAndWritersTests {
         }
 
         #expect(price == 4)
-        await client.stop()
+        await client.close()
     }
 
     @Test func writerWaitsForReadersAndHoldsBackLaterOnes() async throws {
@@ -39,7 +39,7 @@ struct ReadersAndWritersTests {
         let waiters = try await client.waiters(for: "catalog")
         #expect(waiters.map(\.capacity) == [1, Lease.shared])
         #expect(try await client.get("catalog").holders.map(\.capacity) == [Lease.shared, Lease.shared])
-        guard case .current(_, Lease.shared) = try await client.check(readers[0].token, of: "catalog") else {
+        guard case .current(_, Lease.shared) = try await client.check("catalog", token: readers[0].token) else {
             Issue.record("the token is not that of a current reader")
             return
         }
@@ -49,7 +49,7 @@ struct ReadersAndWritersTests {
         #expect(try await client.get("catalog").holders.map(\.token) == [writer.token])
         try await writer.release()
         #expect(try await reading.value.token > writer.token)
-        await client.stop()
+        await client.close()
     }
 
     @Test func readerCannotTransferToAWriterWhileAnotherReads() async throws {
@@ -62,7 +62,7 @@ struct ReadersAndWritersTests {
         try await first.release()
         _ = try await second.transfer(to: writer)
         #expect(try await writing.value.token > second.token)
-        await client.stop()
+        await client.close()
     }
 
     @Test func holderCannotWaitForItsOwnLease() async throws {
@@ -76,7 +76,7 @@ struct ReadersAndWritersTests {
             // Without a wait, a second read cannot block.
             try await client.withSharedLease("catalog", ttl: .seconds(15)) { _ in }
         }
-        await client.stop()
+        await client.close()
     }
 
     @Test func upgradeOfAnUnscopedReadIsReported() async throws {
@@ -89,7 +89,7 @@ struct ReadersAndWritersTests {
         #expect(warning == .waitingForOwnLease(name: "catalog", token: second.token))
         for reader in [first, second] { try await reader.release() }
         try await writing.value.release()
-        await client.stop()
+        await client.close()
     }
 
     @Test func semaphoreGrowsByARollingDeployment() async throws {
@@ -112,7 +112,7 @@ struct ReadersAndWritersTests {
             try await migrate(permit)
         }
 
-        await client.stop()
+        await client.close()
     }
 
     @Test func resourceOrdersReadsWithWritesButNotWithEachOther() throws {

@@ -22,8 +22,8 @@ struct RecordTests {
         try await second.release()
         #expect(try await one.get("imports/orders").recordVersion == version)
         #expect(try await one.get("imports/other").recordVersion == nil)
-        await one.stop()
-        await two.stop()
+        await one.close()
+        await two.close()
     }
 
     @Test func revokedHolderCannotSave() async throws {
@@ -32,19 +32,19 @@ struct RecordTests {
         try await lease.save("1".utf8)
         try await cluster.revoke(lease)
         await #expect(throws: LeaseholdError.self) { try await lease.save("2".utf8) }
-        #expect(try await client.record("imports/orders")?.contentString == "1")
-        await client.stop()
+        #expect(try await client.getRecord("imports/orders")?.contentString == "1")
+        await client.close()
     }
 
     @Test func recordWithoutAHolderIsWrittenByVersion() async throws {
         let client = cluster.client()
-        let version = try await client.saveRecord("config", "a".utf8, replacing: 0, ttl: .seconds(60))
+        let version = try await client.putRecord("config", "a".utf8, replacing: 0, ttl: .seconds(60))
         await #expect(throws: LeaseholdError.refused(.versionMismatch(current: version))) {
             try await client.deleteRecord("config", replacing: 0)
         }
-        #expect(try await client.record("config")?.ttl == .seconds(60))
+        #expect(try await client.getRecord("config")?.ttl == .seconds(60))
         await cluster.advance(by: .seconds(62))
-        #expect(try await client.record("config") == nil)
-        await client.stop()
+        #expect(try await client.getRecord("config") == nil)
+        await client.close()
     }
 }

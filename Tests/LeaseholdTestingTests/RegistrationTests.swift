@@ -27,8 +27,8 @@ struct RegistrationTests {
             #expect(try await values(other) == ["ready"])
         }
         #expect(try await values(other).isEmpty)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test(.timeLimit(.minutes(5))) func permanentRefusalEndsTheCall() async throws {
@@ -49,8 +49,8 @@ struct RegistrationTests {
         await #expect(throws: LeaseholdError.refused(.nameInvalid)) {
             try await client.register("a\nb", value: [], ttl: .seconds(15)) { _ in Issue.record("the body runs") }
         }
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test(.timeLimit(.minutes(5))) func memberThatWasRegisteredOutlastsARefusal() async throws {
@@ -68,8 +68,8 @@ struct RegistrationTests {
             while !Task.isCancelled, !member.isRegistered { await cluster.advance(by: .seconds(1)) }
             #expect(member.isRegistered)
         }
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @MainActor @Test func bodyRunsOnTheActorOfTheCaller() async throws {
@@ -81,6 +81,6 @@ struct RegistrationTests {
             count += 1
         }
         #expect(count == 1)
-        await client.stop()
+        await client.close()
     }
 }

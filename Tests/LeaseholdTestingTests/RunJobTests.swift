@@ -32,8 +32,8 @@ struct RunJobTests {
         let next = try await run(second)
         let done: [String] = try await first.jobs().jobs.flatMap(\.done)
         #expect(done == [next, late])
-        await first.stop()
-        await second.stop()
+        await first.close()
+        await second.close()
     }
 
     @Test func waitingKeepsTheOccurrence() async throws {
@@ -50,8 +50,8 @@ struct RunJobTests {
         // The waiting client learns of the success when it renews its claim.
         await cluster.advance(by: .seconds(15))
         #expect(try await waiting?.value == "done by one")
-        await first.stop()
-        await second.stop()
+        await first.close()
+        await second.close()
     }
 
     @Test func failedBodyRunsAgainUntilItsAttemptsAreUsedUp() async throws {
@@ -61,7 +61,7 @@ struct RunJobTests {
             try await fail(client, maxAttempts: 2)
         }
         await #expect(throws: JobFailed()) { try await fail(client) }
-        await client.stop()
+        await client.close()
     }
 
     /// The body may have returned before its work was done.
@@ -76,9 +76,9 @@ struct RunJobTests {
         }
         _ = await begun.next()
         task.cancel()
-        _ = await task.result
+        await #expect(throws: CancellationError.self) { _ = try await task.value }
         await #expect(throws: JobFailed()) { try await fail(client) }
-        await client.stop()
+        await client.close()
     }
 
     @Test func jobsOutliveTheirPeriodUntilTheyAreForgotten() async throws {
@@ -93,7 +93,7 @@ struct RunJobTests {
         #expect(rest.jobs.map(\.lastFailure?.reason) == [.released] && !rest.hasMore)
         #expect(try await client.administrator(named: "ann").forgetJob("reports/a"))
         #expect(try await client.jobs().jobs.map(\.name) == ["reports/b"])
-        await client.stop()
+        await client.close()
     }
 
     @Test(arguments: [(420, "UTC", 1), (60, "Mars/Olympus", 1), (60, "UTC", 0)])
@@ -103,6 +103,6 @@ struct RunJobTests {
             try await client.runJob("reports/a", oncePer: period, zone: zone, maxAttempts: maxAttempts) { _ in }
         }
         #expect(error?.code == "usage")
-        await client.stop()
+        await client.close()
     }
 }

@@ -21,8 +21,8 @@ struct SeveralLeasesTests {
     }
 
     private func stop() async {
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func leasesAreAcquiredInByteOrderAndPassedInTheCallersOrder() async throws {
@@ -43,8 +43,8 @@ struct SeveralLeasesTests {
 
     @Test func oppositeOrdersDoNotDeadlock() async throws {
         @Sendable func copy(from source: Lease, to target: Lease) async throws {
-            try source.ensureHeld()
-            try target.ensureHeld()
+            try source.check()
+            try target.check()
         }
         try await withThrowingTaskGroup { group in
             for (client, source, target) in [(client, "a", "b"), (other, "b", "a")] {
@@ -118,7 +118,7 @@ struct SeveralLeasesTests {
         let call = Task { try await client.withLeases(["a", "b"], ttl: .seconds(15), wait: .forever) { _ in } }
         try await waitForWaiter(of: "b")
         if stops {
-            await client.stop()
+            await client.close()
             await #expect(throws: LeaseholdError.notDone(.stopped)) { try await call.value }
         } else {
             call.cancel()

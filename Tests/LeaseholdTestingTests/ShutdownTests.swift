@@ -13,7 +13,7 @@ struct ShutdownTests {
     private func end(_ client: LeaseClient, by end: End) async {
         switch end {
         case .drain: await client.drain()
-        case .stop: await client.stop()
+        case .stop: await client.close()
         }
     }
 
@@ -37,22 +37,22 @@ struct ShutdownTests {
         #expect(try await other.lead("services/scheduler", ttl: .seconds(15)) { _ in 3 } == 3)
         // A client that was stopped does not lead any more.
         #expect(try await client.lead("services/scheduler", ttl: .seconds(15)) { _ in 4 } == nil)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test(arguments: End.allCases) func sequencesEnd(end way: End) async throws {
         let client = cluster.client()
         let following = Signal<Void>()
         let follower = Task {
-            for try await _ in client.leaderChanges(of: "services/scheduler") { following.send() }
+            for try await _ in client.observe("services/scheduler") { following.send() }
         }
         let watcher = Task { for try await _ in client.watch(prefix: "") {} }
         _ = await following.next()
         await end(client, by: way)
         try await follower.value
         try await watcher.value
-        await client.stop()
+        await client.close()
     }
 
     /// The address disappears first, and then the server finishes its requests.
@@ -73,8 +73,8 @@ struct ShutdownTests {
         #expect(try await other.members(of: "services/api").isEmpty)
         drained.send()
         #expect(try await server.value == false)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     /// The body is not cancelled, so that only the end of the client can end its wait.
@@ -110,8 +110,8 @@ struct ShutdownTests {
         }
         #expect(answer)
         _ = try await held.release()
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func stoppingClientReadsButDoesNotAcquire() async throws {
@@ -132,7 +132,7 @@ struct ShutdownTests {
             }
         }
         _ = await begun.next()
-        await client.stop()
+        await client.close()
         #expect(try await working.value)
         await #expect(throws: LeaseholdError.notDone(.stopped)) { _ = try await client.get("jobs/nightly") }
     }
@@ -142,7 +142,7 @@ struct ShutdownTests {
         let client = cluster.client()
         let lease = try await client.acquire("cases/stop", ttl: .seconds(3))
         cluster.isolate(client)
-        let stopping = Task { await client.stop(within: .seconds(3_600)) }
+        let stopping = Task { await client.close(within: .seconds(3_600)) }
         while !client.isDraining { await Task.yield() }
         await cluster.advance(by: .seconds(4))
         let expiredBy = cluster.now
@@ -174,8 +174,8 @@ struct ShutdownTests {
         }
         _ = try await held.release()
         cluster.reconnect(client)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test(arguments: End.allCases) func endWithoutClusterWaitsOneSecondForTheRegistration(end way: End) async throws {
@@ -194,7 +194,7 @@ struct ShutdownTests {
             await cluster.advance(by: .milliseconds(100))
             #expect(await ending.value == .seconds(1))
         }
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
         // One release was sent, so one has failed.
         _ = try #require(await events.first { $0.name == "release_failed" })
         #expect(events.all.count { $0.name == "release_failed" } == 1)
@@ -214,9 +214,9 @@ struct ShutdownTests {
         case .leases: try await client.withLeases(["a", "b", "c"], ttl: ttl) { _ in await work() }
         case .lead: try await client.lead("a", ttl: ttl) { _ in await work() }
         case .partitions:
-            try await client.withPartitions(of: "a", count: 1, ttl: ttl) { partition in
+            try await client.runPartitions(of: "a", count: 1, ttl: ttl) { partition in
                 await work()
-                try await partition.lease.save([1])
+                try await partition.save([1])
             }
         case .registration:
             try await client.register("a", value: [], ttl: ttl) { member in
@@ -244,7 +244,7 @@ struct ShutdownTests {
         while !hasEnded.load(ordering: .relaxed) { await cluster.advance(by: .milliseconds(100)) }
         // The time advances while the cancelled tasks wait for a thread.
         #expect((Duration.seconds(1)..<Duration.seconds(1_000)).contains(cluster.now - start))
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
     }
 
     @Test func cancelledCallAndStopShareOneSecond() async throws {
@@ -259,7 +259,7 @@ struct ShutdownTests {
         try await client.thread.pause(for: .zero)
         await cluster.advance(by: .seconds(1))
         _ = await call.result
-        let stopping = Task { await client.stop() }
+        let stopping = Task { await client.close() }
         while !client.isDraining { await Task.yield() }
         try await client.thread.pause(for: .zero)
         await cluster.advance(by: .milliseconds(100))
@@ -281,8 +281,8 @@ struct ShutdownTests {
         cluster.reconnect(client)
         await cluster.advance(by: .seconds(5))
         #expect(try await other.get("a").isHeld == false)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func stopLeavesADroppedLeaseToExpire() async throws {
@@ -291,11 +291,11 @@ struct ShutdownTests {
         _ = try await client.acquire("cases/dropped", ttl: .seconds(15))
         _ = try #require(await events.first { $0.name == "lease_dropped" })
         let start = cluster.now
-        await client.stop()
+        await client.close()
         #expect(cluster.now == start)
         #expect(try await other.get("cases/dropped").isHeld)
         #expect(await events.first { $0.metadata["reason"] != nil }?.metadata["reason"] == "dropped")
-        await other.stop()
+        await other.close()
     }
 
     @Test(arguments: End.allCases) func resultOfACancelledLeaderIsIgnored(end way: End) async throws {
@@ -311,16 +311,15 @@ struct ShutdownTests {
         _ = await begun.next()
         await end(client, by: way)
         #expect(try await leader.value == nil)
-        await client.stop()
+        await client.close()
     }
 
-    /// The server of the documentation relies on this to exit.
     @Test(.timeLimit(.minutes(5))) func stopAppliesTheLossPolicyToALeaderThatIgnoredTheDrain() async throws {
         let client = cluster.client()
         let (begun, overdue) = (Signal<Lease>(), Signal<LeaseLostError>())
         let policy = LossPolicy.notify(after: .zero) { loss in overdue.send(loss) }
         let leader = Task {
-            try await client.lead("services/scheduler", ttl: .seconds(15), onLoss: policy) { lease in
+            try await client.lead("services/scheduler", grace: .seconds(3_600), onLoss: policy) { lease in
                 begun.send(lease)
                 // The cancellation of the body does not reach this task.
                 #expect(await Task { await overdue.next() }.value?.reason == .stopped)
@@ -330,7 +329,7 @@ struct ShutdownTests {
         await client.drain()
         await cluster.advance(by: .seconds(60))
         #expect(lease.isHeld)
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
         #expect(try await leader.value == nil)
     }
 }

@@ -26,10 +26,8 @@ struct UseTests {
             _ = try await lease.release()
             let token = try await next.value
             #expect(token > lease.token)
-            // This task does not hold the lease any more.
-            try await client.withLease("cases/nested", ttl: .seconds(15), wait: .forever) { _ in }
         }
-        await client.stop()
+        await client.close()
     }
 
     @Test func shortLeasesAreAllowedAndRenewed() async throws {
@@ -38,7 +36,7 @@ struct UseTests {
         await cluster.advance(by: .seconds(30))
         #expect(lease.isHeld)
         _ = try await lease.release()
-        await client.stop()
+        await client.close()
     }
 
     @Test func droppedLeaseRunsToItsDeadline() async throws {
@@ -59,8 +57,8 @@ struct UseTests {
         await cluster.advance(by: .seconds(10))
         #expect(try await other.get("cases/dropped").isHeld == false)
         #expect(await events.first { $0.name == "lease_lost" }?.metadata["reason"] == "dropped")
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func leaderContinuesAfterAnError() async throws {
@@ -70,7 +68,7 @@ struct UseTests {
         let attempts = Signal<Int>()
         let leader = Task {
             var count = 0
-            return try await client.lead("jobs/sql", ttl: .seconds(15), onError: .retry(upTo: .seconds(5))) { _ in
+            return try await client.lead("jobs/sql", ttl: .seconds(15)) { _ in
                 count += 1
                 attempts.send(count)
                 if count < 4 { throw Failed() }
@@ -84,10 +82,7 @@ struct UseTests {
         }
         #expect(try await leader.value == 4)
         #expect(events.all.count { $0.name == "body_failed" } == 3)
-        await #expect(throws: Failed.self) {
-            try await client.lead("jobs/sql", ttl: .seconds(15)) { _ in throw Failed() }
-        }
-        await client.stop()
+        await client.close()
     }
 
     @Test func membersAreChosenInTurn() async throws {
@@ -98,8 +93,8 @@ struct UseTests {
                 try await client.acquire(
                     "services/api", ttl: .seconds(15), value: "10.0.0.\(number):80".utf8, capacity: Lease.unlimited))
         }
-        let api = try observer.observe("services/api")
-        #expect(throws: LeaseholdError.refused(.nameInvalid)) { try observer.observe("") }
+        let api = try observer.observe("services/api").cached()
+        #expect(throws: LeaseholdError.refused(.nameInvalid)) { try observer.observe("").cached() }
         while api.isStale { await Task.yield() }
         let chosen = (0..<6).compactMap { _ in api.nextMember()?.valueString }
         #expect(Set(chosen.prefix(3)).count == 3 && Array(chosen.prefix(3)) == Array(chosen.suffix(3)))
@@ -109,8 +104,8 @@ struct UseTests {
         for lease in leases { _ = try await lease.release() }
         while !api.members.isEmpty { await Task.yield() }
         #expect(api.nextMember() == nil && api.leader == nil)
-        await client.stop()
-        await observer.stop()
+        await client.close()
+        await observer.close()
     }
 
     @Test func waitForAnOwnUnscopedLeaseIsReported() async throws {
@@ -124,6 +119,6 @@ struct UseTests {
         #expect(warning == .waitingForOwnLease(name: lease.name, token: lease.token))
         try await lease.release()
         #expect(try await next.value.token > lease.token)
-        await client.stop()
+        await client.close()
     }
 }

@@ -22,7 +22,7 @@ struct WatchdogTests {
         let limit = StuckTestWatchdog.maxActiveLooks
         let look = try await firstIntervention(within: 2 * limit) { try await lease.update(value: [1]) }
         #expect(try #require(look) >= limit)
-        await client.stop()
+        await client.close()
     }
 
     @Test func testThatOnlyReadsIsPolling() async throws {
@@ -30,7 +30,7 @@ struct WatchdogTests {
         let limit = StuckTestWatchdog.maxPollingLooks
         let look = try await firstIntervention(within: 10 * limit) { _ = try await client.get("jobs/polled") }
         #expect(try #require(look) >= limit)
-        await client.stop()
+        await client.close()
     }
 
     @Test func workOfTheClientsThreadIsNoPolling() async throws {
@@ -44,6 +44,6 @@ struct WatchdogTests {
             cluster.reconnect(client)
         }
         #expect(look == nil)
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
     }
 }

@@ -36,8 +36,8 @@ struct WatchingTests {
         let kept = try #require(WatchPosition(received[0].position.description))
         var later = watcher.watch(name: "jobs/nightly", after: kept).makeAsyncIterator()
         #expect(try await Self.take(2, from: &later) == Array(received.dropFirst()))
-        await client.stop()
-        await watcher.stop()
+        await client.close()
+        await watcher.close()
     }
 
     @Test func isolatedWatcherCatchesUp() async throws {
@@ -58,8 +58,8 @@ struct WatchingTests {
 
         let received = try await Self.take(2, from: &changes)
         #expect(received.map(\.kind) == [.updated, .ended(.expired)] && received.first?.value == [2])
-        await watcher.stop()
-        await client.stop()
+        await watcher.close()
+        await client.close()
     }
 
     @Test func slowReaderMissesNothing() async throws {
@@ -73,8 +73,8 @@ struct WatchingTests {
         let values = (1...2_500).map { [UInt8($0 / 256), UInt8($0 % 256)] }
         for value in values { try await lease.update(value: value) }
         #expect(try await Self.take(values.count, from: &changes).map(\.value) == values)
-        await client.stop()
-        await watcher.stop()
+        await client.close()
+        await watcher.close()
     }
 
     @Test func trap54_watchBehindTheEventLogRequiresAResync() async throws {
@@ -92,14 +92,14 @@ struct WatchingTests {
         #expect(point > start)
         _ = try await lease.release()
         #expect(try await Self.take(1, from: &changes).map(\.kind) == [.ended(.released)])
-        await client.stop()
-        await watcher.stop()
+        await client.close()
+        await watcher.close()
     }
 
     @Test func leaderChangesReportEveryChange() async throws {
         let cluster = InMemoryCluster()
         let (one, two, observer) = (cluster.client(holder: "one"), cluster.client(holder: "two"), cluster.client())
-        var observed = observer.leaderChanges(of: "services/scheduler").makeAsyncIterator()
+        var observed = observer.observe("services/scheduler").makeAsyncIterator()
         #expect(try await observed.next()?.leader == nil)
 
         let lease = try await one.acquire("services/scheduler", ttl: .seconds(15), value: Array("a:1".utf8))
@@ -109,7 +109,7 @@ struct WatchingTests {
         #expect(try #require(try await observed.next()).leader == nil)
         let next = try await two.acquire("services/scheduler", ttl: .seconds(15))
         #expect(try await observed.next()?.leader?.token == next.token)
-        for client in [one, two, observer] { await client.stop() }
+        for client in [one, two, observer] { await client.close() }
     }
 
     @Test func watchEndsWithItsTaskOrClient() async throws {
@@ -120,7 +120,7 @@ struct WatchingTests {
         try await cancelled.value
         let stopped = Task { for try await _ in watcher.watch(prefix: "") { Issue.record("nothing happens") } }
         _ = try await watcher.get("any")
-        await watcher.stop()
+        await watcher.close()
         try await stopped.value
         await #expect(throws: LeaseholdError.self) {
             for try await _ in cluster.client().watch(name: "") { Issue.record("there is no such lease") }
@@ -131,7 +131,7 @@ struct WatchingTests {
         let cluster = InMemoryCluster()
         let (client, observer) = (cluster.client(), cluster.client())
         let lease = try await client.acquire("services/scheduler", ttl: .seconds(600))
-        var observed = observer.leaderChanges(of: lease.name).makeAsyncIterator()
+        var observed = observer.observe(lease.name).makeAsyncIterator()
         #expect(try await observed.next()?.isStale == false)
         try await lease.update(value: "before".utf8)
         #expect(try await observed.next()?.leader?.valueString == "before")
@@ -146,15 +146,15 @@ struct WatchingTests {
         await cluster.advance(by: .seconds(10))
         while last?.isStale == true { last = try await observed.next() }
         #expect(last?.leader?.valueString == "1100")
-        await client.stop()
-        await observer.stop()
+        await client.close()
+        await observer.close()
     }
 
     @Test func leaderIsStaleDuringAResync() async throws {
         let cluster = InMemoryCluster()
         let (client, observer) = (cluster.client(), cluster.client())
         let old = try await client.acquire("services/scheduler", ttl: .seconds(15))
-        var observed = observer.leaderChanges(of: old.name).makeAsyncIterator()
+        var observed = observer.observe(old.name).makeAsyncIterator()
         #expect(try await observed.next()?.leader?.token == old.token)
         // The watch starts with the next element. By then the cluster has discarded its first events.
         try await old.release()
@@ -165,8 +165,8 @@ struct WatchingTests {
         try #require(stale.isStale && stale.leader?.token == old.token)
         let current = try #require(try await observed.next())
         #expect(!current.isStale && current.leader?.token == new.token)
-        await client.stop()
-        await observer.stop()
+        await client.close()
+        await observer.close()
     }
 
     @Test(.timeLimit(.minutes(5))) func omittedMembersAppearWhenOthersLeave() async throws {
@@ -179,7 +179,7 @@ struct WatchingTests {
             leases.append(
                 try await client.acquire("services/api", ttl: .seconds(15), value: value, capacity: Lease.unlimited))
         }
-        let api = try observer.observe("services/api")
+        let api = try observer.observe("services/api").cached()
         while api.isStale { try await Task.sleep(for: .milliseconds(1)) }
         #expect(api.members.count < leases.count)
 
@@ -187,7 +187,7 @@ struct WatchingTests {
         let expected = leases.dropFirst(20).map(\.token)
         while api.isStale || api.leader?.token != expected.first { try await Task.sleep(for: .milliseconds(1)) }
         #expect(api.members.map(\.token) == expected)
-        await client.stop()
-        await observer.stop()
+        await client.close()
+        await observer.close()
     }
 }

@@ -8,9 +8,9 @@ struct CallTests {
         let client = try SharedNode.client()
         let lease = try await client.acquire("calls/round-trip", ttl: .seconds(15), value: "10.0.0.1:80".utf8)
         #expect(lease.isHeld)
-        #expect(lease.remaining > .zero)
-        #expect(lease.remaining <= .seconds(15))
-        try lease.ensureHeld()
+        #expect(lease.validFor > .zero)
+        #expect(lease.validFor <= .seconds(15))
+        try lease.check()
 
         let status = try await client.get("calls/round-trip")
         #expect(status.holders.map(\.token) == [lease.token])
@@ -20,9 +20,9 @@ struct CallTests {
 
         #expect(try await lease.release() == .released)
         #expect(!lease.isHeld)
-        #expect(lease.remaining == .zero)
+        #expect(lease.validFor == .zero)
         #expect(try await client.get("calls/round-trip").isHeld == false)
-        await client.stop()
+        await client.close()
     }
 
     @Test func registrationIsReportedWithItsClaim() async throws {
@@ -32,7 +32,7 @@ struct CallTests {
             try await member.waitUntilRegistered()
             return try #require(member.claimID)
         }
-        await client.stop()
+        await client.close()
         await client.flushEvents()
         let events = recorder.events.filter { $0.level == .info }
         #expect(events.map(\.name) == ["lease_acquired", "member_registered", "lease_released"])
@@ -53,8 +53,8 @@ struct CallTests {
         try await lease.release()
         let next = try await second.acquire("calls/held", ttl: .seconds(15))
         #expect(next.token > lease.token)
-        await first.stop()
-        await second.stop()
+        await first.close()
+        await second.close()
     }
 
     @Test(arguments: [
@@ -68,7 +68,7 @@ struct CallTests {
             _ = try await client.acquire(name, ttl: .seconds(ttl), value: [UInt8](repeating: 1, count: value))
         }
         #expect(error?.code == code)
-        await client.stop()
+        await client.close()
     }
 
     @Test func listContinuesAfterTheLastNameOfAPage() async throws {
@@ -85,7 +85,7 @@ struct CallTests {
         }
         #expect(names == (1...5).map { "calls/list/\($0)" })
         #expect(try await client.list(prefix: "calls/none/", consistency: .stale).leases.isEmpty)
-        await client.stop()
+        await client.close()
     }
 
     @Test func updateChangesOnlyTheValue() async throws {
@@ -102,7 +102,7 @@ struct CallTests {
         await #expect(throws: LeaseholdError.notDone(.leaseLost(.released))) {
             try await lease.update(value: "late".utf8)
         }
-        await client.stop()
+        await client.close()
     }
 
     @Test func unreachableClusterReportsNotDone() async throws {
@@ -113,7 +113,7 @@ struct CallTests {
         await #expect(throws: LeaseholdError.notDone(.unreachable(nil))) {
             _ = try await client.get("calls/nobody", timeout: .milliseconds(50))
         }
-        await client.stop()
+        await client.close()
     }
 
     @Test func callsBeyondTheLimitsWaitForTheirTurn() async throws {
@@ -132,7 +132,7 @@ struct CallTests {
             try await group.waitForAll()
         }
         #expect(try await client.list(prefix: "calls/burst/").leases.isEmpty)
-        await client.stop()
+        await client.close()
     }
 
     @Test func callsThatWaitForTooLongFail() async throws {
@@ -154,7 +154,7 @@ struct CallTests {
         #expect(failures.count == 8)
         #expect(failures.contains(.notDone(.clientLimitReached)))
         #expect(failures.contains(.notDone(.unreachable(nil))))
-        await client.stop()
+        await client.close()
     }
 
     @Test func invalidConfigurationIsRejectedByTheInitializer() async throws {
@@ -196,6 +196,6 @@ struct CallTests {
             return try await group.reduce(0, +)
         }
         #expect(answered == 64 * 25)
-        await client.stop()
+        await client.close()
     }
 }

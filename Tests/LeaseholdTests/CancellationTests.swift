@@ -12,7 +12,7 @@ struct CancellationTests {
         }
         await #expect(throws: CancellationError.self) { try await task.value }
         #expect(try await client.get("cancel/before").isHeld == false)
-        await client.stop()
+        await client.close()
     }
 
     /// The next call reuses the request slot of the cancelled one in the same turn.
@@ -29,7 +29,7 @@ struct CancellationTests {
         }
         last?.cancel()
         await #expect(throws: CancellationError.self) { try await last?.value }
-        await client.stop()
+        await client.close()
     }
 
     /// The cancellation may arrive before the client's thread has started.
@@ -41,7 +41,7 @@ struct CancellationTests {
                 return try await client.get("cancel/first", timeout: .seconds(600))
             }
             await #expect(throws: CancellationError.self) { try await task.value }
-            await client.stop()
+            await client.close()
         }
     }
 
@@ -61,8 +61,8 @@ struct CancellationTests {
         // Without the cancel, the lease would last for an hour.
         while try await other.get("cancel/undone").isHeld { await Task.yield() }
         _ = try await other.acquire("cancel/undone", ttl: .seconds(15))
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func trap66_unansweredAcquireIsUndone() async throws {
@@ -75,7 +75,7 @@ struct CancellationTests {
         }
         await node.setOutput(.sent)
         while try await client.get("cancel/late").isHeld { await Task.yield() }
-        await client.stop()
+        await client.close()
     }
 
     @Test func cancelledReleaseReturnsAtOnceAndStillTakesEffect() async throws {
@@ -90,7 +90,7 @@ struct CancellationTests {
         #expect(!lease.isHeld)
         await node.setOutput(.sent)
         while try await client.get("cancel/release").isHeld { await Task.yield() }
-        await client.stop()
+        await client.close()
     }
 
     @Test func releaseByACancelledTaskIsSent() async throws {
@@ -103,7 +103,7 @@ struct CancellationTests {
         _ = await task.result
         #expect(!lease.isHeld)
         while try await client.get("cancel/release-by-cancelled").isHeld { await Task.yield() }
-        await client.stop()
+        await client.close()
     }
 
     @Test func waitUntilLostCanBeCancelled() async throws {
@@ -113,6 +113,6 @@ struct CancellationTests {
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
         #expect(lease.isHeld)
-        await client.stop()
+        await client.close()
     }
 }

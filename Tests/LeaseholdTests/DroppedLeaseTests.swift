@@ -17,7 +17,7 @@ struct DroppedLeaseTests {
         try await holder.value
         await recorder.wait { events in events.contains { $0.name == "lease_dropped" } }
         await node.setOutput(.sent)
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
         node.stop()
     }
 }

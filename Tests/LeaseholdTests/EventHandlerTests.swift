@@ -27,7 +27,7 @@ struct EventHandlerTests {
         for recorder in [slow.recorder, fast] {
             #expect(recorder.events.filter { $0.level == .info }.map(\.name) == ["lease_acquired", "lease_released"])
         }
-        await client.stop()
+        await client.close()
     }
 
     @Test func clientReportsConnectionsAndRequests() async throws {
@@ -45,7 +45,7 @@ struct EventHandlerTests {
         #expect(requests.map { $0.metadata["request"] } == ["get", "acquire"])
         #expect(requests.map { $0.metadata["code"] } == ["ok", "name_invalid"])
         #expect(try #require(requests.first?.duration) > .zero)
-        await client.stop()
+        await client.close()
     }
 
     @Test func droppedEventsAreCountedBeforeTheNextOne() async {

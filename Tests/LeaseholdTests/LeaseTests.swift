@@ -21,7 +21,7 @@ struct LeaseTests {
                     }
                 }
             }
-            try lease.ensureHeld()
+            try lease.check()
             let renewals = recorder.events.filter { if case .renewed = $0 { true } else { false } }
             let status = try await client.get("lease/blocked-pool")
             guard renewals.count >= 2, status.holders.map(\.token) == [lease.token] else { CurrentProcess.exit(1) }
@@ -43,7 +43,7 @@ struct LeaseTests {
                 events.dropFirst(missed).contains { if case .renewed = $0 { true } else { false } }
             }
             guard wasHeld, lease.isHeld, recorder.losses.isEmpty else { CurrentProcess.exit(1) }
-            await client.stop()
+            await client.close()
         }
     }
 
@@ -58,9 +58,9 @@ struct LeaseTests {
         #expect(Set(losses).count == 1 && losses[0].reason == .expiredLocally)
         #expect(losses[0].lastAttempt?.cause == "unreachable" && losses[0].lastAttempt?.node == node.endpoint)
         #expect(!lease.isHeld)
-        #expect(lease.remaining == .zero)
-        #expect(throws: losses[0]) { try lease.ensureHeld() }
-        await client.stop(within: .zero)
+        #expect(lease.validFor == .zero)
+        #expect(throws: losses[0]) { try lease.check() }
+        await client.close(within: .zero)
         // The event handler runs on a thread of its own.
         await recorder.wait { events in events.contains { if case .lost = $0 { true } else { false } } }
         #expect(recorder.losses == [losses[0]])
@@ -73,8 +73,8 @@ struct LeaseTests {
         // The command line does the same.
         #expect(try await OtherClient.release(lease) == true)
         #expect(try await lease.waitUntilLost().reason == .released)
-        #expect(throws: LeaseLostError.of(lease, .released)) { try lease.ensureHeld() }
-        await client.stop()
+        #expect(throws: LeaseLostError.of(lease, .released)) { try lease.check() }
+        await client.close()
     }
 
     /// After the pause, the release may come before the client's thread has noticed the loss.
@@ -95,7 +95,7 @@ struct LeaseTests {
                         ]
                         try pause.run()
                         while true {
-                            try lease.ensureHeld()
+                            try lease.check()
                             await Task.yield()
                         }
                     }
@@ -106,18 +106,18 @@ struct LeaseTests {
                     CurrentProcess.exit(1)
                 }
             }
-            await client.stop()
+            await client.close()
         }
     }
 
     @Test func trap52_stalledWorkLosesItsLease() async throws {
         let client = try SharedNode.client()
         let lease = try await client.acquire(
-            "lease/hung", ttl: .milliseconds(600), renewal: .whileChecked(atLeastEvery: .milliseconds(300)))
+            "lease/hung", ttl: .seconds(60), progressTimeout: .milliseconds(300))
         let loss = try await lease.waitUntilLost()
-        #expect(loss.reason == .workStalled)
-        #expect(throws: loss) { try lease.ensureHeld() }
-        await client.stop()
+        #expect(loss.reason == .hung)
+        #expect(throws: loss) { try lease.check() }
+        await client.close()
     }
 
     @Test func trap59_olderTenureDoesNotAffectANewerOne() async throws {
@@ -135,7 +135,7 @@ struct LeaseTests {
         #expect(newer.isHeld)
         #expect(try await client.get("lease/tenures").holders.map(\.token) == [newer.token])
         #expect(recorder.losses == [LeaseLostError.of(older, .released)])
-        await client.stop()
+        await client.close()
     }
 
     @Test func concurrentReleasesAllReturn() async throws {
@@ -147,7 +147,7 @@ struct LeaseTests {
         }
         #expect(reasons == Array(repeating: .released, count: 8))
         #expect(!lease.isHeld)
-        await client.stop()
+        await client.close()
     }
 
     @Test func trap67_validityCountsFromTheSendTimeOfTheAcquire() async throws {
@@ -158,12 +158,12 @@ struct LeaseTests {
         try node.sendDelayedOutput(after: .milliseconds(500))
         let began = SystemClocks.monotonic
         let lease = try await client.acquire("lease/sent", ttl: .seconds(30), timeout: .seconds(600))
-        let (remaining, now) = (lease.remaining, SystemClocks.monotonic)
+        let (remaining, now) = (lease.validFor, SystemClocks.monotonic)
         let passed = Duration.nanoseconds(Int64(now.rawValue - began.rawValue))
         #expect(passed >= .milliseconds(500))
         #expect(remaining > .zero)
         #expect(remaining <= .seconds(30) - .milliseconds(500))
-        await client.stop()
+        await client.close()
     }
 
     @Test func leaseKeepsItsClientRunning() async throws {

@@ -17,8 +17,8 @@ struct ScopedTests {
         }
         #expect(try await other.get("scoped/after").isHeld == false)
         #expect(try await other.acquire("scoped/after", ttl: .seconds(15)).token > token)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func trap60_cancelledBodyKeepsItsLeaseUntilItReturns() async throws {
@@ -41,8 +41,8 @@ struct ScopedTests {
         mayReturn.open()
         try await task.value
         #expect(try await other.get("scoped/cancelled").isHeld == false)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
     }
 
     @Test func errorOfTheBodyIsRethrownAfterTheRelease() async throws {
@@ -51,7 +51,7 @@ struct ScopedTests {
             try await client.withLease("scoped/throws", ttl: .seconds(15)) { _ in throw BodyFailed() }
         }
         #expect(try await client.get("scoped/throws").isHeld == false)
-        await client.stop()
+        await client.close()
     }
 
     @Test func bodyDoesNotRunWithoutTheLease() async throws {
@@ -64,17 +64,17 @@ struct ScopedTests {
         #expect(error?.code == "held")
         #expect(!hasRun.wasOpened)
         #expect(lease.isHeld)
-        await client.stop()
+        await client.close()
     }
 
-    @Test func bodyMayReleaseItsOwnLease() async throws {
+    @Test func bodyThatReleasesItsOwnLeaseIsCancelled() async throws {
         let client = try SharedNode.client()
         let answer = try await client.withLease("scoped/early", ttl: .seconds(15)) { lease in
             try await lease.release()
-            return Task.isCancelled ? "cancelled" : "gave it back"
+            return Task.isCancelled ? "cancelled" : "running"
         }
-        #expect(answer == "gave it back")
-        await client.stop()
+        #expect(answer == "cancelled")
+        await client.close()
     }
 
     @Test func lossCancelsTheBody() async throws {
@@ -87,7 +87,7 @@ struct ScopedTests {
             }
         }
         #expect(loss?.reason == .expiredLocally)
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
     }
 
     @Test func releaseByAnotherClientCancelsTheBody() async throws {
@@ -99,7 +99,7 @@ struct ScopedTests {
             }
         }
         #expect(loss?.reason == .released)
-        await client.stop()
+        await client.close()
     }
 
     @Test func trap65_bodiesAreCancelledWhileEveryPoolThreadIsBlocked() async throws {
@@ -151,11 +151,11 @@ struct ScopedTests {
         if let loss {
             await recorder.wait { events in events.contains(.bodyStillRunning(loss)) }
         }
-        await client.stop(within: .zero)
+        await client.close(within: .zero)
     }
 
     @Test func exitPolicyEndsTheProcess() async throws {
-        await #expect(processExitsWith: .exitCode(75)) {
+        await #expect(processExitsWith: .exitCode(79)) {
             let node = try TestNode()
             let client = try LeaseClient(endpoints: [node.endpoint])
             let policy = LossPolicy.exitProcess(after: .milliseconds(50))

@@ -8,14 +8,17 @@ import Testing
 
 /// A tenure without a client.
 struct SharedTenureTests {
-    private func tenure(heldFor time: Nanoseconds, checkInterval: Nanoseconds? = nil) -> SharedTenure {
+    private func tenure(heldFor time: Nanoseconds, progressTimeout: Nanoseconds? = nil) -> SharedTenure {
         let now = SystemClocks.monotonic
         let request = RequestID(instance: ClientInstance(1), sequence: RequestSequence(1))
         let details = HeldLease(
             name: "jobs/nightly", claim: ClaimID(7), token: FencingToken(7), ttl: .seconds(15), heldUntil: now + time,
             requestID: request)
-        return SharedTenure(
-            details, lease: LeaseHandle(slot: 0, generation: 1), for: .scoped, checkInterval: checkInterval, now: now)
+        let tenure = SharedTenure(
+            details, lease: LeaseHandle(slot: 0, generation: 1), for: .scoped, now: now)
+        tenure.withValidity { validity, _ in validity.limitWork(grace: nil, progressTimeout: progressTimeout, now: now)
+        }
+        return tenure
     }
 
     private func lease(_ tenure: SharedTenure) throws -> Lease {
@@ -35,8 +38,8 @@ struct SharedTenureTests {
     @Test func trap67_tenurePastItsDeadlineIsNotHeld() throws {
         let lease = try lease(tenure(heldFor: .zero))
         #expect(!lease.isHeld)
-        #expect(lease.remaining == .zero)
-        #expect(throws: LeaseLostError.of(lease, .expiredLocally)) { try lease.ensureHeld() }
+        #expect(lease.validFor == .zero)
+        #expect(throws: LeaseLostError.of(lease, .expiredLocally)) { try lease.check() }
     }
 
     @Test func expiredTenureIsNeverRevived() throws {
@@ -48,7 +51,7 @@ struct SharedTenureTests {
         #expect(!lease.isHeld)
         #expect(tenure.end(.expired) != nil)
         #expect(!extend(tenure))
-        #expect(throws: LeaseLostError.of(lease, .expired)) { try lease.ensureHeld() }
+        #expect(throws: LeaseLostError.of(lease, .expired)) { try lease.check() }
     }
 
     @Test func tenureKeepsItsFirstEndReason() async throws {
@@ -73,10 +76,10 @@ struct SharedTenureTests {
     }
 
     @Test func trap52_checksExtendTheRenewalLimit() {
-        let patient = tenure(heldFor: .seconds(60), checkInterval: .seconds(3_600))
+        let patient = tenure(heldFor: .seconds(60), progressTimeout: .seconds(3_600))
         // The client's thread needs to know only a few of these checks.
         #expect((0..<1_000).filter { _ in patient.recordCheck().mustReport }.isEmpty)
-        let eager = tenure(heldFor: .seconds(60), checkInterval: Nanoseconds(8))
+        let eager = tenure(heldFor: .seconds(60), progressTimeout: Nanoseconds(8))
         let before = limit(eager) ?? .never
         #expect(eager.recordCheck().mustReport)
         #expect((limit(eager) ?? .zero) > before)
@@ -84,13 +87,13 @@ struct SharedTenureTests {
     }
 
     @Test func trap52_onlyAStalledTenureReportsStalledWork() {
-        let (stalled, now) = (tenure(heldFor: .zero, checkInterval: Nanoseconds(1)), SystemClocks.monotonic)
+        let (stalled, now) = (tenure(heldFor: .zero, progressTimeout: Nanoseconds(1)), SystemClocks.monotonic)
         func transition(_ tenure: SharedTenure, _ reason: LossReason) -> LeaseTransition {
             tenure.withValidity { validity, _ in validity.apply(.lost(reason), now: now + .seconds(1)) }
         }
-        #expect(transition(stalled, .expiredLocally) == .lost(.workStalled))
+        #expect(transition(stalled, .expiredLocally) == .lost(.hung))
         #expect(transition(stalled, .restored) == .lost(.restored))
-        let busy = tenure(heldFor: .zero, checkInterval: .seconds(3_600))
+        let busy = tenure(heldFor: .zero, progressTimeout: .seconds(3_600))
         #expect(transition(busy, .expiredLocally) == .lost(.expiredLocally))
     }
 
@@ -101,7 +104,7 @@ struct SharedTenureTests {
         )
         #expect(lost.end(.expired) != nil)
         #expect(lost.beginWork(SharedTenure.Work(cancel: {}, policy: policy)))
-        #expect(stopping.withValidity { validity, _ in validity.stop() } == .leaveToOwner)
+        #expect(stopping.withValidity { validity, now in validity.stop(now: now) } == .leaveToOwner)
         #expect(stopping.beginWork(SharedTenure.Work(cancel: {}, policy: policy)))
         #expect(stopping.isWorking)
         #expect(stopping.finishWork() == nil)

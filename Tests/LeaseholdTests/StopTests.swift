@@ -8,12 +8,12 @@ struct StopTests {
         let recorder = EventRecorder()
         let (client, other) = (try SharedNode.client(eventHandler: recorder), try SharedNode.client())
         let lease = try await client.acquire("stop/held", ttl: .seconds(3_600))
-        await client.stop()
+        await client.close()
         #expect(!lease.isHeld)
         #expect(try await lease.waitUntilLost().reason == .released)
         #expect(try await other.get("stop/held").isHeld == false)
-        await client.stop()
-        await other.stop()
+        await client.close()
+        await other.close()
         #expect(recorder.losses == [LeaseLostError.of(lease, .released)])
     }
 
@@ -25,10 +25,10 @@ struct StopTests {
         let other = try SharedNode.client()
         var leases: [Lease] = []
         for number in 0..<20 { leases.append(try await client.acquire("stop/many/\(number)", ttl: .seconds(3_600))) }
-        await client.stop(within: .seconds(600))
+        await client.close(within: .seconds(600))
         #expect(leases.allSatisfy { !$0.isHeld })
         #expect(try await other.list(prefix: "stop/many/").leases.isEmpty)
-        await other.stop()
+        await other.close()
     }
 
     @Test func unsentReleasesAreReportedAsFailed() async throws {
@@ -41,7 +41,7 @@ struct StopTests {
             leases.append(try await client.acquire("stop/unreleased/\(number)", ttl: .seconds(3_600)))
         }
         await node.setOutput(.dropped)
-        await client.stop(within: .milliseconds(50))
+        await client.close(within: .milliseconds(50))
         @Sendable func failures(_ events: [LeaseClient.Event]) -> [(token: Lease.Token, error: LeaseholdError)] {
             events.compactMap { event in
                 if case .releaseFailed(_, let token, let error) = event { return (token, error) }
@@ -60,7 +60,7 @@ struct StopTests {
     @Test func stoppedClientRejectsCalls() async throws {
         let client = try SharedNode.client()
         _ = try await client.get("stop/after")
-        await client.stop()
+        await client.close()
         await #expect(throws: LeaseholdError.notDone(.stopped)) { _ = try await client.get("stop/after") }
         await #expect(throws: LeaseholdError.notDone(.stopped)) {
             _ = try await client.acquire("stop/after", ttl: .seconds(15))
@@ -69,7 +69,7 @@ struct StopTests {
 
     @Test func unusedClientStopsAtOnce() async throws {
         let client = try LeaseClient(endpoints: ["127.0.0.1:1"])
-        await client.stop(within: .seconds(3_600))
+        await client.close(within: .seconds(3_600))
         try await client.runIsOver()
     }
 
@@ -83,7 +83,7 @@ struct StopTests {
         let lease = try await client.acquire("stop/run", ttl: .seconds(15))
         #expect(lease.isHeld)
         #expect(!hasReturned.wasOpened)
-        await client.stop()
+        await client.close()
         try await watching.value
         #expect(hasReturned.wasOpened)
     }
@@ -96,7 +96,7 @@ struct StopTests {
         await #expect(throws: CancellationError.self) { try await running.value }
         #expect(!lease.isHeld)
         while try await other.get("stop/cancelled").isHeld { await Task.yield() }
-        await other.stop()
+        await other.close()
     }
 
     @Test func trap60_stopReleasesTheLeaseAfterTheBodyReturned() async throws {
@@ -114,14 +114,14 @@ struct StopTests {
             }
         }
         await begun.wait()
-        let stopping = Task { await client.stop(within: .seconds(3_600)) }
+        let stopping = Task { await client.close(within: .seconds(3_600)) }
         await cancelled.wait()
         #expect(try await other.get("stop/body").isHeld)
         mayReturn.open()
         #expect(try await working.value)
         await stopping.value
         #expect(try await other.get("stop/body").isHeld == false)
-        await other.stop()
+        await other.close()
     }
 
     @Test func stopTimeoutLosesRemainingLeases() async throws {
@@ -134,7 +134,7 @@ struct StopTests {
             }
         }
         await begun.wait()
-        await client.stop(within: .milliseconds(50))
+        await client.close(within: .milliseconds(50))
         mayReturn.open()
         let loss = await #expect(throws: LeaseLostError.self) { try await working.value }
         #expect(loss?.reason == .stopped)
@@ -151,7 +151,7 @@ struct StopTests {
             }
         }
         _ = try? await client.get("stop/pending", timeout: .milliseconds(20))
-        await client.stop(within: .seconds(3_600))
+        await client.close(within: .seconds(3_600))
         for call in calls { #expect(await call.value == .notDone(.stopped)) }
     }
 }

@@ -22,7 +22,7 @@ struct UnexpectedAnswerTests {
         #expect(error == .unknown(.unexpectedAnswer))
         #expect(error?.code == "internal" && error?.isTransient == false)
         #expect(try await client.get(lease.name).isHeld == false)
-        await client.stop()
+        await client.close()
     }
 
     @Test func onlyALimitIsReportedAsOverload() {

@@ -12,7 +12,7 @@ struct CronJob {
         try await client.lead("examples/cron", ttl: .seconds(2)) { [file] leadership in
             report("runs the job with token \(leadership.token)")
             while true {
-                try leadership.ensureHeld()
+                try leadership.check()
                 let process = ProcessInfo.processInfo.processIdentifier
                 try file.append(
                     "\(leadership.token) \(process) \(Date.now.timeIntervalSince1970)", fencedBy: leadership.token)

@@ -54,7 +54,7 @@ import Leasehold
     /// Creates a client that releases its leases on SIGTERM and SIGINT, so that others need not wait until they expire.
     private static func client() throws -> LeaseClient {
         let client = try LeaseClient.fromEnvironment()
-        try client.stopOnTerminationSignal()
+        try client.closeOnTerminationSignal()
         return client
     }
 }

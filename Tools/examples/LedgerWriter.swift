@@ -11,17 +11,17 @@ struct LedgerWriter {
         for number in 1... {
             do {
                 try await client.withLease("examples/ledger", ttl: .seconds(2), wait: .forever) { [file] lease in
-                    try lease.ensureHeld()
+                    try lease.check()
                     report("prepares entry \(number) with token \(lease.token)")
                     usleep(500_000)  // work that neither checks the lease nor can be cancelled
-                    try file.append(
-                        "entry \(number) of \(ProcessInfo.processInfo.processIdentifier)", fencedBy: lease.token)
-                    report("has written entry \(number)")
+                    do {
+                        try file.append(
+                            "entry \(number) of \(ProcessInfo.processInfo.processIdentifier)", fencedBy: lease.token)
+                        report("has written entry \(number)")
+                    } catch let error as StaleTokenError { report("is rejected: \(error)") }
                 }
-            } catch let error as StaleTokenError {
-                report("is rejected: \(error)")
             } catch let error as LeaseLostError {
-                report("lost its lease after the write: \(error.reason)")
+                report("lost its lease: \(error.reason)")
             }
         }
     }

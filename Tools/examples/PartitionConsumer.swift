@@ -10,11 +10,11 @@ struct PartitionConsumer {
 
     func run() async throws {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        try await client.withPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
-            var offset = partition.lease.record?.contentString.flatMap { Int($0) } ?? 0
-            while !Task.isCancelled {
-                offset += try await consume(partition.number, from: offset, fencedBy: partition.lease.token)
-                try await partition.lease.save("\(offset)".utf8)
+        try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
+            var offset = partition.record?.contentString.flatMap { Int($0) } ?? 0
+            while !partition.isStopping {
+                offset += try await consume(partition.number, from: offset, fencedBy: partition.token)
+                try await partition.save("\(offset)".utf8)
             }
         }
     }

@@ -27,20 +27,20 @@ final class PartitionMoves: Sendable {
             try await settle("start", workerCount: workerCount, clients[0])
             group.addTask { try await self.work(as: workerCount, clients[workerCount]) }
             try await settle("join", workerCount: workerCount + 1, clients[0])
-            await clients[workerCount].stop()
+            await clients[workerCount].close()
             try await settle("leave", workerCount: workerCount, clients[0])
-            for client in clients { group.addTask { await client.stop() } }
+            for client in clients { group.addTask { await client.close() } }
             try await group.waitForAll()
         }
     }
 
     private func work(as worker: Int, _ client: LeaseClient) async throws {
-        try await client.withPartitions(of: "moves", count: count, ttl: .seconds(30)) { partition in
+        try await client.runPartitions(of: "moves", count: count, ttl: .seconds(30)) { partition in
             self.state.withLock { state in
                 precondition(state.owners.updateValue(worker, forKey: partition.number) == nil, "two owners")
                 if let time = state.stoppedAt[partition.number] { state.gaps.append(.now - time) }
             }
-            _ = try? await partition.lease.waitUntilLost()
+            _ = try? await partition.waitUntilLost()
             self.state.withLock { ($0.owners[partition.number], $0.stoppedAt[partition.number]) = (nil, .now) }
         }
     }

@@ -78,7 +78,7 @@ struct Upgrade {
                 report("finds \(process) upgraded already")
             }
         }
-        await client.stop()
+        await client.close()
     }
 }
 

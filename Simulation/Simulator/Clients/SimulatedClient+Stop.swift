@@ -2,7 +2,7 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdClientCore
 
-/// Graceful shutdown, like the SDK's `stop()`. The client cancels acquires, tells its work to stop and releases its
+/// Graceful shutdown, like the SDK's `close()`. The client cancels acquires, tells its work to stop and releases its
 /// leases, as many at once as there are request slots. Releases that do not complete in time are reported as failed.
 extension SimulatedClient {
     /// How the tenures of a client process ended. Each must be reported exactly once: as lost, as released, or as a
@@ -58,7 +58,7 @@ extension SimulatedClient {
         let orders = core?.mutate { core in tenureManager.stop(&core, now: now) } ?? []
         for (tenure, order) in orders {
             switch order {
-            case .cancelWork: cancelWork(tenure, world)
+            case .cancelWork, .awaitWork: cancelWork(tenure, world)
             case .leaveToOwner: break
             case .release:
                 if !endTenure(tenure, .released, isRevoked: false, world) {

@@ -77,13 +77,17 @@ extension SimulatedClient {
             random.chance(1, in: 3) ? random.duration(in: .milliseconds(100)...(.seconds(2))) : nil
         let hangs = random.chance(1, in: 6) ? random.duration(in: .zero...workload.hold.upperBound) : nil
         let holding = TenureValidity(
-            heldUntil: facts.heldUntil, checkInterval: holdsUntilStopped ? nil : checkpoint,
+            heldUntil: facts.heldUntil, progressTimeout: holdsUntilStopped ? nil : checkpoint,
             isScoped: random.chance(1, in: 2), now: now)
         let tenure = SimulatedTenure(lease, facts, holding, random) { [unowned self, unowned world] in steadyNow(world)
         }
         tenure.isJobRun = acquire?.job != nil
         tenure.isRegistration = acquire?.capacity == Limits.unlimited
         tenure.hasAttemptedTransfer = isOfWorker
+        // Some work needs longer to stop.
+        if !holdsUntilStopped {
+            tenure.validity.limitWork(grace: .milliseconds(600), progressTimeout: checkpoint, now: now)
+        }
         // Stalled work does not end by itself.
         if !holdsUntilStopped, hangs == nil || checkpoint == nil { tenure.releaseAt = releaseAt }
         if !holdsUntilStopped, let hangs { tenure.workStallsAt = now + hangs }
@@ -125,8 +129,14 @@ extension SimulatedClient {
             if endTenure(tenure, .expiredLocally, isRevoked: false, world) { counters.renewedAfterExpiration += 1 }
         case .lost(let reason):
             let wasHeld = endTenure(tenure, reason, isRevoked: isTakenAway, world)
-            if wasHeld, reason == .workStalled { counters.lostToStalledWork += 1 }
+            if wasHeld, reason == .hung { counters.lostToStalledWork += 1 }
         }
+    }
+
+    /// Ends the tenures whose work has missed a deadline. Their leases expire.
+    func endHungTenures(_ world: World, _ now: MonotonicTime) {
+        let hung = core?.mutate { core in tenureManager.takeHungTenures(&core, now: now) } ?? []
+        for tenure in hung where endTenure(tenure, .hung, isRevoked: false, world) { counters.lostToStalledWork += 1 }
     }
 
     /// Ends a tenure on the client's side. Returns false if it had ended before.
@@ -203,7 +213,7 @@ extension SimulatedClient {
             world.scheduleTurn(self)
         }
         accessResource(tenure.name, tenure.token, isHeld: true, world)
-        let interval = tenure.validity.checkInterval.map { max($0 / 3, .milliseconds(20)) } ?? .milliseconds(500)
+        let interval = tenure.validity.progressTimeout.map { max($0 / 3, .milliseconds(20)) } ?? .milliseconds(500)
         scheduleWorkStep(tenure, after: tenure.random.duration(in: .milliseconds(1)...interval), world)
     }
 

@@ -52,9 +52,10 @@ extension SimulatedClient {
     private func runTurn(_ world: World) {
         let now = turn.now
         for tenure in tenuresWithProgress {
-            core?.mutate { core in tenureManager.extendRenewalLimit(of: tenure, &core, now: now) }
+            core?.mutate { core in tenureManager.updateWorkDeadline(of: tenure, &core, now: now) }
         }
         tenuresWithProgress.removeAll(keepingCapacity: true)
+        endHungTenures(world, now)
         beginStop(world, now)
         for input in turn.inputs { handleInput(input, world, now) }
         turn.inputs.removeAll(keepingCapacity: true)

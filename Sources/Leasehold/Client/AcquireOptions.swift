@@ -12,7 +12,7 @@ enum LeaseUse: Sendable {
     case leadership
     /// The registration of a service member.
     case registration
-    /// The body of `withPartitions` runs under the lease. It never ends by itself.
+    /// The body of `runPartitions` runs under the lease. It never ends by itself.
     case partition
 
     /// Whether the lease is released by the call that runs its body, after the body has returned.
@@ -31,7 +31,6 @@ struct AcquireOptions: Sendable {
     let capacity: Int
     let lockDelay: Duration
     let budget: DisruptionBudget?
-    let renewal: Lease.Renewal
     let use: LeaseUse
     /// Set for the run of a scheduled job.
     var job: JobRequest?
@@ -43,11 +42,10 @@ struct AcquireOptions: Sendable {
 
     init(
         _ name: String, _ ttl: Duration, _ value: some Sequence<UInt8>, _ wait: LeaseWait, for use: LeaseUse,
-        capacity: Int = 1, lockDelay: Duration = .zero, budget: DisruptionBudget? = nil,
-        renewal: Lease.Renewal = .always
+        capacity: Int = 1, lockDelay: Duration = .zero, budget: DisruptionBudget? = nil
     ) {
         (self.name, self.ttl, self.value, self.wait, self.use) = (name, ttl, [UInt8](value), wait, use)
-        (self.capacity, self.lockDelay, self.budget, self.renewal) = (capacity, lockDelay, budget, renewal)
+        (self.capacity, self.lockDelay, self.budget) = (capacity, lockDelay, budget)
     }
 
     func acquire(holder: String) -> Acquire {
@@ -57,12 +55,10 @@ struct AcquireOptions: Sendable {
     }
 
     func request(holder: String) -> AcquireRequest {
-        var checkInterval: Nanoseconds?
-        if case .whileChecked(let interval) = renewal { checkInterval = Nanoseconds(interval) }
         var acquire = acquire(holder: holder)
         acquire.wantsRecord = use != .registration
         acquire.worker = worker
-        return AcquireRequest(acquire: acquire, previous: previousLease, checkInterval: checkInterval, use: use)
+        return AcquireRequest(acquire: acquire, previous: previousLease, use: use)
     }
 }
 
@@ -74,7 +70,6 @@ struct AcquireRequest: CallRequest {
 
     let acquire: Acquire
     let previous: HeldLease?
-    let checkInterval: Nanoseconds?
     let use: LeaseUse
 
     var traits: CallTraits {

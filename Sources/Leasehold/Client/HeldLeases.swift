@@ -34,13 +34,13 @@ struct HeldLeases: Sendable {
         }
     }
 
-    /// Returns the leases of the calling task and one more, for the task that runs the body of that lease. The caller
-    /// waits for it.
-    static func adding(_ tenure: SharedTenure, of client: ClientThread) -> HeldLeases {
-        HeldLeases(entries: ofCurrentTask + [Entry(tenure: tenure, client: ObjectIdentifier(client))])
+    /// Whether the calling task runs a body of this client, or was started by a body that still runs.
+    static func isInBody(of client: ClientThread) -> Bool {
+        current?.entries.contains { $0.client == ObjectIdentifier(client) && $0.tenure.isWorking } ?? false
     }
 
-    /// Returns the leases of the calling task and several more.
+    /// Returns the leases of the calling task and further ones, for the task that runs their body. The caller waits for
+    /// it.
     static func adding(_ tenures: [SharedTenure], of client: ClientThread) -> HeldLeases {
         HeldLeases(entries: ofCurrentTask + tenures.map { Entry(tenure: $0, client: ObjectIdentifier(client)) })
     }

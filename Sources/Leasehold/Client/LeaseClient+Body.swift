@@ -1,149 +1,136 @@
+internal import LeaseholdBase
 internal import LeaseholdClientCore
-internal import LeaseholdSystem
 
-/// The body of a scoped lease: its task, its cancellation, and the release that follows.
+/// The parameters of all calls that run a body under a lease.
+struct WorkOptions: Sendable {
+    let grace: Duration
+    let progressTimeout: Duration?
+    let onLoss: LossPolicy
+    /// Limits each request.
+    let timeout: Duration?
+    /// Runs before each cancellation of the body.
+    var onInterruption: (@Sendable () -> Void)?
+
+    init(_ grace: Duration, _ progressTimeout: Duration?, _ onLoss: LossPolicy, _ timeout: Duration?) {
+        (self.grace, self.progressTimeout, self.onLoss, self.timeout) = (grace, progressTimeout, onLoss, timeout)
+    }
+}
+
+/// The rules for work, for blocks, leaders, partitions and jobs: the signals of a body, and the release that follows.
 extension LeaseClient {
-    /// How the body of a lease and its tenure ended.
+    /// How a body and its tenures ended.
     struct BodyEnd {
+        /// False if a lease ended, or the body was asked to stop, before it could start.
+        var hasStarted = false
         /// What the body threw.
         var error: (any Error)?
-        /// Set if the lease was lost, or if an administrator ended it and that cancelled the body.
+        /// Set if a lease was lost, or if an administrator ended it and that cancelled the body.
         var loss: LeaseLostError?
-        /// Whether the lease was lost, transferred, or ended by an administrator before the body returned. A leader
-        /// then campaigns again (trap 61).
-        var hasTenureEnded = false
-        /// Whether the client was drained or stopped before the body returned.
-        var wasDrained = false
+        /// Whether the stop signal was set before the body returned. Its result may be incomplete.
+        var wasStopped = false
+        /// Whether the body has released or transferred a lease itself.
+        var hasResigned = false
 
-        /// What the caller gets. The body's own error takes precedence over the loss, unless it only reports the
-        /// cancellation.
-        var errorForCaller: (any Error)? {
-            guard let loss, let error else { return loss ?? error }
-            return error is CancellationError || error is LeaseLostError ? loss : error
+        /// What the ``ErrorPolicy`` applies to: a hang, or an error that no stop or loss explains.
+        var failure: (any Error)? {
+            if let loss, loss.reason == .hung { return loss }
+            return wasStopped ? nil : error
         }
     }
 
-    /// The task of a body. It can be cancelled before it has started.
-    final class BodyTask: Sendable {
-        private let state = Monitor<(task: Task<Void, any Error>?, isCancelled: Bool)>((nil, false))
-
-        func attach(_ task: Task<Void, any Error>) {
-            let isCancelled = state.withLock { state in
-                state.task = task
-                return state.isCancelled
-            }
-            if isCancelled { task.cancel() }
-        }
-
-        var isCancelled: Bool { state.withLock { state in state.isCancelled } }
-
-        func cancel() {
-            // Outside of the lock, because this runs cancellation handlers of the user.
-            let task = state.withLock { state in
-                state.isCancelled = true
-                return state.task
-            }
-            task?.cancel()
-        }
-    }
-
-    /// Runs a body under a tenure, and releases the lease. Throws the body's error, or the loss.
+    /// Runs a body under a tenure, and releases the lease. Throws the loss, or else the body's error.
+    /// - Parameter recordsSuccess: The body is a job. It fails if it was asked to stop.
     func runScoped<Result: ~Copyable>(
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result, under tenure: SharedTenure,
-        _ onLoss: LossPolicy, _ timeout: Duration?, recordsSuccess: Bool = false
+        _ options: WorkOptions, recordsSuccess: Bool = false
     ) async throws -> Result {
         var end = BodyEnd()
-        guard let result = await runBody(body, under: tenure, onLoss, timeout, recordsSuccess: recordsSuccess, &end),
-            end.errorForCaller == nil
-        else { throw end.errorForCaller ?? CancellationError() }
+        let lease = Lease(tenure, thread: thread)
+        let result = await runBody(body, with: lease, under: [tenure], options, recordsSuccess: recordsSuccess, &end)
+        if let error = end.loss ?? end.error { throw error }
+        guard let result, !(recordsSuccess && end.wasStopped) else { throw CancellationError() }
         return result
     }
 
-    /// Runs a body under a tenure, and releases the lease when the body has returned. Returns nil if the body threw, or
-    /// did not run.
-    func runBody<Result: ~Copyable>(
-        _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result, under tenure: SharedTenure,
-        _ onLoss: LossPolicy, _ timeout: Duration?, recordsSuccess: Bool = false, _ end: inout BodyEnd
+    /// Runs a body under tenures, and releases them when it has returned. Returns nil if it threw, or did not run.
+    func runBody<Argument: Sendable, Result: ~Copyable>(
+        _ body: nonisolated(nonsending) (Argument) async throws -> Result, with argument: Argument,
+        under tenures: [SharedTenure], _ options: WorkOptions, recordsSuccess: Bool = false, _ end: inout BodyEnd
     ) async -> Result? {
         // The client's thread cancels the task, even if all threads of the pool are blocked (trap 65).
         let task = BodyTask()
+        let interrupt: @Sendable () -> Void = { [thread] in
+            for tenure in tenures { _ = thread.stopWork(under: tenure) }
+            options.onInterruption?()
+            task.cancel()
+        }
+        for tenure in tenures { thread.limitWork(under: tenure, options.grace, options.progressTimeout) }
+        end.hasStarted = !tenures.contains { $0.beginWork(.init(cancel: interrupt, policy: options.onLoss)) }
         var result: Result?
-        if tenure.beginWork(SharedTenure.Work(cancel: { task.cancel() }, policy: onLoss)) {
-            // The lease ended, or the client was stopped, before the body could start.
-            var isStopping = false
-            if case .held = tenure.status { isStopping = tenure.pendingEndReason == nil }
-            end.error = isStopping ? LeaseholdError.notDone(.stopped) : CancellationError()
-        } else {
+        if end.hasStarted {
             thread.environment?.beginWait()
             defer { thread.environment?.endWait() }
-            let (lease, held) = (Lease(tenure, thread: thread), HeldLeases.adding(tenure, of: thread))
-            do { result = try await run(body, with: lease, holding: held, in: task, isolation: #isolation) } catch {
-                end.error = error
-            }
+            let held = HeldLeases.adding(tenures, of: thread)
+            do {
+                result = try await task.run(body, with: argument, holding: held, isolation: #isolation) { [thread] in
+                    for tenure in tenures where tenure.use != .partition { tenure.isLeaving = true }
+                    // A block is part of its caller's code. Leaders and partitions stop in order.
+                    guard let tenure = tenures.first, tenure.use != .scoped else { return interrupt() }
+                    thread.stopWork(under: tenure)?.cancel()
+                }
+            } catch { end.error = error }
+        } else {
+            end.error = LeaseholdError.notDone(.stopped)
         }
-        let lostReason = tenure.finishWork()
-        end.wasDrained = isDraining
-        end.hasTenureEnded = lostReason != nil || tenure.isTransferred || tenure.pendingEndReason != nil
-        // A cancelled body may have returned before its work was done.
-        if recordsSuccess, lostReason == nil, end.error == nil, !task.isCancelled {
-            tenure.withValidity { validity, _ in validity.recordsSuccess = true }
+        await finishWork(under: tenures, recordsSuccess: recordsSuccess, options.timeout, &end)
+        // No caller gets these errors.
+        if let tenure = tenures.first, let error = end.error, !Self.reportsInterruption(error),
+            end.loss != nil || end.wasStopped && tenure.use != .scoped
+        {
+            reportFailure(error, under: tenure, retryAfter: nil)
         }
-        // An administrator may have ended the lease. That has cancelled the body, so its result may be incomplete.
-        if lostReason == nil, !Task.isCancelled {
-            end.loss = tenure.pendingEndReason.map(tenure.lostError)
-        }
-        let endReason = await releaseAfterBody(tenure, timeout)
-        // Only the client's thread knows why a lease expired.
-        if let lostReason { end.loss = tenure.lostError(endReason ?? lostReason) }
         return result
     }
 
-    /// Runs a body in a task of its own on the caller's actor, so that the body can be cancelled without the caller.
-    ///
-    /// The caller waits until the body has returned, and both run on the same actor. So the body is never concurrent
-    /// with the caller's code: it can use the state of the actor, local variables, and values that are not `Sendable`.
-    /// The compiler cannot see this, hence `nonisolated(unsafe)`. It holds only if
-    /// - this function never returns before the body has, and
-    /// - every closure between the task and the body captures `isolation`. Without it, the body would run outside of
-    ///   the actor, and the compiler reports no error.
-    func run<Argument: Sendable, Result: ~Copyable>(
-        _ body: nonisolated(nonsending) (Argument) async throws -> Result, with argument: Argument,
-        holding held: HeldLeases, in bodyTask: BodyTask, isolation: isolated (any Actor)?
-    ) async throws -> Result {
-        let executor = Self.preferredExecutor()
-        nonisolated(unsafe) var result: Result?
-        try await withoutActuallyEscaping(body) { body in
-            nonisolated(unsafe) let body = body
-            let task = Task {
-                _ = isolation
-                try await HeldLeases.$current.withValue(held.ofThisTask()) {
-                    _ = isolation
-                    if let executor {
-                        try await withTaskExecutorPreference(executor) {
-                            _ = isolation
-                            unsafe result = try await body(argument)
-                        }
-                    } else {
-                        unsafe result = try await body(argument)
-                    }
-                }
-            }
-            bodyTask.attach(task)
-            try await withTaskCancellationHandler {
-                try await task.value
-            } onCancel: {
-                // This also records the cancellation: a cancelled body does not count as a success.
-                bodyTask.cancel()
+    /// Sets the stop signals, and then releases all leases at the same time.
+    func finishWork(
+        under tenures: [SharedTenure], recordsSuccess: Bool = false, _ timeout: Duration?, _ end: inout BodyEnd
+    ) async {
+        end.wasStopped = tenures.contains { $0.isStopping }
+        let lost = tenures.compactMap { tenure in tenure.finishWork().map { (tenure: tenure, reason: $0) } }
+        end.hasResigned = tenures.contains { $0.withValidity { validity, _ in validity.resignation != nil } }
+        // An administrator may have ended a lease. That has cancelled the body, so its result may be incomplete.
+        let ending = tenures.compactMap { $0.pendingEndReason.map($0.lostError) }.first
+        if !lost.isEmpty || ending != nil { end.wasStopped = true }
+        if recordsSuccess, !end.wasStopped, end.error == nil {
+            for tenure in tenures { tenure.withValidity { validity, _ in validity.recordsSuccess = true } }
+        }
+        if !Task.isCancelled { end.loss = ending }
+        if tenures.count == 1 {
+            await releaseAfterBody(tenures[0], timeout)
+        } else {
+            await withDiscardingTaskGroup { group in
+                for tenure in tenures { group.addTask { await self.releaseAfterBody(tenure, timeout) } }
             }
         }
-        guard let value = unsafe result.take() else { preconditionFailure("a body returns a result, or throws") }
-        return value
+        // A hang can follow from the loss of another lease.
+        guard let (tenure, reason) = lost.first(where: { $0.reason != .hung }) ?? lost.first else { return }
+        // Only the client's thread knows why a lease expired.
+        end.loss = tenure.lostError(tenure.endReason ?? reason)
     }
 
-    /// The caller's task executor preference. Only child tasks inherit it by themselves.
-    private static func preferredExecutor() -> (any TaskExecutor)? {
-        guard #available(macOS 26.4, iOS 26.4, watchOS 26.4, tvOS 26.4, visionOS 26.4, *) else { return nil }
-        return unsafe withUnsafeCurrentTask { task in unsafe task?.unownedTaskExecutor?.asTaskExecutor() }
+    /// Whether an error of a body only says that it was interrupted.
+    private static func reportsInterruption(_ error: any Error) -> Bool {
+        switch error {
+        case is CancellationError, is LeaseLostError, LeaseholdError.notDone(.leaseLost): true
+        default: (error as? LeaseholdError)?.isStop == true
+        }
+    }
+
+    /// Reports an error of a body that no caller gets.
+    func reportFailure(_ error: any Error, under tenure: SharedTenure, retryAfter delay: Duration?) {
+        thread.callbackQueue.warn(
+            .bodyFailed(name: tenure.name, token: tenure.token, error: "\(error)", retryAfter: delay))
     }
 
     /// Releases a lease, even if the calling task is cancelled. Returns why its tenure ended; nil if the release failed.
@@ -152,6 +139,7 @@ extension LeaseClient {
     /// does not wait at all. After a cancellation or a drain, it waits about a second.
     @discardableResult
     func releaseAfterBody(_ tenure: SharedTenure, _ timeout: Duration?) async -> TenureEndReason? {
+        await tenure.waitForTransfer()
         let limit = min(timeout ?? thread.configuration.requestTimeout, tenure.remaining)
         // A body that has released the lease itself knows the result. The claim may have expired since.
         let wasReleased = tenure.isReleased
@@ -164,5 +152,23 @@ extension LeaseClient {
             }
             return nil
         }
+    }
+}
+
+extension ClientThread {
+    /// Sets the limits after which the work under a tenure hangs.
+    func limitWork(under tenure: SharedTenure, _ grace: Duration?, _ progressTimeout: Duration?) {
+        tenure.withValidity { validity, now in
+            validity.limitWork(
+                grace: grace.map { Nanoseconds($0) }, progressTimeout: progressTimeout.map { Nanoseconds($0) }, now: now
+            )
+        }
+        if progressTimeout != nil { enqueue(.workDeadlineChanged(tenure)) }
+    }
+
+    /// Begins an orderly stop. Returns the body if it must be cancelled now.
+    func stopWork(under tenure: SharedTenure) -> SharedTenure.Work? {
+        defer { enqueue(.workDeadlineChanged(tenure)) }
+        return tenure.stop()
     }
 }

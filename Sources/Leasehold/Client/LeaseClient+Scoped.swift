@@ -5,15 +5,13 @@ extension LeaseClient {
     /// variables, and return any value. A long computation in the body blocks the actor. To run the body elsewhere,
     /// begin it with `{ @concurrent lease in`.
     ///
-    /// If the lease is lost, the task of the body is cancelled. The ``LossPolicy`` defines what happens if the body
-    /// does not return. The body is also cancelled when an administrator ends the lease (``Lease/pendingEndReason``),
-    /// when the calling task is cancelled, and when the client is stopped. In these cases the lease is held until the
-    /// body has returned, or until the end of the grace period. A cancelled call waits one second for the answer to its
-    /// release, and the release then continues in the background.
+    /// The task of the body is cancelled if the lease is lost, if an administrator ends it, and if the calling task is
+    /// cancelled. <doc:StoppingWork> has the rules. A cancelled call waits one second for the answer to its release,
+    /// and the release then continues in the background.
     ///
     /// ```swift
     /// let rows = try await client.withLease("jobs/nightly", ttl: .seconds(15), wait: .upTo(.seconds(30))) { lease in
-    ///     try lease.ensureHeld()
+    ///     try lease.check()
     ///     return try await database.write(report, fencedBy: lease.token)
     /// }
     /// ```
@@ -26,7 +24,8 @@ extension LeaseClient {
     ///   - lockDelay: How long the lease stays unavailable after a loss, for resources that cannot check tokens; at
     ///     most one day. It does not apply after a release.
     ///   - budget: How many members of a service may be unavailable when the lease is granted.
-    ///   - renewal: Whether the lease is renewed always, or only while the body calls ``Lease/ensureHeld()``.
+    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release. The default is
     ///     ``Configuration/requestTimeout``.
@@ -36,14 +35,14 @@ extension LeaseClient {
     ///   lease was lost, or an administrator began to end it, before the body returned; `CancellationError` if the task
     ///   was cancelled; otherwise what the body threw. A failed release is only reported as an event.
     public func withLease<Result: ~Copyable>(
-        _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
-        lockDelay: Duration = .zero, budget: DisruptionBudget? = nil, renewal: Lease.Renewal = .always,
-        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        _ name: String, ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
+        lockDelay: Duration = .zero, budget: DisruptionBudget? = nil, grace: Duration = .seconds(10),
+        progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
     ) async throws -> Result {
-        let options = AcquireOptions(
-            name, ttl, value, wait, for: .scoped, lockDelay: lockDelay, budget: budget, renewal: renewal)
-        return try await runScoped(body, under: acquireForCaller(options, timeout), onLoss, timeout)
+        let options = AcquireOptions(name, ttl, value, wait, for: .scoped, lockDelay: lockDelay, budget: budget)
+        let work = WorkOptions(grace, progressTimeout, onLoss, timeout)
+        return try await runScoped(body, under: acquireForCaller(options, timeout), work)
     }
 
     /// Holds a lease as a reader while a body runs: beside other readers, but never beside a writer.
@@ -53,7 +52,7 @@ extension LeaseClient {
     ///     try catalog.read(fencedBy: lease.token) { prices in prices["tea"] }
     /// }
     /// ```
-    /// A writer uses ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)`` with the same name.
+    /// A writer uses ``withLease(_:ttl:value:wait:lockDelay:budget:grace:progressTimeout:onLoss:timeout:_:)`` with the same name.
     /// Readers and writers share one queue, so a waiting writer holds back later readers and is never starved.
     ///
     /// A reader cannot become a writer: inside the body, a wait for the same lease throws `.notDone(.deadlock)`.
@@ -64,20 +63,22 @@ extension LeaseClient {
     ///   - wait: Whether to wait in the queue while a writer holds the lease or waits for it.
     ///   - lockDelay: How long writers stay blocked after a loss, for resources that cannot check tokens; at most one
     ///     day. It does not apply after a release.
-    ///   - renewal: Whether the lease is renewed always, or only while the body calls ``Lease/ensureHeld()``.
+    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
     ///   - body: The work under the lease.
     /// - Returns: The result of the body.
-    /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
+    /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:grace:progressTimeout:onLoss:timeout:_:)``.
     public func withSharedLease<Result: ~Copyable>(
-        _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
-        lockDelay: Duration = .zero, renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody,
+        _ name: String, ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
+        lockDelay: Duration = .zero, grace: Duration = .seconds(10), progressTimeout: Duration? = nil,
+        onLoss: LossPolicy = .waitForBody,
         timeout: Duration? = nil, _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
     ) async throws -> Result {
-        let options = AcquireOptions(
-            name, ttl, value, wait, for: .scoped, capacity: Lease.shared, lockDelay: lockDelay, renewal: renewal)
-        return try await runScoped(body, under: acquireForCaller(options, timeout), onLoss, timeout)
+        let options = AcquireOptions(name, ttl, value, wait, for: .scoped, capacity: Lease.shared, lockDelay: lockDelay)
+        let work = WorkOptions(grace, progressTimeout, onLoss, timeout)
+        return try await runScoped(body, under: acquireForCaller(options, timeout), work)
     }
 
     /// Holds one of several permits while a body runs: a semaphore for all clients of the cluster.
@@ -91,24 +92,29 @@ extension LeaseClient {
     /// the smallest count among the holders applies. So a rolling deployment can change the size of the semaphore.
     ///
     /// Several holders have different tokens at the same time, so a resource cannot reject all but the highest one. Use
-    /// ``check(_:of:timeout:)`` instead.
+    /// ``check(_:token:timeout:)`` instead.
     /// - Parameters:
     ///   - name: 1 to 255 bytes of UTF-8 without control characters.
     ///   - count: The number of permits.
     ///   - ttl: How long a permit lasts after its last renewal.
     ///   - wait: Whether to wait in the queue if all permits are taken.
     ///   - budget: How many members of a service may be unavailable when the permit is granted.
+    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
     ///   - body: The work under the permit.
     /// - Returns: The result of the body.
-    /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
+    /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:grace:progressTimeout:onLoss:timeout:_:)``.
     public func withPermit<Result: ~Copyable>(
-        _ name: String, of count: Int, ttl: Duration, wait: LeaseWait = .none, budget: DisruptionBudget? = nil,
-        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        _ name: String, of count: Int, ttl: Duration = .seconds(15), wait: LeaseWait = .none,
+        budget: DisruptionBudget? = nil,
+        grace: Duration = .seconds(10), progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody,
+        timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ permit: Lease) async throws -> Result
     ) async throws -> Result {
         let options = AcquireOptions(name, ttl, [], wait, for: .scoped, capacity: count, budget: budget)
-        return try await runScoped(body, under: acquireForCaller(options, timeout), onLoss, timeout)
+        let work = WorkOptions(grace, progressTimeout, onLoss, timeout)
+        return try await runScoped(body, under: acquireForCaller(options, timeout), work)
     }
 }

@@ -34,7 +34,8 @@ extension LeaseClient {
     /// - Throws: What the body threw; ``LeaseholdError`` if the registration is invalid. If no cluster would accept it,
     ///   the body did not run. Failures that are retried are reported as ``Event/acquireFailed(name:_:retryAfter:)``.
     public func register<Result: ~Copyable>(
-        _ service: String, value: some Sequence<UInt8>, ttl: Duration, replacementTimeout: Duration = .seconds(600),
+        _ service: String, value: some Sequence<UInt8>, ttl: Duration = .seconds(15),
+        replacementTimeout: Duration = .seconds(600),
         timeout: Duration? = nil, _ body: (_ registration: Registration) async throws -> Result
     ) async throws -> Result {
         let options = AcquireOptions(
@@ -46,7 +47,9 @@ extension LeaseClient {
         // This child task is cancelled and awaited when the body has ended.
         async let _ = registration.maintain(cancelBody: { task.cancel() })
         do {
-            let result = try await run(body, with: registration, holding: .ofCaller, in: task, isolation: #isolation)
+            let result = try await task.run(body, with: registration, holding: .ofCaller, isolation: #isolation) {
+                task.cancel()
+            }
             if let refusal = registration.refusal { throw refusal }
             return result
         } catch let cancellation as CancellationError {

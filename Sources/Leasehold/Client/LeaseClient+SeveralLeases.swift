@@ -10,7 +10,7 @@ extension LeaseClient {
     /// lost during the wait for another, all are released, and the call starts again while its wait lasts.
     ///
     /// The loss of any lease cancels the body. Otherwise the body runs as in
-    /// ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``.
+    /// ``withLease(_:ttl:value:wait:lockDelay:budget:grace:progressTimeout:onLoss:timeout:_:)``.
     ///
     /// ```swift
     /// try await client.withLeases([source, target], ttl: .seconds(15), wait: .upTo(.seconds(30))) { leases in
@@ -23,6 +23,8 @@ extension LeaseClient {
     ///   - value: Data about the holder that others can read, at most 4 KiB.
     ///   - wait: How long to wait for all leases together.
     ///   - lockDelay: How long a lease stays unavailable after a loss.
+    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss. It applies to each lost lease.
     ///   - timeout: Limits each acquire, without the time in the queue, and the release.
     ///   - body: The work. It gets one lease for each name, in the order of `names`.
@@ -30,8 +32,10 @@ extension LeaseClient {
     /// - Throws: ``LeaseholdError`` if the body did not run; ``LeaseLostError`` if a lease was lost before the body
     ///   returned; `CancellationError` if the task was cancelled; otherwise what the body threw.
     public func withLeases<Result: ~Copyable>(
-        _ names: [String], ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
-        lockDelay: Duration = .zero, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        _ names: [String], ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](),
+        wait: LeaseWait = .none,
+        lockDelay: Duration = .zero, grace: Duration = .seconds(10), progressTimeout: Duration? = nil,
+        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ leases: [Lease]) async throws -> Result
     ) async throws -> Result {
         guard let plan = AcquisitionPlan(names, wait: wait.core, now: thread.now) else {
@@ -50,17 +54,20 @@ extension LeaseClient {
             if wait != .none, HeldLeases.includes(name, of: thread) { throw LeaseholdError.notDone(.deadlock) }
         }
         while true {
-            var (tenures, failure) = await acquireInOrder(plan.names, options, timeout)
-            let task = BodyTask()
-            let work = SharedTenure.Work(cancel: { task.cancel() }, policy: onLoss)
-            if failure == nil, tenures.contains(where: { $0.beginWork(work) }) { failure = CancellationError() }
-            guard let failure else {
-                return try await runScoped(body, under: tenures, indices: plan.indices, in: task, timeout)
+            let (tenures, failure) = await acquireInOrder(plan.names, options, timeout)
+            var end = BodyEnd()
+            if failure == nil {
+                let leases = tenures.map { Lease($0, thread: thread, among: tenures) }
+                let work = WorkOptions(grace, progressTimeout, onLoss, timeout)
+                let result = await runBody(body, with: plan.indices.map { leases[$0] }, under: tenures, work, &end)
+                if end.hasStarted, let error = end.loss ?? end.error { throw error }
+                if let result { return result }
+            } else {
+                await finishWork(under: tenures, timeout, &end)
             }
-            let loss = await finishWork(under: tenures, reportsPendingEnd: failure is CancellationError, timeout)
             try Task.checkCancellation()
-            guard failure is CancellationError else { throw failure }
-            guard let loss, !isDraining else { throw LeaseholdError.notDone(.stopped) }
+            if let failure, !(failure is CancellationError) { throw failure }
+            guard let loss = end.loss, !isDraining else { throw LeaseholdError.notDone(.stopped) }
             guard plan.allowsRetry(now: thread.now) else { throw LeaseholdError.notDone(.leaseLost(loss.reason)) }
         }
     }
@@ -73,51 +80,15 @@ extension LeaseClient {
         let work = SharedTenure.Work(cancel: { task.cancel() }, policy: .waitForBody)
         var tenures: [SharedTenure] = []
         do {
-            try await run(
+            try await task.run(
                 { names in
                     for name in names {
                         let tenure = try await acquireForCaller(options(name), timeout)
                         tenures.append(tenure)
                         if tenure.beginWork(work) { throw CancellationError() }
                     }
-                }, with: names, holding: .ofCaller, in: task, isolation: #isolation)
+                }, with: names, holding: .ofCaller, isolation: #isolation, onCancel: work.cancel)
             return (tenures, nil)
         } catch { return (tenures, error) }
-    }
-
-    /// Runs a body whose work has begun under all tenures, and releases them. Throws the body's error, or a loss.
-    private func runScoped<Result: ~Copyable>(
-        _ body: nonisolated(nonsending) (_ leases: [Lease]) async throws -> Result, under tenures: [SharedTenure],
-        indices: [Int], in task: BodyTask, _ timeout: Duration?
-    ) async throws -> Result {
-        let (leases, held) = (tenures.map { Lease($0, thread: thread) }, HeldLeases.adding(tenures, of: thread))
-        var end = BodyEnd()
-        var result: Result?
-        thread.environment?.beginWait()
-        do {
-            result = try await run(
-                body, with: indices.map { leases[$0] }, holding: held, in: task, isolation: #isolation)
-        } catch { end.error = error }
-        thread.environment?.endWait()
-        end.loss = await finishWork(under: tenures, reportsPendingEnd: true, timeout)
-        guard let result, end.errorForCaller == nil else { throw end.errorForCaller ?? CancellationError() }
-        return result
-    }
-
-    /// Releases all leases at the same time, and returns the first loss.
-    /// - Parameter reportsPendingEnd: Whether the announced end of a lease counts as a loss.
-    private func finishWork(
-        under tenures: [SharedTenure], reportsPendingEnd: Bool, _ timeout: Duration?
-    ) async -> LeaseLostError? {
-        let lostReasons = tenures.map { $0.finishWork() }
-        let ending = tenures.compactMap { $0.pendingEndReason.map($0.lostError) }.first
-        await withDiscardingTaskGroup { group in
-            for tenure in tenures { group.addTask { await self.releaseAfterBody(tenure, timeout) } }
-        }
-        // Only the client's thread knows why a lease expired.
-        for case (let tenure, let reason?) in zip(tenures, lostReasons) {
-            return tenure.lostError(tenure.endReason ?? reason)
-        }
-        return reportsPendingEnd && !Task.isCancelled ? ending : nil
     }
 }

@@ -7,10 +7,10 @@ internal import LeaseholdWire
 /// let client = try LeaseClient(endpoints: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"])
 ///
 /// try await client.withLease("jobs/nightly-billing", ttl: .seconds(15)) { lease in
-///     try lease.ensureHeld()                                   // throws LeaseLostError before a side effect
+///     try lease.check()                                   // throws LeaseLostError before a side effect
 ///     try await database.write(report, fencedBy: lease.token)  // the resource rejects older tokens
 /// }                                                            // released after the body has returned
-/// await client.stop()
+/// await client.close()
 /// ```
 ///
 /// One client is enough for a process. Any task can use it, and all leases are renewed together. The first call, or
@@ -18,7 +18,7 @@ internal import LeaseholdWire
 /// and renews leases even if all tasks of the process are busy. Each call can be cancelled, and then throws
 /// `CancellationError`. A cancelled acquire is undone.
 ///
-/// End a client with ``stop(within:)``. A client without references runs until its last lease has ended.
+/// End a client with ``close(within:)``. A client without references runs until its last lease has ended.
 public final class LeaseClient: Sendable {
     let thread: ClientThread
 
@@ -71,7 +71,7 @@ public final class LeaseClient: Sendable {
 
     /// Acquires a lease, and returns it without a scope. The caller has to keep it, and to release it.
     ///
-    /// Prefer ``withLease(_:ttl:value:wait:lockDelay:budget:renewal:onLoss:timeout:_:)``, which releases the lease in
+    /// Prefer ``withLease(_:ttl:value:wait:lockDelay:budget:grace:progressTimeout:onLoss:timeout:_:)``, which releases the lease in
     /// any case. It also lets the client report a task that waits for its own lease. After this call, such a task waits
     /// until the lease ends, and only ``Event/waitingForOwnLease(name:token:)`` warns of it.
     ///
@@ -90,20 +90,21 @@ public final class LeaseClient: Sendable {
     ///   - lockDelay: How long the lease stays unavailable after a loss, for resources that cannot check tokens; at
     ///     most one day. It does not apply after a release.
     ///   - budget: How many members of a service may be unavailable when the lease is granted.
-    ///   - renewal: Whether the lease is renewed always, or only while ``Lease/ensureHeld()`` is called.
+    ///   - progressTimeout: The lease is lost if its holder neither checks it nor saves for this time.
     ///   - timeout: Limits the call, without the time in the queue. The default is ``Configuration/requestTimeout``.
     /// - Throws: `.refused(.held)` if another client holds the lease, and `.refused(.budgetExceeded)` if the budget is
     ///   used up; with a wait, at its end. After `.unknown`, or if the task is cancelled, the client undoes the
     ///   acquire.
     public func acquire(
-        _ name: String, ttl: Duration, value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
+        _ name: String, ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
         capacity: Int = 1, lockDelay: Duration = .zero, budget: DisruptionBudget? = nil,
-        renewal: Lease.Renewal = .always, timeout: Duration? = nil
+        progressTimeout: Duration? = nil, timeout: Duration? = nil
     ) async throws -> Lease {
         let options = AcquireOptions(
-            name, ttl, value, wait, for: .unscoped, capacity: capacity, lockDelay: lockDelay, budget: budget,
-            renewal: renewal)
-        return Lease(try await acquireForCaller(options, timeout), thread: thread)
+            name, ttl, value, wait, for: .unscoped, capacity: capacity, lockDelay: lockDelay, budget: budget)
+        let tenure = try await acquireForCaller(options, timeout)
+        thread.limitWork(under: tenure, nil, progressTimeout)
+        return Lease(tenure, thread: thread)
     }
 
     /// Reads a lease and its holders. An unknown lease has none.

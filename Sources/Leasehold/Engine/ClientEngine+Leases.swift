@@ -16,7 +16,7 @@ extension ClientEngine {
         }
         let now = thread.now
         let tenure = SharedTenure(
-            details, lease: lease, for: request.use, checkInterval: request.checkInterval, now: now,
+            details, lease: lease, for: request.use, now: now,
             clock: thread.environment, occurrence: request.acquire.job?.occurrence)
         if let record = acquired.record { tenure.setRecord(LeaseRecord(record), version: record.version) }
         thread.callbackQueue.notify(.acquired(name: details.name, token: Lease.Token(details.token)))
@@ -59,7 +59,8 @@ extension ClientEngine {
             let remaining = Duration(until - now)
             thread.callbackQueue.notify(
                 .ending(name: name, token: token, TenureEndReason(reason), remaining: remaining))
-            if isFirst, let work = tenure.work { thread.callbackQueue.run(work.cancel) }
+            guard isFirst else { return }
+            if let work = tenure.work { thread.callbackQueue.run(work.cancel) } else { stopWork(under: tenure, now) }
         case .expired: endLostTenure(tenure, .expiredLocally, now)
         case .lost(let reason):
             if unscopedTenures[text: name]?.tenure === tenure { unscopedTenures[text: name] = nil }
@@ -94,7 +95,7 @@ extension ClientEngine {
         }
         let reason = tenure.endReason ?? .expiredLocally
         switch reason {
-        case .expiredLocally, .processPaused, .workStalled, .dropped:
+        case .expiredLocally, .processPaused, .hung, .dropped:
             // The cluster may still count the lease as held.
             tenures.releaseLost(tenure, &loop.cores[0], now: now)
             loop.scheduleTurn(of: 0)

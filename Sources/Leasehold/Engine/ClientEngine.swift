@@ -26,7 +26,7 @@ struct ClientEngine: ~Copyable {
         let tenure: SharedTenure
         let loss: LeaseLostError
         let policy: LossPolicy
-        /// The end of its grace period.
+        /// When its loss policy applies.
         let deadline: MonotonicTime
     }
 
@@ -119,6 +119,7 @@ struct ClientEngine: ~Copyable {
                 submitWaitingCalls()
                 endPauses()
                 updateStaleness()
+                endHungTenures()
                 applyLossPolicies()
                 endCleanupWaits()
                 notifyReleaseFailures()
@@ -138,7 +139,7 @@ struct ClientEngine: ~Copyable {
 
     /// Lets the core send, waits, and handles its effects.
     private mutating func runTurn() throws(SystemError) {
-        var limit = min(stopLimit, stopDeadline ?? .never)
+        var limit = min(stopLimit, stopDeadline ?? .never, tenures.nextHangCheck)
         for body in cancelledBodies { limit = min(limit, body.deadline) }
         for pause in pauses { limit = min(limit, pause.end) }
         limit = min(limit, waitingCalls.nextDeadline, nextStalenessChange, drainDeadline, cleanupDeadline)
@@ -200,9 +201,7 @@ struct ClientEngine: ~Copyable {
             beginDrain(now)
         case .abandon(let call): abandon(call, now)
         case .limitWait(let call, let tenure): limitWait(of: call, releasing: tenure, now)
-        case .workChecked(let tenure): tenures.extendRenewalLimit(of: tenure, &loop.cores[0], now: now)
-        case .workCancelled(let tenure, let grace):
-            if let work = tenure.work { cancelBody(work, of: tenure, tenure.lostError(.reassigned), now + grace) }
+        case .workDeadlineChanged(let tenure): tenures.updateWorkDeadline(of: tenure, &loop.cores[0], now: now)
         case .stop(let deadline): beginStop(deadline, now)
         case .watch(let subscription): watch(subscription, now)
         case .renew(let tenure): loop.cores[0].renewNow(tenure.lease, now: now)
@@ -239,10 +238,7 @@ struct ClientEngine: ~Copyable {
             case .registration:
                 drainedRegistrations.append(tenure)
                 releaseUnused(tenure, now)
-            case .leadership, .partition:
-                // A body that has not begun will not begin.
-                _ = tenure.withValidity { validity, _ in validity.stop() }
-                if let work = tenure.work { thread.callbackQueue.run(work.cancel) }
+            case .leadership, .partition: stopWork(under: tenure, now)
             case .scoped, .unscoped: break
             }
         }
@@ -281,16 +277,16 @@ struct ClientEngine: ~Copyable {
         loop.scheduleTurn(of: 0)
     }
 
-    /// Cancels all bodies, whose leases are released when they have returned (trap 60), and releases all other leases.
-    private mutating func beginStop(_ deadline: MonotonicTime, _ now: MonotonicTime) {
-        stopLimit = min(stopLimit, deadline)
+    /// Stops all bodies, whose leases are released when they have returned (trap 60), and releases all other leases.
+    private mutating func beginStop(_ deadline: MonotonicTime?, _ now: MonotonicTime) {
+        let grace = tenures.all.compactMap { $0.withValidity { validity, _ in validity.grace } }.max() ?? .zero
+        stopLimit = min(stopLimit, deadline ?? now + grace + Nanoseconds(thread.configuration.requestTimeout))
         guard stopDeadline == nil else { return }
         endAbandonedWaits()
         beginDrain(now)
         for (tenure, action) in tenures.stop(&loop.cores[0], now: now) {
             switch action {
-            // The body may have returned in the meantime.
-            case .cancelWork: if let work = tenure.work { thread.callbackQueue.run(work.cancel) }
+            case .cancelWork, .awaitWork: stopWork(under: tenure, now)
             case .leaveToOwner: break
             // The drain has released all registrations.
             case .release: if tenure.use != .registration { releaseUnused(tenure, now) }
@@ -329,22 +325,33 @@ struct ClientEngine: ~Copyable {
 
     // MARK: Bodies that do not return
 
-    /// Cancels the body of a lost lease, and starts its grace period.
+    /// Begins an orderly stop. A body that has not begun will not begin.
+    mutating func stopWork(under tenure: SharedTenure, _ now: MonotonicTime) {
+        if let work = tenure.stop() { thread.callbackQueue.run(work.cancel) }
+        tenures.updateWorkDeadline(of: tenure, &loop.cores[0], now: now)
+    }
+
+    private mutating func endHungTenures() {
+        guard tenures.nextHangCheck != .never else { return }
+        let now = thread.now
+        for tenure in tenures.takeHungTenures(&loop.cores[0], now: now) {
+            endLostTenure(tenure, .hung, now)
+            // This may be the last body that a stopping client has waited for.
+            stopDeadline = stopDeadline.map { min($0, now) }
+        }
+    }
+
+    /// Cancels the body of a lost lease, and starts the delay of its loss policy.
     mutating func cancelBody(
         _ work: SharedTenure.Work, of tenure: SharedTenure, _ loss: LeaseLostError, _ now: MonotonicTime
     ) {
         thread.callbackQueue.run(work.cancel)
-        let deadline = now + Nanoseconds(work.policy.grace)
-        // A body whose partition moves may then lose its lease. The policy applies once, at the earlier time.
-        if tenure.use == .partition, let index = cancelledBodies.firstIndex(where: { $0.tenure === tenure }) {
-            guard deadline < cancelledBodies[index].deadline else { return }
-            cancelledBodies.remove(at: index)
-        }
+        let deadline = now + Nanoseconds(work.policy.delay)
         cancelledBodies.append(
             CancelledBody(tenure: tenure, loss: loss, policy: work.policy, deadline: deadline))
     }
 
-    /// Applies the loss policy of each body whose grace period has ended.
+    /// Applies the loss policy of each body whose delay has ended.
     private mutating func applyLossPolicies() {
         guard !cancelledBodies.isEmpty else { return }
         let now = thread.now
@@ -352,20 +359,20 @@ struct ClientEngine: ~Copyable {
         cancelledBodies.removeAll { body in
             guard body.tenure.isWorking else { return true }
             guard now >= body.deadline else { return false }
-            callbackQueue.notify(.bodyStillRunning(body.loss))
+            callbackQueue.warn(.bodyStillRunning(body.loss))
             let loss = body.loss
             switch body.policy.action {
             case .nothing: break
             case .notify(let action): callbackQueue.runOnOwnThread { action(loss) }
-            case .exitProcess(let status):
+            case .exitProcess:
                 CurrentProcess.exitImmediately(
-                    status, message: "leasehold: \(loss), and its body did not return: exiting")
+                    79, message: "leasehold: \(loss), and its body did not return: exiting")
             }
             return true
         }
     }
 
-    /// Waits for the rest of all grace periods after the client has ended.
+    /// Waits for the rest of all delays of loss policies after the client has ended.
     private mutating func waitForCancelledBodies() {
         while !cancelledBodies.isEmpty {
             applyLossPolicies()

@@ -119,15 +119,13 @@ final class ClientThread: Sendable {
     /// Ends a tenure, and reports that once. Returns the work to cancel.
     func end(_ tenure: SharedTenure, _ reason: LossReason, after failure: AttemptFailure?) -> SharedTenure.Work? {
         guard let ended = tenure.end(reason, after: failure) else { return nil }
-        callbackQueue.notify(.lost(tenure.lostError(TenureEndReason(reason))))
+        let event = LeaseClient.Event.lost(tenure.lostError(TenureEndReason(reason)))
+        if reason == .hung { callbackQueue.warn(event) } else { callbackQueue.notify(event) }
         return ended.work
     }
 
     /// How many calls were queued so far. The thread handles them before any later command, which tests rely on.
     var callCount: Int { commandQueue.withLock { queue in queue.callCount } }
-
-    /// Reports that the work under a lease continues.
-    func reportWorkCheck(_ tenure: SharedTenure) { enqueue(.workChecked(tenure)) }
 
     /// Queues the command of a call. Returns the reason if that fails.
     private func submit(_ command: CommandQueue.Command) -> LeaseholdError.NotDoneReason? {
@@ -201,8 +199,8 @@ final class ClientThread: Sendable {
             case .submit(_, let continuation), .pause(_, _, let continuation), .drain(let continuation):
                 continuation.resume(returning: .failure(.notDone(reason)))
             case .watch(let subscription): subscription.finish(nil)
-            case .unwatch, .abandon, .limitWait, .workChecked, .workCancelled, .leaseDropped, .stop,
-                .renew, .clientUnreferenced:
+            case .unwatch, .abandon, .limitWait, .workDeadlineChanged, .leaseDropped, .stop, .renew,
+                .clientUnreferenced:
                 break
             }
         }
@@ -236,12 +234,12 @@ final class ClientThread: Sendable {
     }
 
     /// Stops the client within a time. A client that was never used ends at once.
-    func stop(within limit: Duration) {
+    func stop(within limit: Duration?) {
         let unhandled = commandQueue.withLock { queue -> CommandQueue.Unhandled? in
             queue.isDraining = true
             switch queue.phase {
             case .notStarted: return queue.end(.stopped)
-            case .running: queue.enqueue(.stop(deadline: now + Nanoseconds(limit)))
+            case .running: queue.enqueue(.stop(deadline: limit.map { now + Nanoseconds($0) }))
             case .ended: break
             }
             return nil

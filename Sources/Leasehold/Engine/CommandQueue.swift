@@ -13,12 +13,10 @@ struct CommandQueue {
         case abandon(Call)
         /// A call has become cleanup, and is abandoned if the cluster does not answer soon.
         case limitWait(Call, releasing: SharedTenure?)
-        /// The work under a lease continues.
-        case workChecked(SharedTenure)
-        /// A body was cancelled because its partition moves. Its loss policy applies after the grace period.
-        case workCancelled(SharedTenure, grace: Nanoseconds)
-        /// The client stops, at this time at the latest.
-        case stop(deadline: MonotonicTime)
+        /// The work under a lease has begun, has made progress, or was asked to stop.
+        case workDeadlineChanged(SharedTenure)
+        /// The client stops, at this time at the latest. Without a time, all bodies get their grace.
+        case stop(deadline: MonotonicTime?)
         case renew(SharedTenure)
         case watch(Subscription)
         /// A watch has no reader any more.

@@ -3,7 +3,7 @@ internal import LeaseholdClientCore
 
 /// The lease is no longer held.
 ///
-/// ``Lease/ensureHeld()`` throws this error, and so does `withLease` if the lease was lost before its body returned.
+/// ``Lease/check()`` throws this error, and so does `withLease` if the lease was lost before its body returned.
 /// ``Lease/waitUntilLost()`` returns it.
 public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The name of the lease.
@@ -14,7 +14,7 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
     public let reason: TenureEndReason
     /// Why the renewals have failed, if the reason is ``TenureEndReason/expiredLocally``.
     ///
-    /// ``Lease/ensureHeld()`` can notice the deadline a moment before the client has found the cause, or a pause. The
+    /// ``Lease/check()`` can notice the deadline a moment before the client has found the cause, or a pause. The
     /// errors of ``Lease/waitUntilLost()``, of `withLease` and of events are final.
     public internal(set) var lastAttempt: FailedAttempt?
 
@@ -49,9 +49,8 @@ public enum TenureEndReason: Hashable, Sendable {
     case expiredLocally
     /// The lease expired while the process was paused, for about this time.
     case processPaused(Duration)
-    /// ``Lease/ensureHeld()`` was not called as often as the acquire had promised, so that the lease was no longer
-    /// renewed.
-    case workStalled
+    /// The work has outlasted its grace or its progress timeout. The lease is no longer renewed.
+    case hung
     /// The program dropped its last reference to the lease without releasing it, so that the lease was no longer
     /// renewed.
     case dropped
@@ -76,9 +75,6 @@ public enum TenureEndReason: Hashable, Sendable {
     case unauthorized
     /// The client was stopped, and could not release the lease in time.
     case stopped
-    /// The partition is assigned to another worker, or its worker is leaving the group. The lease is held until the body
-    /// has returned, so only a ``LossPolicy`` gets this reason.
-    case reassigned
 }
 
 extension TenureEndReason: CustomStringConvertible {
@@ -87,7 +83,7 @@ extension TenureEndReason: CustomStringConvertible {
         switch self {
         case .expiredLocally: "no renewal was confirmed in time"
         case .processPaused(let time): "the process was paused for \(time)"
-        case .workStalled: "its work has stalled"
+        case .hung: "its work has hung"
         case .dropped: "the program dropped it without releasing it"
         case .released: "released"
         case .expired: "expired"
@@ -99,7 +95,6 @@ extension TenureEndReason: CustomStringConvertible {
         case .claimUnknown: "the cluster does not know the claim"
         case .unauthorized: "the cluster no longer allows it"
         case .stopped: "the client was stopped"
-        case .reassigned: "the partition moves to another worker"
         }
     }
 

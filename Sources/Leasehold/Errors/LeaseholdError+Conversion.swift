@@ -178,7 +178,7 @@ extension TenureEndReason {
             case .claimUnknown: .claimUnknown
             case .unauthorized: .unauthorized
             case .shutDown: .stopped
-            case .workStalled: .workStalled
+            case .hung: .hung
             case .dropped: .dropped
             }
     }

@@ -52,7 +52,7 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case ended(TenureEndReason)
         /// The cluster does not know the claim.
         case claimUnknown
-        /// The lease cannot be transferred, because the claim is not in its queue. The lease is still held.
+        /// The lease cannot be transferred, because the claim is not in its queue.
         case notWaiting
         /// The capacity of the recipient of a transfer does not allow the other holders, or an earlier waiter has a
         /// smaller capacity.

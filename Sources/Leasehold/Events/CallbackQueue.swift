@@ -7,6 +7,7 @@ internal import LeaseholdSystem
 /// lease is lost.
 final class CallbackQueue: Sendable {
     private let handlers: [EventQueue]
+    private let standardError = EventQueue(StandardErrorLog())
     private let cancellations = Monitor<(jobs: [@Sendable () -> Void], threadCount: Int)>(([], 0))
 
     private static var maxCancellationThreads: Int { 16 }
@@ -22,12 +23,18 @@ final class CallbackQueue: Sendable {
         for handler in handlers { handler.enqueue(event) }
     }
 
-    /// Waits until each handler has handled the events that were queued so far.
-    func flush() async {
-        for handler in handlers { await withCheckedContinuation { handler.enqueueFlush($0) } }
+    /// Reports work that fails or hangs. No caller learns of that, so a client without handlers writes it to standard
+    /// error.
+    func warn(_ event: LeaseClient.Event) {
+        if hasEventHandlers { notify(event) } else { standardError.enqueue(event) }
     }
 
-    /// Queues the cancellation of a body. It is never dropped: there is at most one for each lease.
+    /// Waits until each handler has handled the events that were queued so far.
+    func flush() async {
+        for handler in handlers + [standardError] { await withCheckedContinuation { handler.enqueueFlush($0) } }
+    }
+
+    /// Queues the cancellation of a body. It is never dropped: there are only a few for each lease.
     func run(_ cancellation: @escaping @Sendable () -> Void) {
         let mustStart = cancellations.withLock { queue in
             queue.jobs.append(cancellation)
@@ -54,6 +61,10 @@ final class CallbackQueue: Sendable {
             body()
         }
     }
+}
+
+private struct StandardErrorLog: LeaseClient.EventHandler {
+    func handle(_ event: LeaseClient.Event) { _ = StandardStream.error.write("leasehold: \(event)\n") }
 }
 
 /// The events that wait for one handler, and its thread.

@@ -37,9 +37,10 @@ extension LeaseClient.Event: CustomStringConvertible {
             default: .error
             }
         case .ending: .notice
-        case .acquireFailed, .atRisk, .dropped, .waitingForOwnLease, .releaseFailed, .clusterChanged, .eventsDropped:
+        case .acquireFailed, .atRisk, .dropped, .waitingForOwnLease, .releaseFailed, .clusterChanged, .eventsDropped,
+            .bodyFailed:
             .warning
-        case .bodyFailed, .bodyStillRunning: .error
+        case .bodyStillRunning: .error
         }
     }
 
@@ -66,7 +67,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .bodyFailed(let name, _, let error, let delay?):
             "the work under lease '\(name)' failed, and begins again in \(delay): \(error)"
         case .bodyFailed(let name, _, let error, nil):
-            "the work under lease '\(name)' failed while the client was stopping: \(error)"
+            "the work under lease '\(name)' failed while it was stopping: \(error)"
         case .bodyStillRunning(let loss): "the work under a lost lease still runs: \(loss)"
         case .releaseFailed(let name, _, let error):
             "could not release lease '\(name)', so that others may have to wait until it expires: \(error)"
@@ -140,7 +141,7 @@ extension TenureEndReason {
         switch self {
         case .expiredLocally: "expired_locally"
         case .processPaused: "process_paused"
-        case .workStalled: "work_stalled"
+        case .hung: "hung"
         case .dropped: "dropped"
         case .released: "released"
         case .expired: "expired"
@@ -152,7 +153,6 @@ extension TenureEndReason {
         case .claimUnknown: "claim_unknown"
         case .unauthorized: "unauthorized"
         case .stopped: "stopped"
-        case .reassigned: "reassigned"
         }
     }
 }

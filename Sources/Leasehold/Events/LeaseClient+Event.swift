@@ -5,7 +5,8 @@ extension LeaseClient {
     ///
     /// Each handler has a thread of its own, which calls it with one event at a time. A handler that blocks delays
     /// neither a renewal nor another handler. If too many events wait for it, further ones are dropped, and
-    /// ``LeaseClient/Event/eventsDropped(_:)`` reports their number. The library itself writes no logs.
+    /// ``LeaseClient/Event/eventsDropped(_:)`` reports their number. A client without handlers writes failures and
+    /// hangs of bodies to standard error.
     ///
     /// ```swift
     /// struct LossLogger: LeaseClient.EventHandler {
@@ -43,12 +44,12 @@ extension LeaseClient {
         /// An acquire waits for a lease that this client holds through `acquire`. It hangs unless another task releases
         /// the lease. Reported once for each tenure.
         case waitingForOwnLease(name: String, token: Lease.Token)
-        /// A tenure has ended, also by a normal release. Only `bodyStillRunning` and `releaseFailed` may follow for it.
+        /// A tenure has ended, also by a normal release. Only events of its body and `releaseFailed` may follow for it.
         case lost(LeaseLostError)
-        /// The body of `lead` threw an error while the lease was held. It runs again after the delay; without a delay,
-        /// the client was being stopped.
+        /// A body has failed, and no caller gets the error. The client acquires the lease again after the delay. Without
+        /// a delay, the body was being stopped.
         case bodyFailed(name: String, token: Lease.Token, error: String, retryAfter: Duration?)
-        /// The body of `withLease` or `lead` did not return within its grace period after the loss.
+        /// A body has not returned within the delay of its ``LossPolicy``.
         case bodyStillRunning(LeaseLostError)
         /// A release failed that no caller waits for. Others may have to wait until the lease expires.
         case releaseFailed(name: String, token: Lease.Token, LeaseholdError)

@@ -29,7 +29,8 @@ extension LeaseClient {
     ///     lease. It neither completes the occurrence nor counts as an attempt.
     ///   - ttl: How long the lease lasts after its last renewal.
     ///   - wait: How long to wait while another client holds the lease. The default is one period.
-    ///   - renewal: Whether the lease is renewed always, or only while the body checks it.
+    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
     ///   - body: The work. It can read ``Lease/occurrence``.
@@ -38,8 +39,8 @@ extension LeaseClient {
     @discardableResult
     public func runJob<Value>(
         _ name: String, oncePer period: JobPeriod, zone: String = "UTC", maxAttempts: Int? = nil, force: Bool = false,
-        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, renewal: Lease.Renewal = .always,
-        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, grace: Duration = .seconds(10),
+        progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
         guard let period = period.calendar else {
@@ -48,44 +49,47 @@ extension LeaseClient {
                     "a period must be a week, a month, or whole minutes that divide a day; otherwise use onceFor"))
         }
         return try await runJob(
-            name, .calendar(period, zone: zone), maxAttempts, force, ttl, wait, renewal, onLoss, timeout, body)
+            name, .calendar(period, zone: zone), maxAttempts, force, ttl, wait,
+            WorkOptions(grace, progressTimeout, onLoss, timeout), body)
     }
 
     /// Runs a body once for an occurrence that you name, such as `2026-Q4`, on one of several clients.
     ///
     /// The occurrence has 1 to 64 bytes without control characters. The cluster remembers the last eight that have
     /// succeeded. The default wait is one day. Everything else is as in
-    /// ``runJob(_:oncePer:zone:maxAttempts:force:ttl:wait:renewal:onLoss:timeout:_:)``.
+    /// ``runJob(_:oncePer:zone:maxAttempts:force:ttl:wait:grace:progressTimeout:onLoss:timeout:_:)``.
     @discardableResult
     public func runJob<Value>(
         _ name: String, onceFor occurrence: String, maxAttempts: Int? = nil, force: Bool = false,
-        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, renewal: Lease.Renewal = .always,
-        onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
+        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, grace: Duration = .seconds(10),
+        progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
-        try await runJob(name, .named(occurrence), maxAttempts, force, ttl, wait, renewal, onLoss, timeout, body)
+        try await runJob(
+            name, .named(occurrence), maxAttempts, force, ttl, wait,
+            WorkOptions(grace, progressTimeout, onLoss, timeout), body)
     }
 
     private func runJob<Value>(
         _ name: String, _ schedule: JobSchedule, _ maxAttempts: Int?, _ isForced: Bool, _ ttl: Duration,
-        _ wait: LeaseWait?, _ renewal: Lease.Renewal, _ onLoss: LossPolicy, _ timeout: Duration?,
+        _ wait: LeaseWait?, _ work: WorkOptions,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
         // The calendar of a simulated cluster advances with its clock.
         let now = thread.environment.map { WallTime($0.now.rawValue) } ?? SystemClocks.wall
         let job = try schedule.request(at: now, maxAttempts: maxAttempts, isForced: isForced)
         var options = AcquireOptions(
-            name, ttl, [], wait ?? .upTo(Duration(schedule.defaultWait)), for: .scoped, renewal: renewal)
+            name, ttl, [], wait ?? .upTo(Duration(schedule.defaultWait)), for: .scoped)
         options.job = job
         let answer: AcquireRequest.Answer
-        do throws(LeaseholdError) { answer = try await acquireUnlessDone(options, timeout) } catch {
+        do throws(LeaseholdError) { answer = try await acquireUnlessDone(options, work.timeout) } catch {
             throw error.forCaller
         }
         switch answer {
         case .alreadyDone(let success):
             return .skipped(ScheduledJob.Run(JobRun(success, reason: .released, isForced: false)))
         case .granted(let tenure):
-            let value = try await runScoped(body, under: tenure, onLoss, timeout, recordsSuccess: true)
+            let value = try await runScoped(body, under: tenure, work, recordsSuccess: true)
             return .ran(value, occurrence: job.occurrence)
         }
     }

@@ -7,9 +7,9 @@ extension Lease {
     ///
     /// Use this for planned changes, for example to let an upgraded instance lead.
     ///
-    /// From the moment of the call, the lease is not held here: ``isHeld`` is false, and ``ensureHeld()`` throws. If
-    /// the call fails with `.refused` or `.notDone`, the lease is held again after a renewal has confirmed it. After
-    /// `.unknown` it is lost.
+    /// From the moment of the call, the lease is unusable: ``isStopping`` is true, ``check()`` throws, and a body is
+    /// cancelled. That is no loss, and `lead` ends. If the transfer fails, the lease stays unusable until it is released.
+    /// The cancellation of a body does not end the call.
     ///
     /// ```swift
     /// let waiters = try await client.waiters(for: lease.name)
@@ -23,9 +23,25 @@ extension Lease {
     ///   capacity does not allow the other holders, or an earlier waiter has a smaller capacity.
     @discardableResult
     public func transfer(to claim: ClaimID, timeout: Duration? = nil) async throws -> Token {
-        if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
         let successor = LeaseholdBase.ClaimID(claim.rawValue)
-        return try await thread.call(TransferRequest(tenure: tenure, successor: successor), timeout: timeout)
+        let transfer = tenure.beginTransfer(to: successor) { [tenure, thread] in
+            _ = tenure.stop()
+            tenure.work?.cancel()
+            guard let thread else {
+                _ = tenure.end(.transferred(to: successor))
+                return Token(rawValue: tenure.token.rawValue &+ 1)
+            }
+            return try await thread.call(TransferRequest(tenure: tenure, successor: successor), timeout: timeout)
+        }
+        if let transfer {
+            return try await withTaskCancellationHandler {
+                try await transfer.value
+            } onCancel: {
+                if !tenure.use.hasBody { transfer.cancel() }
+            }
+        }
+        guard case .ended(let reason) = tenure.status else { preconditionFailure("an unusable lease stays so") }
+        throw LeaseholdError.notDone(.leaseLost(reason))
     }
 }
 

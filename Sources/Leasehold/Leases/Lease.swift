@@ -10,7 +10,7 @@ internal import LeaseholdClientCore
 /// ```swift
 /// let lease = try await client.acquire("jobs/nightly", ttl: .seconds(15))
 /// while let batch = next() {
-///     try lease.ensureHeld()                                   // throws LeaseLostError
+///     try lease.check()                                   // throws LeaseLostError
 ///     try await database.write(batch, fencedBy: lease.token)   // the database rejects older tokens
 /// }
 /// try await lease.release()
@@ -22,16 +22,18 @@ internal import LeaseholdClientCore
 /// Keep a reference while the work runs, and then call ``release(timeout:)``. A lease whose last reference is dropped is
 /// no longer renewed, and runs to its deadline. It is not released, because the work may still run.
 /// ``LeaseClient/Event/dropped(name:token:remaining:)`` reports it.
-public final class Lease: Sendable {
+public class Lease: @unchecked Sendable {
     let tenure: SharedTenure
-    let thread: ClientThread
+    /// Nil for a fake lease.
+    let thread: ClientThread?
+    /// All tenures of a body that has several. They share its progress and its stop signal.
+    private let allTenures: [SharedTenure]
 
-    init(_ tenure: SharedTenure, thread: ClientThread) {
-        self.tenure = tenure
-        self.thread = thread
+    init(_ tenure: SharedTenure, thread: ClientThread?, among allTenures: [SharedTenure] = []) {
+        (self.tenure, self.thread, self.allTenures) = (tenure, thread, allTenures)
     }
 
-    deinit { if tenure.use == .unscoped, tenure.isOpen { thread.enqueue(.leaseDropped(tenure)) } }
+    deinit { if tenure.use == .unscoped, tenure.isOpen { thread?.enqueue(.leaseDropped(tenure)) } }
 
     /// A fencing token. Each grant of a lease has a higher token than the one before.
     ///
@@ -66,15 +68,6 @@ public final class Lease: Sendable {
         public var description: String { String(rawValue) }
     }
 
-    /// When the client renews a lease.
-    public enum Renewal: Hashable, Sendable {
-        /// Until the lease is released, or the process ends.
-        case always
-        /// Only while ``Lease/ensureHeld()`` is called at least this often. Otherwise the lease expires, so that
-        /// stalled work does not keep it forever (trap 52).
-        case whileChecked(atLeastEvery: Duration)
-    }
-
     /// The name of the lease.
     public var name: String { tenure.name }
 
@@ -92,14 +85,34 @@ public final class Lease: Sendable {
     }
 
     /// How long the lease is held from now on, unless it is renewed. Zero after a loss.
-    public var remaining: Duration {
-        guard case .held(let until) = tenure.status else { return .zero }
-        return max(.zero, Duration(until - thread.now))
+    public var validFor: Duration { isHeld ? tenure.remaining : .zero }
+
+    /// Whether the work should finish: its partition moves, the client closes, or the call was cancelled. Any end of
+    /// the lease sets this too.
+    ///
+    /// Once a body has read this, an orderly stop no longer cancels its task. The body then has its grace to return.
+    /// See <doc:StoppingWork>.
+    public var isStopping: Bool {
+        observeStop()
+        thread?.environment?.recordPoll()
+        return tenure.isStopping
+    }
+
+    /// Waits until ``isStopping`` is true. This counts as reading it.
+    /// - Throws: `CancellationError` if the waiting task is cancelled before.
+    public func waitUntilStopping() async throws(CancellationError) {
+        observeStop()
+        guard await tenure.waitForStop() else { throw CancellationError() }
+    }
+
+    private func observeStop() {
+        tenure.withValidity { validity, _ in validity.observesStop = true }
+        for other in allTenures { other.withValidity { validity, _ in validity.observesStop = true } }
     }
 
     /// Why an administrator is ending the lease; nil if no one is.
     ///
-    /// The lease is still held for the ``remaining`` time, but no longer renewed. The body of `withLease` is cancelled
+    /// The lease is still held for the time in ``validFor``, but no longer renewed. The body of `withLease` is cancelled
     /// at the beginning of this time, so that it can stop cleanly.
     ///
     /// ```swift
@@ -107,14 +120,20 @@ public final class Lease: Sendable {
     /// ```
     public var pendingEndReason: TenureEndReason? { tenure.pendingEndReason }
 
-    /// Throws if the lease is not held. Call it before each side effect, and at least as often as
-    /// ``Renewal/whileChecked(atLeastEvery:)`` requires.
+    /// Throws if the lease is not held. Call it before each side effect, and at least once in each
+    /// `progressTimeout`.
     ///
     /// The call uses no network, and is cheap enough for an inner loop.
-    public func ensureHeld() throws(LeaseLostError) {
+    public func check() throws(LeaseLostError) {
+        if case .ended(let reason) = recordProgress() { throw tenure.lostError(reason) }
+    }
+
+    /// Restarts the progress timeout of the work, and returns the status of this lease.
+    func recordProgress() -> SharedTenure.Status {
         let (status, mustReport) = tenure.recordCheck()
-        if case .ended(let reason) = status { throw tenure.lostError(reason) }
-        if mustReport { thread.reportWorkCheck(tenure) }
+        if mustReport { thread?.enqueue(.workDeadlineChanged(tenure)) }
+        for other in allTenures where other.recordCheck().mustReport { thread?.enqueue(.workDeadlineChanged(other)) }
+        return status
     }
 
     /// Waits until the lease is lost or released, and returns the reason. All callers get the same one.
@@ -137,19 +156,29 @@ public final class Lease: Sendable {
     ///   lost.
     public func update(value: some Sequence<UInt8>, timeout: Duration? = nil) async throws {
         if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
-        try await thread.call(CoreRequest.update(tenure, [UInt8](value)), timeout: timeout)
+        try await thread?.call(CoreRequest.update(tenure, [UInt8](value)), timeout: timeout)
     }
 
     /// Releases the lease, so that others need not wait until it expires. Any task may call this, also repeatedly.
     ///
     /// From the moment of the call, the lease is not held here, whatever the result is. An error only means that others
     /// may have to wait until the lease expires. If the task is cancelled, the call returns, and the release continues.
+    /// A body that runs under the lease is cancelled first.
     /// - Returns: Why the tenure ended: `.released`, or an earlier reason.
     @discardableResult
     public func release(timeout: Duration? = nil) async throws -> TenureEndReason {
-        do throws(LeaseholdError) { return try await thread.release(tenure, timeout: timeout) } catch {
-            throw error.forCaller
+        _ = tenure.withValidity { validity, now in validity.resign(.released, now: now) }
+        let work = tenure.work
+        work?.cancel()
+        guard let thread else { return tenure.release() ? .released : tenure.endReason ?? .released }
+        let release: @Sendable () async throws -> TenureEndReason = { [tenure] in
+            await tenure.waitForTransfer()
+            do throws(LeaseholdError) { return try await thread.release(tenure, timeout: timeout) } catch {
+                throw error.forCaller
+            }
         }
+        // The caller may be the body that was just cancelled.
+        return try await work == nil ? release() : Task { try await release() }.value
     }
 }
 

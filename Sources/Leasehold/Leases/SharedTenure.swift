@@ -24,6 +24,8 @@ final class SharedTenure: Sendable {
         /// The newest known record, or its absence, with the version of that knowledge.
         var record: (value: LeaseRecord?, version: UInt64) = (nil, 0)
         var isLeaving = false
+        /// The transfer that the holder has begun.
+        var transfer: Task<Lease.Token, any Error>?
         var lastFailure: AttemptFailure?
         var waiters: [Waiter] = []
         var lastWaiterID: UInt64 = 0
@@ -32,10 +34,15 @@ final class SharedTenure: Sendable {
             defer { waiters = [] }
             return waiters
         }
+
+        mutating func takeStopWaiters() -> [Waiter] {
+            defer { waiters.removeAll(where: \.awaitsStop) }
+            return waiters.filter(\.awaitsStop)
+        }
     }
 
-    /// A task that waits for the end. The ID identifies it if it is cancelled.
-    private typealias Waiter = (id: UInt64, continuation: CheckedContinuation<TenureEndReason?, Never>)
+    /// A task that waits for the end, or for the stop signal. The ID identifies it if it is cancelled.
+    private typealias Waiter = (id: UInt64, awaitsStop: Bool, continuation: CheckedContinuation<Bool, Never>)
 
     /// The body that runs under a lease.
     struct Work: Sendable {
@@ -57,7 +64,7 @@ final class SharedTenure: Sendable {
     }
 
     init(
-        _ details: HeldLease, lease: LeaseHandle, for use: LeaseUse, checkInterval: Nanoseconds?, now: MonotonicTime,
+        _ details: HeldLease, lease: LeaseHandle, for use: LeaseUse, now: MonotonicTime,
         clock environment: (any ClientEnvironment)? = nil, occurrence: String? = nil
     ) {
         self.use = use
@@ -65,8 +72,7 @@ final class SharedTenure: Sendable {
         self.environment = environment
         self.details = details
         self.lease = lease
-        let validity = TenureValidity(
-            heldUntil: details.heldUntil, checkInterval: checkInterval, isScoped: use.hasBody, now: now)
+        let validity = TenureValidity(heldUntil: details.heldUntil, isScoped: use.hasBody, now: now)
         state = Monitor(State(validity: validity))
     }
 
@@ -74,12 +80,15 @@ final class SharedTenure: Sendable {
 
     var record: LeaseRecord? { state.withLock { $0.record.value } }
 
+    /// The version of the last known write, also if that was a deletion.
+    var recordVersion: UInt64 { state.withLock { $0.record.version } }
+
     /// Remembers a record, unless a newer one is known. Concurrent writes can return in any order.
     func setRecord(_ record: LeaseRecord?, version: UInt64) {
         state.withLock { if version > $0.record.version { $0.record = (record, version) } }
     }
 
-    /// Whether the worker of this partition leaves its group.
+    /// Whether the call that runs the body ends: it was cancelled, or its worker leaves the group.
     var isLeaving: Bool {
         get { state.withLock { $0.isLeaving } }
         set { state.withLock { $0.isLeaving = newValue } }
@@ -98,7 +107,7 @@ final class SharedTenure: Sendable {
 
     var status: Status {
         environment?.recordPoll()
-        return withValidity { validity, now in Status(validity.status(now: now)) }
+        return withValidity { validity, now in Status(validity.statusForWork(now: now)) }
     }
 
     /// Whether no end was reported yet. The deadline may have passed.
@@ -124,6 +133,13 @@ final class SharedTenure: Sendable {
     /// Waits for the end of the tenure. Returns nil if the calling task is cancelled.
     /// - Parameter isInBackground: The wait is not one of the program.
     func waitForEnd(isInBackground: Bool = false) async -> TenureEndReason? {
+        await wait(awaitsStop: false, isInBackground: isInBackground) ? endReason : nil
+    }
+
+    /// Waits for the stop signal. Returns false if the calling task is cancelled.
+    func waitForStop() async -> Bool { await wait(awaitsStop: true, isInBackground: false) }
+
+    private func wait(awaitsStop: Bool, isInBackground: Bool) async -> Bool {
         if !isInBackground { environment?.beginWait() }
         defer { if !isInBackground { environment?.endWait() } }
         let id = state.withLock { state in
@@ -132,20 +148,22 @@ final class SharedTenure: Sendable {
         }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                let result = state.withLock { state -> TenureEndReason?? in
-                    if let reason = state.validity.endReason { return .some(TenureEndReason(reason)) }
-                    if Task.isCancelled { return .some(nil) }
-                    state.waiters.append((id, continuation))
+                let result = state.withLock { state -> Bool? in
+                    if awaitsStop ? state.validity.isStopping(now: now) : state.validity.endReason != nil {
+                        return true
+                    }
+                    if Task.isCancelled { return false }
+                    state.waiters.append((id, awaitsStop, continuation))
                     return nil
                 }
                 if let result { continuation.resume(returning: result) }
             }
         } onCancel: {
-            let waiter = state.withLock { state -> CheckedContinuation<TenureEndReason?, Never>? in
+            let waiter = state.withLock { state -> CheckedContinuation<Bool, Never>? in
                 guard let index = state.waiters.firstIndex(where: { $0.id == id }) else { return nil }
                 return state.waiters.remove(at: index).continuation
             }
-            waiter?.resume(returning: nil)
+            waiter?.resume(returning: false)
         }
     }
 
@@ -159,11 +177,39 @@ final class SharedTenure: Sendable {
 
     /// Records that the body has returned. Returns why the lease was lost before, if it was.
     func finishWork() -> TenureEndReason? {
-        state.withLock { state in
+        let (reason, waiters) = state.withLock { state in
             state.work = nil
-            return state.validity.finishWork(now: now).map(TenureEndReason.init)
+            return (state.validity.finishWork(now: now), state.takeStopWaiters())
+        }
+        Self.resume(waiters)
+        return reason.map(TenureEndReason.init)
+    }
+
+    /// Reads the stop signal, without counting as work that observes it.
+    var isStopping: Bool { withValidity { validity, now in validity.isStopping(now: now) } }
+
+    /// Sets the stop signal, and starts the grace. Returns the body if it must be cancelled now.
+    func stop() -> Work? {
+        let (work, waiters) = state.withLock { state in
+            (state.validity.stop(now: now) == .cancelWork ? state.work : nil, state.takeStopWaiters())
+        }
+        Self.resume(waiters)
+        return work
+    }
+
+    /// Makes the lease unusable, and starts the task of its transfer. Returns nil if the lease is already unusable.
+    func beginTransfer(
+        to successor: ClaimID, _ operation: @escaping @Sendable () async throws -> Lease.Token
+    ) -> Task<Lease.Token, any Error>? {
+        state.withLock { state -> Task<Lease.Token, any Error>? in
+            guard state.validity.resign(.transferred(to: successor), now: now) else { return nil }
+            state.transfer = Task { try await operation() }
+            return state.transfer
         }
     }
+
+    /// Waits for the result of a transfer, if one has begun. A release that overtook it would choose another successor.
+    func waitForTransfer() async { _ = await state.withLock { $0.transfer }?.result }
 
     /// Why an administrator is ending the lease, if one is.
     var pendingEndReason: TenureEndReason? {
@@ -172,14 +218,6 @@ final class SharedTenure: Sendable {
 
     /// Whether this client has released the lease.
     var isReleased: Bool { state.withLock { state in state.validity.isReleased } }
-
-    /// Whether the lease was transferred to another claim.
-    var isTransferred: Bool {
-        state.withLock { state in
-            if case .transferred = state.validity.endReason { return true }
-            return false
-        }
-    }
 
     /// Whether a body is running under the lease.
     var isWorking: Bool { state.withLock { state in state.validity.isWorking } }
@@ -200,7 +238,7 @@ final class SharedTenure: Sendable {
         let waiters = state.withLock { state -> [Waiter]? in
             state.validity.release(now: now) ? state.takeWaiters() : nil
         }
-        if let waiters, let endReason { Self.resume(waiters, endReason) }
+        Self.resume(waiters ?? [])
         return waiters != nil
     }
 
@@ -211,13 +249,13 @@ final class SharedTenure: Sendable {
             state.lastFailure = failure
             return (Ended(work: state.validity.isReleased ? nil : state.work), state.takeWaiters())
         }
-        Self.resume(ended?.1 ?? [], TenureEndReason(reason))
+        Self.resume(ended?.1 ?? [])
         return ended?.0
     }
 
     /// Resumes tasks outside of the lock: they may run here at once.
-    private static func resume(_ waiters: [Waiter], _ reason: TenureEndReason) {
-        for waiter in waiters { waiter.continuation.resume(returning: reason) }
+    private static func resume(_ waiters: [Waiter]) {
+        for waiter in waiters { waiter.continuation.resume(returning: true) }
     }
 }
 

@@ -3,33 +3,34 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdWire
 
-/// A partition that this worker owns.
-public struct Partition: Sendable {
+/// A partition that this worker owns: an exclusive lease with a number.
+public final class Partition: Lease, @unchecked Sendable {
     /// From zero to the count of the group minus one.
     public let number: Int
-    /// The exclusive lease of the partition, with its fencing token and its record.
-    public let lease: Lease
+
+    init(_ number: Int, _ tenure: SharedTenure, thread: ClientThread?) {
+        self.number = number
+        super.init(tenure, thread: thread)
+    }
 }
 
 extension LeaseClient {
     /// Works on an even share of the partitions of a group: runs a body for each partition that this worker owns.
     ///
     /// Each partition is an exclusive lease, so it never has two owners. When workers join or leave, as few partitions
-    /// as possible move. The body of a moving partition is cancelled, and the lease is held until it has returned.
-    /// ``Lease/save(_:ttl:replacing:timeout:)`` still works then, so a body has to check for its cancellation
-    /// itself. Other bodies are not interrupted.
+    /// as possible move. The body of a moving partition is asked to stop, and can still save its record. A partition whose
+    /// body fails or hangs goes to another worker. Other bodies are not interrupted. <doc:StoppingWork> has the rules.
     ///
     /// The call keeps running through failovers and outages. A body also runs again, after a short delay, if it has
     /// returned or lost its lease while the partition is still assigned to this worker. The call ends when its task is
-    /// cancelled, or when the client is drained or stopped. It then leaves the group, and waits for all bodies. Their
-    /// saves and the releases then wait about one second for a cluster that does not answer.
+    /// cancelled, or when the client is drained or closed. It then leaves the group, and waits for all bodies.
     ///
     /// ```swift
-    /// try await client.withPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
-    ///     var offset = partition.lease.record?.contentString.flatMap { Int($0) } ?? 0
-    ///     while !Task.isCancelled {
-    ///         offset += try await consume(partition.number, from: offset, fencedBy: partition.lease.token)
-    ///         try await partition.lease.save("\(offset)".utf8)
+    /// try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
+    ///     var offset = partition.record?.contentString.flatMap { Int($0) } ?? 0
+    ///     while !partition.isStopping {
+    ///         offset += try await consume(partition.number, from: offset, fencedBy: partition.token)
+    ///         try await partition.save("\(offset)".utf8)
     ///     }
     /// }
     /// ```
@@ -38,27 +39,27 @@ extension LeaseClient {
     ///     `orders/members`, `orders/0`, `orders/1` and so on. It has up to 1,024 workers.
     ///   - count: The number of partitions, from 1 to 4,096. All workers of a group use the same count.
     ///   - ttl: How long the partitions of a worker that has died stay without an owner.
-    ///   - grace: How long a body may take to return when its partition moves. After that, `onLoss` applies as after a
-    ///     loss, with its own grace period. The lease is still not released before the body has returned.
-    ///   - renewal: Whether a partition is renewed always, or only while its body calls ``Lease/ensureHeld()``.
+    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if a body does not return after a loss.
-    ///   - onError: Whether an error of a body ends the call, or lets the body run again.
+    ///   - onError: Whether an error or a hang of a body ends the call, or lets the body run again.
     ///   - timeout: Limits each request, without the time in a queue. The default is ``Configuration/requestTimeout``.
     ///   - body: The work on one partition. Bodies run concurrently, each in a task of its own.
-    /// - Throws: What a body threw while it owned its partition; `CancellationError` if the task was cancelled;
+    /// - Throws: With ``ErrorPolicy/stop``, the failure of a body; `CancellationError` if the task was cancelled;
     ///   ``LeaseholdError`` if a retry would not help, for example `.refused(.partitionCountMismatch)`. A refused
     ///   identity or a missing right ends the call only before the worker's first registration.
-    public func withPartitions(
-        of group: String, count: Int, ttl: Duration = .seconds(10), grace: Duration = .seconds(10),
-        renewal: Lease.Renewal = .always, onLoss: LossPolicy = .waitForBody, onError: ErrorPolicy = .throwError,
+    public func runPartitions(
+        of group: String, count: Int, ttl: Duration = .seconds(15),
+        grace: Duration = .seconds(10), progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody,
+        onError: ErrorPolicy = .retry,
         timeout: Duration? = nil, _ body: @escaping @Sendable (_ partition: Partition) async throws -> Void
     ) async throws {
         let worker: PartitionWorker
         do throws(LeaseError) {
             worker = try PartitionWorker(group: group, partitionCount: count, seed: .random(in: 0...UInt64.max))
         } catch { throw LeaseholdError(error) }
-        let options = PartitionTasks.Options(
-            ttl: ttl, grace: grace, renewal: renewal, onLoss: onLoss, onError: onError, timeout: timeout)
+        let work = WorkOptions(grace, progressTimeout, onLoss, timeout)
+        let options = PartitionTasks.Options(ttl: ttl, work: work, onError: onError)
         try await PartitionTasks(worker, client: self, options, body).run()
     }
 
@@ -88,7 +89,7 @@ extension LeaseClient {
 public struct PartitionStatus: Hashable, Sendable {
     /// A worker of a partition group.
     public struct Worker: Hashable, Sendable {
-        /// Identifies one call of `withPartitions`. Zero for a client that holds the lease without being a worker.
+        /// Identifies one call of `runPartitions`. Zero for a client that holds the lease without being a worker.
         public let id: UInt64
         /// The first 80 bytes of its client's label. Labels are not unique.
         public let label: String

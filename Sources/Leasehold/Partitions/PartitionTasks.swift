@@ -4,15 +4,14 @@ internal import LeaseholdClientCore
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
-/// Runs one call of `withPartitions`. ``PartitionWorker`` decides, and each of its actions is a task.
+/// Runs one call of `runPartitions`. ``PartitionWorker`` decides, and each of its actions is a task.
 final class PartitionTasks: Sendable {
     struct Options: Sendable {
         var ttl: Duration
-        var grace: Duration
-        var renewal: Lease.Renewal
-        var onLoss: LossPolicy
+        var work: WorkOptions
         var onError: ErrorPolicy
-        var timeout: Duration?
+
+        var timeout: Duration? { work.timeout }
     }
 
     private struct State {
@@ -26,7 +25,8 @@ final class PartitionTasks: Sendable {
         var partitions: [Int: Task<Void, Never>] = [:]
         /// The tenures whose bodies run or may begin, until they are asked to stop.
         var tenures: [Int: SharedTenure] = [:]
-        var failures: [Int: ErrorPolicy.Failures] = [:]
+        /// The timers for bodies that still run after a loss.
+        var graceTimers: [Int: Task<Void, Never>] = [:]
         /// The first error that ends the call.
         var error: (any Error)?
         var caller: CheckedContinuation<Void, Never>?
@@ -104,7 +104,7 @@ final class PartitionTasks: Sendable {
         }
         // Outside of the lock, because this runs cancellation handlers of the user.
         for task in cancelled { task?.cancel() }
-        for tenure in moving { client.thread.enqueue(.workCancelled(tenure, grace: Nanoseconds(options.grace))) }
+        for tenure in moving { client.thread.stopWork(under: tenure)?.cancel() }
         caller?.resume()
     }
 
@@ -153,7 +153,7 @@ final class PartitionTasks: Sendable {
     /// Acquires a partition, runs its body, and releases it.
     private func own(_ number: Int) async {
         let name = GroupLeaseName.partition(number, of: group)
-        var acquire = AcquireOptions(name, options.ttl, [], .forever, for: .partition, renewal: options.renewal)
+        var acquire = AcquireOptions(name, options.ttl, [], .forever, for: .partition)
         acquire.worker = identity
         var retryAfter = Nanoseconds.zero
         do throws(LeaseholdError) {
@@ -164,7 +164,7 @@ final class PartitionTasks: Sendable {
                 if isWanted { state.tenures[number] = tenure }
             }
             if isWanted {
-                retryAfter = await runBody(of: number, under: tenure)
+                await runBody(of: number, under: tenure)
             } else {
                 await client.releaseAfterBody(tenure, options.timeout)
             }
@@ -175,30 +175,44 @@ final class PartitionTasks: Sendable {
         }
     }
 
-    /// Runs a body and releases its lease. Returns the delay that the error policy asks for.
-    private func runBody(of number: Int, under tenure: SharedTenure) async -> Nanoseconds {
-        let startedAt = client.thread.now
-        var end = LeaseClient.BodyEnd()
-        _ = await client.runBody(
-            { lease in
-                // The engine knows of the body only now, so an earlier move has started no grace period.
-                guard state.withLock({ $0.tenures[number] != nil }) else { throw CancellationError() }
-                try await body(Partition(number: number, lease: lease))
-            }, under: tenure, options.onLoss, options.timeout, &end)
-        guard let error = end.error, !end.hasTenureEnded, end.loss == nil else { return .zero }
-        guard state.withLock({ $0.tenures[number] != nil }), !end.wasDrained else {
-            client.reportErrorAtEnd(error, of: tenure)
-            return .zero
-        }
+    /// Runs a body, releases its lease, and reports the result to the worker.
+    private func runBody(of number: Int, under tenure: SharedTenure) async {
+        var (work, end) = (options.work, LeaseClient.BodyEnd())
+        work.onInterruption = { self.watchForHang(of: number, under: tenure) }
+        let partition = Partition(number, tenure, thread: client.thread)
+        _ = await client.runBody(body, with: partition, under: [tenure], work, &end)
+        state.withLock { $0.graceTimers.removeValue(forKey: number) }?.cancel()
         var delay: Duration?
         update { state, now in
-            delay = state.failures[number, default: .init(options.onError)].record(after: Duration(now - startedAt))
-            if delay == nil { state.fail(error) }
+            guard let failure = end.failure else {
+                if !end.wasStopped { state.worker.handleSuccess(of: number) }
+                return
+            }
+            if end.loss != nil { return handleHang(of: number, under: tenure, &state, now) }
+            if options.onError == .stop { return state.fail(failure) }
+            delay = Duration(state.worker.handleFailure(of: number, now: now))
         }
-        guard let delay else { return .zero }
-        client.thread.callbackQueue.notify(
-            .bodyFailed(name: tenure.name, token: tenure.token, error: "\(error)", retryAfter: delay))
-        return Nanoseconds(delay)
+        if let failure = end.failure, let delay { client.reportFailure(failure, under: tenure, retryAfter: delay) }
+    }
+
+    /// Tells the worker of a body that hangs, or that outlasts its grace after another loss. Such a body may never return.
+    private func watchForHang(of number: Int, under tenure: SharedTenure) {
+        guard let reason = tenure.endReason ?? tenure.pendingEndReason else { return }
+        state.withLock { state in
+            guard tenure.isWorking, state.graceTimers[number] == nil else { return }
+            state.graceTimers[number] = Task {
+                if reason != .hung { try? await self.client.thread.pause(for: self.options.work.grace) }
+                self.update { state, now in
+                    if tenure.isWorking { self.handleHang(of: number, under: tenure, &state, now) }
+                }
+            }
+        }
+    }
+
+    private func handleHang(of number: Int, under tenure: SharedTenure, _ state: inout State, _ now: MonotonicTime) {
+        state.worker.handleHang(of: number, now: now)
+        guard options.onError == .stop, tenure.endReason == .hung, !state.worker.isStopping else { return }
+        state.fail(tenure.lostError(.hung))
     }
 
     /// Reports a failed request, or ends the call if a retry would not help. Returns the least delay before a retry.

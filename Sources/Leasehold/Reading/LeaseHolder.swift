@@ -12,13 +12,13 @@ public struct LeaseHolder: Hashable, Sendable {
     public let claimID: Lease.ClaimID
     /// The data that the holder lets others read.
     public let value: [UInt8]
-    /// How long the lease lasts after its last renewal. Nil in ``LeaderChanges`` and ``LeaseObservation``.
+    /// How long the lease lasts after its last renewal. Nil in ``HolderChanges`` and ``LeaseObservation``.
     public let ttl: Duration?
-    /// How long the lease lasts unless it is renewed: an estimate. Nil in ``LeaderChanges`` and
+    /// How long the lease lasts unless it is renewed: an estimate. Nil in ``HolderChanges`` and
     /// ``LeaseObservation``.
     public let remaining: Duration?
     /// How many holders the claim allows, including itself: 1 for a writer, ``Lease/shared`` for a reader. Nil in
-    /// ``LeaderChanges`` and ``LeaseObservation``.
+    /// ``HolderChanges`` and ``LeaseObservation``.
     public let capacity: Int?
 
     /// The value as a string, if it is valid UTF-8.

@@ -37,7 +37,7 @@ public struct LeaseStatus: Hashable, Sendable {
     /// The number of claims in the queue.
     public let waiterCount: Int
     /// The version of the lease's record, or nil if it has none.
-    /// ``LeaseClient/record(_:consistency:timeout:)`` reads the content.
+    /// ``LeaseClient/getRecord(_:consistency:timeout:)`` reads the content.
     public let recordVersion: UInt64?
     /// The state that the read has seen.
     public let readPoint: ReadPoint

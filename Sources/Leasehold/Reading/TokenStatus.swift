@@ -27,14 +27,16 @@ extension LeaseClient {
     /// this gap.
     ///
     /// ```swift
-    /// guard case .current(_, capacity: 1) = try await client.check(token, of: "jobs/nightly") else { return .refuse }
+    /// guard case .current(_, capacity: 1) = try await client.check("jobs/nightly", token: token) else {
+    ///     return .refuse
+    /// }
     /// ```
     /// - Parameters:
-    ///   - token: The token that the writer sent.
     ///   - name: The name of the lease.
+    ///   - token: The token that the writer sent.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
     public func check(
-        _ token: Lease.Token, of name: String, timeout: Duration? = nil
+        _ name: String, token: Lease.Token, timeout: Duration? = nil
     ) async throws -> TokenStatus {
         let request = CoreRequest<TokenValidity>(.check) { core, timeout, now throws(SubmissionError) in
             try core.check(FencingToken(token.rawValue), of: name, timeout: timeout, now: now)

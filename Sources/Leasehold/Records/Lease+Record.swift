@@ -7,12 +7,14 @@ extension Lease {
     /// The record as of the grant, or as this tenure has saved it last. Nil if there is none. Uses no network.
     ///
     /// While an exclusive lease is held, only its holder can change the record. Holders of a shared lease read the
-    /// current one with ``LeaseClient/record(_:consistency:timeout:)``.
+    /// current one with ``LeaseClient/getRecord(_:consistency:timeout:)``.
     public var record: LeaseRecord? { tenure.record }
 
     /// Saves the record, so that the next holder continues from there. The cluster refuses the write if the lease is no
-    /// longer held, so a former holder never overwrites the progress of its successor. The save
-    /// of a ``Partition`` also works after its body was cancelled.
+    /// longer held, so a former holder never overwrites the progress of its successor.
+    ///
+    /// The call retries through an outage while the lease is held. It also works while a body stops, although its task
+    /// is cancelled. It counts as progress of the work.
     ///
     /// ```swift
     /// try await client.withLease("imports/orders", ttl: .seconds(15)) { lease in
@@ -29,10 +31,10 @@ extension Lease {
     ///     it keeps its TTL. A new record has none.
     ///   - version: The version that the record must have; zero if it must not exist. Required if the claim has a
     ///     capacity above 1.
-    ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
+    ///   - timeout: Limits the whole call. The default is the TTL of the lease.
     /// - Returns: The new version.
     /// - Throws: `.notDone(.leaseLost)` or `.refused(.ended)` after a loss; `.refused(.versionMismatch)`. After
-    ///   `.unknown`, ``record`` may be outdated.
+    ///   `.unknown`, or a ``LeaseLostError`` during the call, ``record`` may be outdated.
     @discardableResult
     public func save(
         _ content: some Sequence<UInt8>, ttl: Duration? = nil, replacing version: UInt64? = nil,
@@ -49,24 +51,34 @@ extension Lease {
     private func write(_ content: [UInt8]?, ttl: Duration?, replacing version: UInt64?, timeout: Duration?) async throws
         -> UInt64
     {
-        if case .ended(let reason) = tenure.status { throw LeaseholdError.notDone(.leaseLost(reason)) }
+        if case .ended(let reason) = recordProgress() { throw LeaseholdError.notDone(.leaseLost(reason)) }
         let write = RecordWrite(
             name: name, content: content, version: version, claim: .keep(tenure.details.claim),
             ttl: ttl.map { Nanoseconds($0) })
-        let written =
-            tenure.use == .partition
-            ? try await writeUntilLost(write, timeout: timeout) : try await thread.write(write, timeout: timeout)
+        let written: UInt64
+        if let thread {
+            defer { _ = recordProgress() }
+            written = try await writeUntilLost(write, through: thread, timeout: timeout ?? Duration(tenure.details.ttl))
+        } else {
+            written = try nextFakeVersion(for: write)
+        }
         let saved = content.map { LeaseRecord(name: name, content: $0, version: written, ttl: ttl ?? record?.ttl) }
         tenure.setRecord(saved, version: written)
         return written
     }
 
-    /// Writes a record even if the calling task is cancelled, because that is how a partition moves. Only the end of the
-    /// tenure cancels the write.
-    private func writeUntilLost(_ write: RecordWrite, timeout: Duration?) async throws -> UInt64 {
+    /// Writes a record until the tenure ends. The cancellation that stops a body does not end the write.
+    private func writeUntilLost(_ write: RecordWrite, through thread: ClientThread, timeout: Duration) async throws
+        -> UInt64
+    {
         let call = TypedCall(CoreRequest.write(write), timeout: timeout)
-        let writing = Task { [thread] in
-            do throws(LeaseholdError) { return try await thread.perform(call) } catch { throw error.forCaller }
+        let writing = Task { [tenure] in
+            do throws(LeaseholdError) { return try await thread.perform(call) } catch {
+                if error.forCaller is CancellationError, let reason = tenure.endReason {
+                    throw tenure.lostError(reason)
+                }
+                throw error.forCaller
+            }
         }
         let watching = Task { [tenure] in
             if await tenure.waitForEnd(isInBackground: true) != nil { writing.cancel() }
@@ -75,7 +87,8 @@ extension Lease {
         return try await withTaskCancellationHandler {
             try await writing.value
         } onCancel: {
-            // The last save of a worker must not delay its shutdown during an outage.
+            guard tenure.use.hasBody, tenure.isStopping else { return writing.cancel() }
+            // The last save of an interrupted body must not delay a shutdown during an outage.
             if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
         }
     }

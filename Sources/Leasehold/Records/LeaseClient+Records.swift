@@ -10,7 +10,7 @@ extension LeaseClient {
     ///   - name: The name of the lease.
     ///   - consistency: Whether the answer must be current, or may come from any node.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
-    public func record(
+    public func getRecord(
         _ name: String, consistency: ReadConsistency = .linearizable, timeout: Duration? = nil
     ) async throws -> LeaseRecord? {
         var read = RecordsRequest(name: name)
@@ -34,7 +34,7 @@ extension LeaseClient {
     /// - Returns: The new version.
     /// - Throws: `.refused(.held)` while the lease is held; `.refused(.versionMismatch)`.
     @discardableResult
-    public func saveRecord(
+    public func putRecord(
         _ name: String, _ content: some Sequence<UInt8>, replacing version: UInt64, ttl: Duration? = nil,
         timeout: Duration? = nil
     ) async throws -> UInt64 {

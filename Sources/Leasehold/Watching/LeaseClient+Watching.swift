@@ -1,4 +1,3 @@
-internal import LeaseModel
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
@@ -36,27 +35,15 @@ extension LeaseClient {
         WatchEvents(client: self, scope: .prefix(prefix), position: position)
     }
 
-    /// Reports the holder of an exclusive lease: first the current one, then every change.
+    /// Reports the holders of a lease, such as a leader or the members of a service: first the current ones, then every
+    /// change.
     ///
     /// ```swift
-    /// for try await change in client.leaderChanges(of: "services/scheduler") {
+    /// for try await change in client.observe("services/scheduler") {
     ///     print(change.leader?.valueString ?? "no leader")
     /// }
     /// ```
-    public func leaderChanges(of name: String) -> LeaderChanges { LeaderChanges(client: self, name: name) }
-
-    /// Observes the holders of a lease in the background: the leader, or the members of a service.
-    ///
-    /// ```swift
-    /// let scheduler = try client.observe("services/scheduler")
-    /// print(scheduler.leader?.valueString ?? "no leader")
-    /// ```
-    /// - Parameter name: 1 to 255 bytes of UTF-8. The lease need not exist.
-    /// - Throws: `.refused(.nameInvalid)` if no lease can have this name.
-    public func observe(_ name: String) throws(LeaseholdError) -> LeaseObservation {
-        guard (1...Limits.nameBytes).contains(name.utf8.count) else { throw .refused(.nameInvalid) }
-        return LeaseObservation(name, client: self)
-    }
+    public func observe(_ name: String) -> HolderChanges { HolderChanges(client: self, name: name) }
 }
 
 extension ClientThread {

@@ -4,8 +4,8 @@ internal import LeaseholdSystem
 /// The holders of a lease as a value that is always at hand: the current leader, or the members of a service.
 ///
 /// ```swift
-/// let scheduler = try client.observe("services/scheduler")
-/// let api = try client.observe("services/api")
+/// let scheduler = try client.observe("services/scheduler").cached()
+/// let api = try client.observe("services/api").cached()
 ///
 /// print(scheduler.leader?.valueString ?? "no leader")
 /// let address = api.nextMember()?.valueString   // another member each time

@@ -7,6 +7,9 @@ package import LeaseholdBase
     /// The slot in the table of leases. It is reused, so that tables indexed by slot stay small.
     package let slot: UInt32
     let generation: UInt32
+
+    /// Identifies no tenure of any client.
+    package static let unmanaged = LeaseHandle(slot: .max, generation: 0)
 }
 
 package enum LeaseState: Hashable, Sendable {
@@ -47,8 +50,8 @@ package enum LossReason: Hashable, Sendable {
     case unauthorized
     /// The client was shut down.
     case shutDown
-    /// The work under the lease was not checked as often as the acquire had promised.
-    case workStalled
+    /// The work under the lease has missed its deadline for progress, or has outlasted its grace.
+    case hung
     /// The program dropped the lease without releasing it, so that it was no longer renewed.
     case dropped
 
@@ -80,4 +83,11 @@ package struct HeldLease: Hashable, Sendable {
     package var requestID: RequestID
     /// The cluster that granted the lease.
     package var clusterID = ClusterID.uninitialized
+
+    /// Describes a lease that no cluster has granted, and that never expires.
+    package static func unmanaged(name: String, token: FencingToken) -> HeldLease {
+        HeldLease(
+            name: name, claim: ClaimID(token.rawValue), token: token, ttl: .zero, heldUntil: .never,
+            requestID: RequestID(instance: ClientInstance(0), sequence: RequestSequence(0)))
+    }
 }

@@ -4,17 +4,13 @@ import LeaseholdBase
 /// The failures of one worker's work: how long each partition pauses, and which ones the worker declines.
 struct PartitionFailures: Sendable {
     private struct Partition {
-        /// Failures in a row.
-        var count = 0
+        var backoff = WorkBackoff()
         /// ``MonotonicTime/never`` while the work hangs.
         var declinedUntil = MonotonicTime.zero
         /// The pause after the current attempt, once that has failed.
         var pause: Nanoseconds?
     }
 
-    private static let backoff = Backoff(shortest: .milliseconds(200), longest: .seconds(30))
-    /// Work that has run for this long has recovered.
-    private static let recoveryTime = Nanoseconds.seconds(30)
     /// Fewer failures in a row move no partition.
     private static let failuresBeforeDecline = 3
     /// A decline outlasts the pause, so a partition that keeps failing stays declined without a gap.
@@ -29,11 +25,11 @@ struct PartitionFailures: Sendable {
     init(partitionCount: Int) { partitions = Array(repeating: Partition(), count: partitionCount) }
 
     mutating func recordStart(of partition: Int, now: MonotonicTime) {
-        if now < partitions[partition].declinedUntil { decline(partition, until: now + Self.recoveryTime) }
+        if now < partitions[partition].declinedUntil { decline(partition, until: now + WorkBackoff.recoveryTime) }
     }
 
     mutating func recordSuccess(of partition: Int) {
-        if partitions[partition].pause == nil { partitions[partition].count = 0 }
+        if partitions[partition].pause == nil { partitions[partition].backoff = WorkBackoff() }
     }
 
     /// Counts the failure of an attempt once. Returns the pause after it.
@@ -41,12 +37,10 @@ struct PartitionFailures: Sendable {
         of partition: Int, after duration: Nanoseconds, isHung: Bool, now: MonotonicTime, _ random: inout RandomSource
     ) -> Nanoseconds {
         if let pause = partitions[partition].pause { return pause }
-        let earlierCount = duration >= Self.recoveryTime ? 0 : partitions[partition].count
-        let count = max(earlierCount + 1, isHung ? Self.failuresBeforeDecline : 1)
-        let limit = Self.backoff.bound(afterFailures: count)
-        let pause = random.duration(in: (limit / 2)...limit)
-        (partitions[partition].count, partitions[partition].pause) = (count, pause)
-        if count >= Self.failuresBeforeDecline {
+        let minimum = isHung ? Self.failuresBeforeDecline : 1
+        let pause = partitions[partition].backoff.recordFailure(after: duration, countingAtLeast: minimum, &random)
+        partitions[partition].pause = pause
+        if partitions[partition].backoff.failures >= Self.failuresBeforeDecline {
             decline(partition, until: isHung ? .never : now + declineTime(of: partition))
         }
         return pause
@@ -55,7 +49,7 @@ struct PartitionFailures: Sendable {
     /// Records that the work has returned. Returns its pause if it has failed.
     mutating func recordEnd(of partition: Int, after duration: Nanoseconds, now: MonotonicTime) -> Nanoseconds? {
         if partitions[partition].declinedUntil == .never { decline(partition, until: now + declineTime(of: partition)) }
-        if duration >= Self.recoveryTime { recordSuccess(of: partition) }
+        if duration >= WorkBackoff.recoveryTime { recordSuccess(of: partition) }
         return partitions[partition].pause.take()
     }
 
@@ -70,7 +64,7 @@ struct PartitionFailures: Sendable {
     }
 
     private func declineTime(of partition: Int) -> Nanoseconds {
-        min(Self.declinePerFailure * Int64(partitions[partition].count), Self.longestDecline)
+        min(Self.declinePerFailure * Int64(partitions[partition].backoff.failures), Self.longestDecline)
     }
 
     private mutating func decline(_ partition: Int, until end: MonotonicTime) {

@@ -3,7 +3,7 @@ package import LeaseholdBase
 /// The end of a client.
 extension TenureRegistry {
     /// Stops all acquires. Returns what happens to each tenure: the driver cancels its work, or finishes and releases
-    /// it. Dropped leases are left to expire, because their work may still run.
+    /// it. Dropped and hung leases are left to expire, because their work may still run.
     package mutating func stop(
         _ core: inout ClientCore, now: MonotonicTime
     ) -> [(tenure: Tenure, action: TenureValidity.StopAction)] {
@@ -12,9 +12,11 @@ extension TenureRegistry {
         // The client does not wait for leases that are lost.
         for request in lateReleases { core.abandon(request, now: now) }
         lateReleases = []
-        droppedLeases = all.filter { $0.isDropped }.map { $0.lease }
-        return all.filter { !$0.isDropped }.map { tenure in
-            (tenure, tenure.withValidity { validity, _ in validity.stop() })
+        expiringLeases = all.filter { $0.isLeftToExpire }.map { $0.lease }
+        return all.filter { !$0.isLeftToExpire }.map { tenure in
+            let action = tenure.withValidity { validity, now in validity.stop(now: now) }
+            updateWorkDeadline(of: tenure, &core, now: now)
+            return (tenure, action)
         }
     }
 
@@ -35,7 +37,7 @@ extension TenureRegistry {
     package var lastWorkDeadline: MonotonicTime {
         let queued = Set(queuedReleases.map { $0.lease.slot })
         var last = MonotonicTime.zero
-        for case .some(let tenure) in tenures where !tenure.isDropped && !queued.contains(tenure.lease.slot) {
+        for case .some(let tenure) in tenures where !tenure.isLeftToExpire && !queued.contains(tenure.lease.slot) {
             last = Swift.max(last, tenure.withValidity { validity, _ in validity.heldUntil })
         }
         for case .some(let release) in releases {
@@ -50,7 +52,7 @@ extension TenureRegistry {
     package func isDone(_ core: borrowing ClientCore) -> Bool {
         guard queuedReleases.isEmpty, core.requestsInFlight == 0 else { return false }
         var remainingCount = core.managedLeaseCount
-        for lease in droppedLeases where core.lease(lease) != nil { remainingCount -= 1 }
+        for lease in expiringLeases where core.lease(lease) != nil { remainingCount -= 1 }
         return remainingCount == 0
     }
 
@@ -65,5 +67,5 @@ extension TenureRegistry {
 }
 
 extension ManagedTenure {
-    fileprivate var isDropped: Bool { withValidity { validity, _ in validity.isDropped } }
+    fileprivate var isLeftToExpire: Bool { withValidity { validity, _ in validity.isDropped || validity.isHung } }
 }

@@ -70,8 +70,10 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
     var queuedReleases: [Tenure] = []
     /// Releases of leases that were lost before. Nobody waits for them.
     var lateReleases: [RequestHandle] = []
-    /// Leases that were dropped before the stop. The client neither releases them nor waits for them.
-    var droppedLeases: [LeaseHandle] = []
+    /// Leases that were dropped, or whose work hangs. A stopping client neither releases them nor waits for them.
+    var expiringLeases: [LeaseHandle] = []
+    /// When the driver has to call ``takeHungTenures(_:now:)``.
+    package private(set) var nextHangCheck = MonotonicTime.never
     /// Whether the client drains. The driver then calls ``sendQueuedReleases(_:now:)`` in each turn.
     package var isDraining = false
     package internal(set) var isStopping = false
@@ -99,14 +101,34 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         while tenures.count <= slot { tenures.append(nil) }
         tenures[slot] = tenure
         if isAbandoned || isStopping { return false }
-        extendRenewalLimit(of: tenure, &core, now: now)
+        updateWorkDeadline(of: tenure, &core, now: now)
         return true
     }
 
-    /// Lets the lease be renewed for longer, because its work has checked it (trap 52).
-    package func extendRenewalLimit(of tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
-        guard let limit = tenure.withValidity({ validity, _ in validity.renewalLimit }) else { return }
-        core.limitRenewal(of: tenure.lease, until: limit, now: now)
+    /// Follows the deadline of the work, after it has begun, has checked its lease (trap 52), or was asked to stop.
+    package mutating func updateWorkDeadline(of tenure: Tenure, _ core: inout ClientCore, now: MonotonicTime) {
+        let (limit, deadline) = tenure.withValidity { validity, _ in (validity.renewalLimit, validity.hangDeadline) }
+        nextHangCheck = Swift.min(nextHangCheck, deadline)
+        if let limit { core.limitRenewal(of: tenure.lease, until: limit, now: now) }
+    }
+
+    /// Returns the tenures whose work has begun to hang. The driver finishes them as lost.
+    ///
+    /// Their leases are no longer renewed. They are not released, because the work may still run (trap 60).
+    /// - Complexity: O(leases) at ``nextHangCheck``, otherwise O(1)
+    package mutating func takeHungTenures(_ core: inout ClientCore, now: MonotonicTime) -> [Tenure] {
+        guard now >= nextHangCheck else { return [] }
+        nextHangCheck = .never
+        var hung: [Tenure] = []
+        for case .some(let tenure) in tenures {
+            let (isHung, deadline) = tenure.withValidity { ($0.detectHang(now: $1), $0.hangDeadline) }
+            if deadline > now { nextHangCheck = Swift.min(nextHangCheck, deadline) }
+            guard isHung else { continue }
+            core.limitRenewal(of: tenure.lease, until: now, now: now)
+            if isStopping { expiringLeases.append(tenure.lease) }
+            hung.append(tenure)
+        }
+        return hung
     }
 
     /// Transfers a lease to a queued claim. Returns nil if the tenure has ended.
@@ -135,7 +157,10 @@ package struct TenureRegistry<Tenure: ManagedTenure> {
         guard let tenure = self[lease] else { return nil }
         let transition = tenure.withValidity { validity, now in validity.apply(state, now: now) }
         switch transition {
-        case .renewed, .atRisk, .ending: break
+        // The deadline of the work may have passed during a transfer that has failed.
+        case .renewed:
+            nextHangCheck = Swift.min(nextHangCheck, tenure.withValidity { validity, _ in validity.hangDeadline })
+        case .atRisk, .ending: break
         case .expired: core.limitRenewal(of: lease, until: now, now: now)
         case .lost: tenures[Int(lease.slot)] = nil
         }

@@ -3,36 +3,74 @@ package import LeaseholdBase
 /// The work under a tenure: when it is cancelled, and what it learns when it has returned.
 extension TenureValidity {
     /// Records that work begins. Returns true if it must be cancelled at once: the tenure has ended or is about to
-    /// (trap 59), or the client is stopping.
+    /// (trap 59), or the work was asked to stop.
     package mutating func beginWork(now: MonotonicTime) -> Bool {
         isWorking = true
-        if isStopping || pendingEndReason != nil { return true }
+        if isStopRequested || pendingEndReason != nil { return true }
         if case .ended = status(now: now) { return !isReleased }
         return false
     }
 
     /// Records that the work has returned. Returns why the lease was lost before; nil if it was held or released.
     package mutating func finishWork(now: MonotonicTime) -> LossReason? {
-        isWorking = false
-        if isReleased { return nil }
+        (isWorking, hasWorkReturned) = (false, true)
+        if isReleased || resignation != nil && !isHung { return nil }
         if case .ended(let reason) = status(now: now) { return reason }
         return nil
     }
 
-    /// What happens to a tenure when its client stops.
+    /// What happens to a tenure in an orderly stop.
     package enum StopAction: Hashable, Sendable {
         /// Cancel the work. The lease is released when it has returned (trap 60).
         case cancelWork
+        /// The work watches the stop signal, and returns by itself within its grace.
+        case awaitWork
         /// Do nothing. The caller that runs the work releases the lease.
         case leaveToOwner
         /// Release the lease now.
         case release
     }
 
-    /// Records that the client is stopping. Work that begins later is cancelled at once.
-    package mutating func stop() -> StopAction {
-        isStopping = true
-        if isWorking { return .cancelWork }
-        return isScoped ? .leaveToOwner : .release
+    /// Asks the work to stop, and starts its grace. Work that begins later is cancelled at once.
+    package mutating func stop(now: MonotonicTime) -> StopAction {
+        isStopRequested = true
+        guard isWorking else { return isScoped ? .leaveToOwner : .release }
+        // An administrator who ends the lease has chosen its grace.
+        if let grace, pendingEndReason == nil { graceEnd = min(graceEnd, now + grace) }
+        return observesStop ? .awaitWork : .cancelWork
+    }
+
+    /// Makes the lease unusable, before its holder releases or transfers it. Returns false if it already is.
+    package mutating func resign(_ reason: LossReason, now: MonotonicTime) -> Bool {
+        guard case .held = statusForWork(now: now) else { return false }
+        resignation = reason
+        return true
+    }
+
+    /// Whether the work may use the lease. The client can hold it for longer, for example after a refused transfer.
+    package mutating func statusForWork(now: MonotonicTime) -> Status {
+        let status = status(now: now)
+        guard case .held = status else { return status }
+        if let resignation { return .ended(resignation) }
+        return hasWorkReturned ? .ended(pendingEndReason ?? .released) : status
+    }
+
+    /// The stop signal: the work was asked to finish, or its lease is ending or has ended.
+    package mutating func isStopping(now: MonotonicTime) -> Bool {
+        guard case .held = statusForWork(now: now) else { return true }
+        return isStopRequested || pendingEndReason != nil
+    }
+
+    /// When the work hangs, unless it returns or makes progress before.
+    var hangDeadline: MonotonicTime {
+        guard !hasWorkReturned, !isDropped, !isHung, endReason == nil else { return .never }
+        return min(graceEnd, progressTimeout.map { checkedAt + $0 } ?? .never)
+    }
+
+    /// Returns true once, when the work under a held lease has missed its deadline. The lease is lost from then on.
+    mutating func detectHang(now: MonotonicTime) -> Bool {
+        guard now >= hangDeadline, case .held = status(now: now) else { return false }
+        isHung = true
+        return true
     }
 }

@@ -4,7 +4,7 @@ package import LeaseholdBase
 ///
 /// The client reports until when the lease is held, and why it ended. The work supplies the time. A tenure that was
 /// once seen as expired is never held again, whatever answer arrives later: the work may not have stopped completely
-/// (traps 59, 60). With a check interval, the lease is renewed only while the work checks it (trap 52).
+/// (traps 59, 60). With a progress timeout, the lease is renewed only while the work checks it (trap 52).
 package struct TenureValidity: Hashable, Sendable {
     package enum Status: Hashable, Sendable {
         /// The lease is held at least until this time.
@@ -22,36 +22,52 @@ package struct TenureValidity: Hashable, Sendable {
     /// Whether the client released the lease itself. Its work has lost nothing then.
     package private(set) var isReleased = false
     /// How often the work must check the lease for it to be renewed; nil if it need not.
-    package let checkInterval: Nanoseconds?
+    package private(set) var progressTimeout: Nanoseconds?
+    /// How long the work may take to return after it was asked to stop; nil without a limit.
+    package private(set) var grace: Nanoseconds?
     /// Whether the lease is released by the caller that runs the work, after the work has returned (trap 60).
     package let isScoped: Bool
     /// Whether work is running that the client can cancel.
     package internal(set) var isWorking = false
-    /// Whether the work has succeeded, and the release records that. Only for an acquire with `oncePer`.
+    /// Whether the work has succeeded, and the release records that. Only for the run of a job.
     package var recordsSuccess = false
     /// Whether the program has no reference to the lease any more, and did not release it.
     package var isDropped = false
-    /// Whether the client is stopping. New work is cancelled at once.
-    var isStopping = false
+    /// Whether the work has ever looked at the stop signal. An orderly stop does not interrupt such work.
+    package var observesStop = false
+    /// Whether the work was asked to stop. New work is cancelled at once.
+    package internal(set) var isStopRequested = false
+    /// Why the holder has given the lease up itself, if it has. The work can no longer use it, but has lost nothing.
+    package internal(set) var resignation: LossReason?
+    /// Whether the work has missed a deadline. That is a loss.
+    var isHung = false
+    var hasWorkReturned = false
+    var graceEnd = MonotonicTime.never
     /// The claim that the lease is being transferred to. Meanwhile the lease is not held.
     private var successor: ClaimID?
     /// Somebody has seen the tenure as expired.
     private var wasSeenExpired = false
-    private var checkedAt: MonotonicTime
+    private(set) var checkedAt: MonotonicTime
     /// When the client was last asked to renew the lease for longer.
     private var reportedAt: MonotonicTime
 
     package init(
-        heldUntil: MonotonicTime, checkInterval: Nanoseconds? = nil, isScoped: Bool = false, now: MonotonicTime
+        heldUntil: MonotonicTime, progressTimeout: Nanoseconds? = nil, isScoped: Bool = false, now: MonotonicTime
     ) {
         self.heldUntil = heldUntil
-        self.checkInterval = checkInterval
+        self.progressTimeout = progressTimeout
         self.isScoped = isScoped
         (checkedAt, reportedAt) = (now, now)
     }
 
+    /// Sets the limits of the work. The time without progress counts from now.
+    package mutating func limitWork(grace: Nanoseconds?, progressTimeout: Nanoseconds?, now: MonotonicTime) {
+        (self.grace, self.progressTimeout, checkedAt, reportedAt) = (grace, progressTimeout, now, now)
+    }
+
     package mutating func status(now: MonotonicTime) -> Status {
         if let endReason { return .ended(endReason) }
+        if isHung { return .ended(.hung) }
         if let successor { return .ended(.transferred(to: successor)) }
         if !wasSeenExpired, now < heldUntil { return .held(until: heldUntil) }
         wasSeenExpired = true
@@ -61,23 +77,23 @@ package struct TenureValidity: Hashable, Sendable {
     /// Records that the work checks the lease. Returns the status, and whether the client must know: at most eight
     /// times in each interval.
     package mutating func recordCheck(now: MonotonicTime) -> (Status, mustReport: Bool) {
-        let status = status(now: now)
-        guard let checkInterval else { return (status, false) }
+        let status = statusForWork(now: now)
+        guard let progressTimeout else { return (status, false) }
         checkedAt = now
-        guard case .held = status, now - reportedAt >= checkInterval / 8 else { return (status, false) }
+        guard case .held = status, now - reportedAt >= progressTimeout / 8 else { return (status, false) }
         reportedAt = now
         return (status, true)
     }
 
     /// Until when the lease may be renewed. Nil if there is no limit, or if the tenure has ended.
     package var renewalLimit: MonotonicTime? {
-        wasSeenExpired || isDropped || endReason != nil ? nil : checkDeadline
+        wasSeenExpired || isDropped || isHung || endReason != nil ? nil : checkDeadline
     }
 
     /// When the next check is due.
     private var checkDeadline: MonotonicTime? {
-        guard let checkInterval else { return nil }
-        return checkedAt + checkInterval + checkInterval / 8
+        guard let progressTimeout else { return nil }
+        return checkedAt + progressTimeout + progressTimeout / 8
     }
 
     /// Records that the cluster has confirmed the lease. Returns false if the tenure has already ended here.
@@ -121,10 +137,11 @@ package struct TenureValidity: Hashable, Sendable {
 
     /// Returns a more precise reason for a lease that expired because it was no longer renewed.
     package func refinedReason(_ reason: LossReason, now: MonotonicTime) -> LossReason {
+        if isHung { return .hung }
         if isDropped, reason == .shutDown { return .dropped }
         guard reason == .expiredLocally || reason == .expired else { return reason }
         if isDropped { return .dropped }
         guard let checkDeadline, now >= checkDeadline else { return reason }
-        return .workStalled
+        return .hung
     }
 }

@@ -47,7 +47,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
         let registration = Task { await register(with: client) }
         Task {
             await registration.value
-            await client.stop()
+            await client.close()
             await client.flushEvents()
             state.withLock { $0.isDone = true }
             wakeUp.signal()

@@ -22,7 +22,7 @@ extension LossReason {
         case .claimUnknown: "claim_unknown"
         case .unauthorized: "unauthorized"
         case .shutDown: "client_stopped"
-        case .workStalled: "work_stalled"
+        case .hung: "hung"
         case .dropped: "dropped"
         }
     }

@@ -10,17 +10,17 @@ enum ArticleCode {
 
         try await client.withLease("jobs/billing", ttl: .seconds(15), wait: .forever) { lease in
             for invoice in 1...100 {
-                try lease.ensureHeld()
+                try lease.check()
                 print("sending invoice \(invoice) under token \(lease.token)")
                 try await Task.sleep(for: .seconds(1))
             }
         }
-        await client.stop()
+        await client.close()
     }
 
     static func front(database: Ledger, report: String, client: LeaseClient) async throws -> Int {
         try await client.withLease("jobs/nightly-billing", ttl: .seconds(15), wait: .upTo(.seconds(30))) { lease in
-            try lease.ensureHeld()
+            try lease.check()
             return try await database.write(report, fencedBy: lease.token)
         }
     }
@@ -28,10 +28,10 @@ enum ArticleCode {
     static func choosingATTL(client: LeaseClient, queue: Queue) async throws {
         @Sendable func load(_ batch: String, under token: Lease.Token) async throws {}
         try await client.withLease(
-            "jobs/import", ttl: .seconds(15), renewal: .whileChecked(atLeastEvery: .seconds(60))
+            "jobs/import", ttl: .seconds(15), progressTimeout: .seconds(60)
         ) { lease in
             while let batch = try await queue.next() {
-                try lease.ensureHeld()
+                try lease.check()
                 try await load(batch, under: lease.token)
             }
         }
@@ -41,7 +41,7 @@ enum ArticleCode {
         @Sendable func schedule(under token: Lease.Token) async throws {}
         try await client.lead("services/scheduler", ttl: .seconds(10), value: "10.0.0.7:8080".utf8) { leadership in
             while true {
-                try leadership.ensureHeld()
+                try leadership.check()
                 try await schedule(under: leadership.token)
             }
         }
@@ -49,7 +49,7 @@ enum ArticleCode {
 
     static func findingTheLeader(client: LeaseClient) async throws {
         func connect(to address: String?) {}
-        for try await change in client.leaderChanges(of: "services/scheduler") {
+        for try await change in client.observe("services/scheduler") {
             guard let leader = change.leader else { continue }
             connect(to: leader.valueString)
         }
@@ -101,7 +101,7 @@ enum ArticleCode {
     static func checkingATokenForAProxy(client: LeaseClient, token: Lease.Token, request: String) async throws {
         func forward(_ request: String, within time: Duration) {}
         func refuse(_ request: String) {}
-        switch try await client.check(token, of: "ledger/writer") {
+        switch try await client.check("ledger/writer", token: token) {
         case .current(let remaining, capacity: 1): forward(request, within: remaining)
         case .current, .notCurrent: refuse(request)
         }

@@ -15,7 +15,7 @@ enum CommentCode {
         @Sendable func schedule(fencedBy token: Lease.Token) async throws {}
         try await client.lead("services/scheduler", ttl: .seconds(10), value: "10.0.0.1:80".utf8) { leadership in
             while true {
-                try leadership.ensureHeld()
+                try leadership.check()
                 try await schedule(fencedBy: leadership.token)
             }
         }
@@ -27,14 +27,14 @@ enum CommentCode {
             group.addTask { try await client.run() }
             group.addTask { try await serve(with: client) }
             try await group.next()
-            await client.stop()
+            await client.close()
         }
     }
 
     static func holding(client: LeaseClient, database: Ledger, report: String) async throws {
         @Sendable func migrate(_ permit: Lease) async throws {}
         let rows = try await client.withLease("jobs/nightly", ttl: .seconds(15), wait: .upTo(.seconds(30))) { lease in
-            try lease.ensureHeld()
+            try lease.check()
             return try await database.write(report, fencedBy: lease.token)
         }
         try await client.withPermit("databases/orders", of: 5, ttl: .seconds(15), wait: .forever) { permit in
@@ -82,7 +82,9 @@ enum CommentCode {
     enum Decision { case accept, refuse }
 
     static func checking(client: LeaseClient, token: Lease.Token) async throws -> Decision {
-        guard case .current(_, capacity: 1) = try await client.check(token, of: "jobs/nightly") else { return .refuse }
+        guard case .current(_, capacity: 1) = try await client.check("jobs/nightly", token: token) else {
+            return .refuse
+        }
         return .accept
     }
 
@@ -121,7 +123,7 @@ enum CommentCode {
     static func batches(client: LeaseClient, database: Ledger, next: () -> String?) async throws {
         let lease = try await client.acquire("jobs/nightly", ttl: .seconds(15))
         while let batch = next() {
-            try lease.ensureHeld()
+            try lease.check()
             _ = try await database.write(batch, fencedBy: lease.token)
         }
         try await lease.release()
@@ -149,19 +151,12 @@ enum CommentCode {
     }
 
     static func observing(client: LeaseClient) throws {
-        let scheduler = try client.observe("services/scheduler")
-        let api = try client.observe("services/api")
+        let scheduler = try client.observe("services/scheduler").cached()
+        let api = try client.observe("services/api").cached()
 
         print(scheduler.leader?.valueString ?? "no leader")
         let address = api.nextMember()?.valueString  // another member each time
         print(address ?? "")
-    }
-
-    static func retrying(client: LeaseClient) async throws {
-        func bill(fencedBy token: Lease.Token) async throws {}
-        try await client.lead("jobs/billing", ttl: .seconds(10), onError: .retry(upTo: .seconds(60))) { leadership in
-            try await bill(fencedBy: leadership.token)
-        }
     }
 
     static func handlingEvents(endpoints: [String]) throws {
@@ -192,7 +187,7 @@ enum CommentCode {
             case .resyncRequired: known = try await client.list(prefix: "services/").leases
             }
         }
-        for try await change in client.leaderChanges(of: "services/scheduler") {
+        for try await change in client.observe("services/scheduler") {
             print(change.leader?.valueString ?? "no leader")
         }
         print(known)

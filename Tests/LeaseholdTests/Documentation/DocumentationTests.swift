@@ -22,10 +22,10 @@ struct DocumentationTests {
         let client = try LeaseClient(endpoints: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"])
 
         try await client.withLease("jobs/nightly-billing", ttl: .seconds(15)) { lease in
-            try lease.ensureHeld()  // throws LeaseLostError before a side effect
+            try lease.check()  // throws LeaseLostError before a side effect
             try await database.write(report, fencedBy: lease.token)  // the token goes to the resource
         }  // released after the body returned, never before
-        await client.stop()
+        await client.close()
     }
 
     static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
@@ -98,11 +98,11 @@ struct DocumentationTests {
         let client = try LeaseClient(endpoints: endpoints)
 
         try await client.withLease("jobs/nightly-billing", ttl: .seconds(15)) { lease in
-            try lease.ensureHeld()  // throws LeaseLostError before a side effect
+            try lease.check()  // throws LeaseLostError before a side effect
             try await database.write(report, fencedBy: lease.token)  // the token goes to the resource
         }  // released after the body returned, never before
 
-        await client.stop()
+        await client.close()
 
         #expect(await database.rows == [report])
     }
@@ -113,7 +113,7 @@ struct DocumentationTests {
 
         let lease = try await client.acquire("jobs/nightly", ttl: .seconds(15))
         while let batch = batches.popLast() {
-            try lease.ensureHeld()  // throws LeaseLostError
+            try lease.check()  // throws LeaseLostError
             try await database.write(batch, fencedBy: lease.token)  // refuses a token lower than it has seen
         }
         try await lease.release()
@@ -122,7 +122,7 @@ struct DocumentationTests {
         await #expect(throws: Database.Fenced.self) {
             try await database.write("late", fencedBy: Lease.Token(rawValue: 1))
         }
-        await client.stop()
+        await client.close()
     }
 
     @Test func errorExampleCompilesAndRuns() async throws {
@@ -140,8 +140,8 @@ struct DocumentationTests {
             output = "no answer in time"
         }
         #expect(output.hasSuffix(" holds the lease with token \(mine.token)"))
-        await first.stop()
-        await client.stop()
+        await first.close()
+        await client.close()
     }
 
     @Test func clientRunsInAServiceGroup() async throws {
@@ -151,7 +151,7 @@ struct DocumentationTests {
             group.addTask { try await client.run() }
             group.addTask { try await client.withLease("services/scheduler", ttl: .seconds(10)) { _ in } }
             try await group.next()
-            await client.stop()
+            await client.close()
         }
         await #expect(throws: LeaseholdError.notDone(.stopped)) { _ = try await client.get("services/scheduler") }
     }

@@ -58,7 +58,7 @@ import Synchronization
         for task in tasks { await task.value }
         try load.printReport()
         _ = readLine()
-        await load.client.stop(within: .seconds(10))
+        await load.client.close(within: .seconds(10))
     }
 
     /// Runs at least one operation, unless all names are used.
@@ -107,7 +107,7 @@ import Synchronization
     private func printReport() throws {
         var report = state.withLock { $0.report }
         for lease in state.withLock({ $0.leases }) {
-            do { try lease.ensureHeld() } catch { report.failures.append("\(error)") }
+            do { try lease.check() } catch { report.failures.append("\(error)") }
             report.held[lease.name] = [lease.claimID.rawValue, lease.token.rawValue]
         }
         let encoder = JSONEncoder()

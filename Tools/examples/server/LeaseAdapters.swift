@@ -57,7 +57,7 @@ struct LeaseServices: Service {
             services.cancel()
         }
         // In a task of its own, because a cancelled task would not wait for the releases.
-        await Task { await client.stop() }.value
+        await Task { await client.close() }.value
         try result.get()
     }
 }
@@ -73,7 +73,7 @@ private struct InTurn: Service {
                 try await service.run()
             } onCancel: {
                 // Work that ignores its cancellation loses its lease, and then its loss policy applies.
-                Task { await client.stop(within: .seconds(1)) }
+                Task { await client.close(within: .seconds(1)) }
             }
         } catch  where client.isDraining {
             guard error is CancellationError || error as? LeaseholdError == .notDone(.stopped) else { throw error }

@@ -12,18 +12,17 @@ let client = try LeaseClient.fromEnvironment(
     holder: address, eventHandlers: [LeaseLogger(logger: logger), LeaseMetrics()])
 
 /// The instance that sends invoices, always at hand.
-let billing = try client.observe("shop/billing")
+let billing = try client.observe("shop/billing").cached()
 
 /// Sends invoices on one instance at a time.
 struct Billing: Service {
     func run() async throws {
         try await client.lead(
-            "shop/billing", ttl: .seconds(3), value: address.utf8, onLoss: .exitProcess(after: .seconds(5)),
-            onError: .retry()
+            "shop/billing", ttl: .seconds(3), value: address.utf8, onLoss: .exitProcess(after: .seconds(5))
         ) { leadership in
             logger.info("sends the invoices", metadata: ["token": "\(leadership.token)"])
             while true {
-                try leadership.ensureHeld()
+                try leadership.check()
                 try await Task.sleep(for: .milliseconds(100))  // your work, with the token in every write
             }
         }

@@ -1,12 +1,12 @@
 import Leasehold
 
 let client = try LeaseClient.fromEnvironment()
-try client.stopOnTerminationSignal()  // SIGTERM cancels the work, and then releases the lease
+try client.closeOnTerminationSignal()  // SIGTERM cancels the work, and then releases the lease
 try await client.lead("workers/invoices", ttl: .seconds(15)) { lease in
     while true {
-        try lease.ensureHeld()  // throws if the lease is lost; `lead` then waits for it again
+        try lease.check()  // throws if the lease is lost; `lead` then waits for it again
         print("sending an invoice under token \(lease.token)")
         try await Task.sleep(for: .seconds(1))
     }
 }
-await client.stop()
+await client.close()

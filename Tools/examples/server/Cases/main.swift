@@ -19,7 +19,7 @@ struct Job: Service {
         try await client.lead("cases/shutdown", ttl: .seconds(3)) { leadership in
             report("leads under token \(leadership.token)")
             while true {
-                try leadership.ensureHeld()
+                try leadership.check()
                 try await Task.sleep(for: .milliseconds(100))
             }
         }
@@ -35,7 +35,7 @@ struct Standby: Service {
 
 struct Follower: Service {
     func run() async throws {
-        for try await change in client.leaderChanges(of: "cases/shutdown") {
+        for try await change in client.observe("cases/shutdown") {
             report("leader: \(change.leader?.label ?? "none")")
         }
     }

@@ -3,22 +3,40 @@ import Leasehold
 
 /// A line of standard input.
 struct Command: Decodable {
-    /// A number, or the word that its key allows: `forever` or `shared`.
+    /// A number, or the word that its key allows, such as `forever` or `shared`.
     struct Amount: Decodable {
         let number: Int?
+        let word: String?
 
-        init(from decoder: any Decoder) { number = try? Int(from: decoder) }
+        init(from decoder: any Decoder) { (number, word) = (try? Int(from: decoder), try? String(from: decoder)) }
     }
 
     let id: Int
     let op: String
-    let name, prefix, value, content, version, after, saveAtEnd: String?
-    let names, command: [String]?
-    let target, ttlMs, cleanupMs, ms, count, workers: Int?
-    let waitMs, capacity: Amount?
-    let steps: Bool?
+    let name, prefix, value, content, version, after, saveAtEnd, onLoss, onError, onceFor, zone, claim, token: String?
+    let names, command, failNames: [String]?
+    let target, ttlMs, cleanupMs, ms, count, workers, maxAttempts: Int?
+    let graceMs, progressTimeoutMs, lossAfterMs, lockDelayMs, finishMs: Int?
+    let waitMs, capacity, oncePer: Amount?
+    let steps, failAtEnd, force, contended: Bool?
 
     var ttl: Duration { .milliseconds(ttlMs ?? 15_000) }
+    var grace: Duration { .milliseconds(graceMs ?? 10_000) }
+    var progressTimeout: Duration? { progressTimeoutMs.map { .milliseconds($0) } }
+    var lockDelay: Duration { .milliseconds(lockDelayMs ?? 0) }
+    var errorPolicy: ErrorPolicy { onError == "stop" ? .stop : .retry }
+    /// Swift cannot leave out single arguments at run time. So only commands without any option test the defaults.
+    var usesDefaults: Bool {
+        [ttlMs, graceMs, progressTimeoutMs, lockDelayMs].allSatisfy { $0 == nil } && onLoss == nil && onError == nil
+    }
+    var lossPolicy: LossPolicy {
+        let delay = Duration.milliseconds(lossAfterMs ?? 10_000)
+        return switch onLoss {
+        case "call": .notify(after: delay) { emit("loss_handled", ["id": id, "reason": $0.reason.code]) }
+        case "exit": .exitProcess(after: delay)
+        default: .waitForBody
+        }
+    }
     var wait: LeaseWait { waitMs.map { $0.number.map { .upTo(.milliseconds($0)) } ?? .forever } ?? .none }
 }
 
@@ -56,6 +74,7 @@ func emitFailure(_ error: any Error, of id: Int) {
     case let error as LeaseClient.ConfigurationError: keys["code"] = error.code
     default: keys["code"] = (error as? DriverError)?.code ?? "work_failed"
     }
+    if case LeaseholdError.refused(.held(let holder, _, _)) = error { keys["holder"] = holder }
     emit("done", ["id": id, "error": keys])
 }
 

@@ -4,10 +4,12 @@ import Synchronization
 
 /// The body of a lease or of a registration, which further commands control.
 final class Work: Sendable {
-    enum Order { case step, finish, fail, block(milliseconds: Int) }
+    enum Order { case step, stall, finish, fail, block(milliseconds: Int) }
 
     /// The running bodies, by the ID of their command.
     static let running = Mutex<[Int: [Work]]>([:])
+    /// The commands whose `fail_names` no longer apply.
+    static let recovered = Mutex<Set<Int>>([])
 
     let leases: [Lease]
     let registration: Registration?
@@ -31,7 +33,14 @@ final class Work: Sendable {
         }
         let records = leases.map { lease -> Any in if let text = lease.record?.contentString { text } else { NSNull() }
         }
+        latestLeases.withLock { $0[command.id] = leases.first }
+        if command.finishMs != nil { _ = leases[0].isStopping }
         report("started", ["tokens": leases.map { "\($0.token.rawValue)" }, "records": records])
+        if command.failNames?.contains(leases[0].name) == true, !Self.recovered.withLock({ $0.contains(command.id) }) {
+            throw DriverError(code: "work_failed")
+        }
+        var isStalled = false
+        var finishAt: Int?
         var offset = leases.first?.record?.contentString.flatMap { Int($0) } ?? 0
         if command.steps != false, !leases.isEmpty { orders.continuation.yield(.step) }
         for await order in orders.stream where !Task.isCancelled {
@@ -39,33 +48,43 @@ final class Work: Sendable {
             case .finish: return
             case .fail: throw DriverError(code: "work_failed")
             case .block(let milliseconds): usleep(UInt32(milliseconds * 1_000))
+            case .stall: isStalled = true
             case .step: break
             }
+            if isStalled { continue }
             let time = microseconds()
-            if let reason = lossReason() { return await cleanUp(by: "check", reason) }
+            if let reason = lossReason() { return try await cleanUp(by: "check", reason) }
             emit("valid", keys, at: time)
             guard case .step = order else { continue }
+            if let duration = command.finishMs, finishAt == nil, leases[0].isStopping, lossReason() == nil {
+                emit("stopping", keys)
+                finishAt = time + duration * 1_000
+            }
+            if let finishAt, time >= finishAt { return try await end() }
             if let words = command.command, try await succeeds(words, offset) {
                 offset += 1
                 _ = try? await leases[0].save("\(offset)".utf8)
             }
             DispatchQueue.global().asyncAfter(deadline: .now() + 0.01) { self.orders.continuation.yield(.step) }
         }
-        await cleanUp(by: "signal", lossReason() ?? leases.compactMap(\.pendingEndReason).first)
+        try await cleanUp(by: "signal", lossReason() ?? leases.compactMap(\.pendingEndReason).first)
     }
 
     private func lossReason() -> TenureEndReason? {
-        do throws(LeaseLostError) { for lease in leases { try lease.ensureHeld() } } catch { return error.reason }
+        do throws(LeaseLostError) { for lease in leases { try lease.check() } } catch { return error.reason }
         return nil
     }
 
-    private func cleanUp(by cause: String, _ reason: TenureEndReason?) async {
-        report("interrupted", ["by": cause, "reason": reason?.code])
-        // The cancellation does not reach a new task. A partition can save without one.
+    private func cleanUp(by cause: String, _ reason: TenureEndReason?) async throws {
+        report("interrupted", ["by": cause, "reason": reason?.code == "transferred" ? nil : reason?.code])
+        // The cancellation does not reach a new task.
         if let time = command.cleanupMs { await Task { try? await Task.sleep(for: .milliseconds(time)) }.value }
-        guard let content = command.saveAtEnd else { return }
-        let save: @Sendable () async -> Void = { _ = try? await self.leases[0].save(content.utf8) }
-        if command.op == "partitions" { await save() } else { await Task(operation: save).value }
+        try await end()
+    }
+
+    private func end() async throws {
+        if let content = command.saveAtEnd { _ = try? await leases[0].save(content.utf8) }
+        if command.failAtEnd == true { throw DriverError(code: "work_failed") }
     }
 
     private func succeeds(_ words: [String], _ offset: Int) async throws -> Bool {

@@ -9,7 +9,7 @@ do {
     let timeout = ProcessInfo.processInfo.environment["DRIVER_TIMEOUT_MS"].flatMap { Int($0) }
     let client = try LeaseClient.fromEnvironment(
         requestTimeout: timeout.map { .milliseconds($0) }, eventHandlers: [log])
-    try client.stopOnTerminationSignal()
+    try client.closeOnTerminationSignal()
     emit("ready")
     Thread.detachNewThread {
         let decoder = JSONDecoder()
@@ -19,7 +19,7 @@ do {
                 emitFailure(error, of: 0)
             }
         }
-        Task { await client.stop() }
+        Task { await client.close() }
     }
     try await client.run()
     // The body of a registration continues after its client has stopped.

@@ -1,15 +1,18 @@
+internal import LeaseModel
 internal import LeaseholdClientCore
 
-/// The holder of an exclusive lease, and its changes: see ``LeaseClient/leaderChanges(of:)``.
+/// The holders of a lease, and their changes: see ``LeaseClient/observe(_:)``.
 ///
 /// The sequence continues after disconnections and failovers. If the cluster has discarded changes in the meantime, the
 /// next element is marked as stale, and the current state follows. The sequence ends when the task is cancelled, or when
 /// the client is drained or stopped.
-public struct LeaderChanges: AsyncSequence, Sendable {
-    /// The holder from some position on.
+public struct HolderChanges: AsyncSequence, Sendable {
+    /// The holders from some position on.
     public struct Element: Hashable, Sendable {
-        /// The holder; nil if there is none.
-        public let leader: LeaseHolder?
+        /// All holders, in the order of their tokens; at most 1,000.
+        public let holders: [LeaseHolder]
+        /// The holder of an exclusive lease; nil if there is none.
+        public var leader: LeaseHolder? { holders.first }
         /// Whether the answer may be out of date: for three seconds, no node has confirmed it, or changes were
         /// missed. Another element follows when the answer is current again.
         public let isStale: Bool
@@ -23,7 +26,14 @@ public struct LeaderChanges: AsyncSequence, Sendable {
     let client: LeaseClient
     let name: String
 
-    /// Creates an iterator. The first call of `next()` reads the current holder.
+    /// Follows the changes in the background, so that the latest holders are always at hand.
+    /// - Throws: `.refused(.nameInvalid)` if no lease can have this name.
+    public func cached() throws(LeaseholdError) -> LeaseObservation {
+        guard (1...Limits.nameBytes).contains(name.utf8.count) else { throw .refused(.nameInvalid) }
+        return LeaseObservation(name, client: client)
+    }
+
+    /// Creates an iterator. The first call of `next()` reads the current holders.
     public func makeAsyncIterator() -> Iterator { Iterator(reader: HolderReader(client: client, name: name)) }
 
     /// Returns one change after the other.
@@ -36,7 +46,8 @@ public struct LeaderChanges: AsyncSequence, Sendable {
         ) async throws(LeaseholdError) -> Element? {
             guard let update = try await reader.next() else { return nil }
             return Element(
-                leader: update.observed.holder.map { LeaseHolder($0) }, isStale: update.isStale,
+                holders: update.observed.holders.map { LeaseHolder($0) }.sorted { $0.token < $1.token },
+                isStale: update.isStale,
                 position: WatchPosition(update.observed.position))
         }
     }

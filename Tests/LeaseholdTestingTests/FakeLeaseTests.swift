@@ -1,0 +1,43 @@
+import Leasehold
+import LeaseholdTesting
+import Testing
+
+struct FakeLeaseTests {
+    func consume(_ partition: Partition, handle: (_ offset: Int) -> Void) async throws {
+        var offset = partition.record?.contentString.flatMap { Int($0) } ?? 0
+        while !partition.isStopping {
+            handle(offset)
+            offset += 1
+            try await partition.save("\(offset)".utf8)
+        }
+    }
+
+    @Test func consumerSavesItsLastMessage() async throws {
+        let fake = FakeLease(record: "41".utf8)
+        try await consume(fake.lease) { _ in fake.stop() }
+        #expect(fake.record?.contentString == "42")
+    }
+
+    @Test func lostLeaseRefusesChecksAndSaves() async {
+        let fake = FakeLease()
+        #expect(fake.lease.validFor > .zero)
+        await #expect(throws: LeaseholdError.notDone(.leaseLost(.expired))) {
+            try await consume(fake.lease) { _ in fake.lose() }
+        }
+        #expect(throws: LeaseLostError.self) { try fake.lease.check() }
+        #expect(fake.record == nil && fake.lease.isStopping && fake.lease.validFor == .zero)
+    }
+
+    @Test(arguments: [false, true]) func signalsCancelWorkAsThoseOfARealLease(observesStop: Bool) async {
+        let fake = FakeLease()
+        await #expect(throws: LeaseLostError.self) {
+            try await fake.run { lease in
+                if observesStop { #expect(!lease.isStopping) }
+                fake.stop()
+                #expect(Task.isCancelled != observesStop)
+                fake.lose()
+                #expect(Task.isCancelled)
+            }
+        }
+    }
+}

@@ -337,13 +337,13 @@ def test_worker_in_a_crash_loop_costs_one_share(stage, line):
 @pytest.mark.alone
 @pytest.mark.timeout(240)
 def test_worker_with_256_partitions_stops_within_its_grace(stage, line):
-    group = Group(stage, line, 256, "--grace 10s", ["sh", "-c", SLEEPING])
+    group = Group(stage, line, 256, "--grace 5s", ["sh", "-c", SLEEPING])
     group.grow(1)
     began = time.monotonic()
     group.stop()
     took = time.monotonic() - began
     say(f"256 commands have stopped after {milliseconds(took)}")
-    assert took < 10 and (group.directory / "run.log").read_text() == "" and group.owners() == {}
+    assert took < 5 and (group.directory / "run.log").read_text() == "" and group.owners() == {}
 
 
 def test_worker_stops_in_an_outage_without_waiting_for_its_timeout(stage, cluster, line):

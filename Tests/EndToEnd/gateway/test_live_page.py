@@ -158,7 +158,7 @@ def test_partition_groups_show_owners_moves_and_partitions_without_an_owner(node
         shows(page, "#group-rows", words)
     caller.post("update", name="orders/members", claim=member["claim"], value="80")
     shows(page, "#group-count", "1 · 3 moving · 1 failing")
-    for words in ("(declines 1)", "7: failing at new"):
+    for words in ("(declines 1)", "7: failing → new"):
         shows(page, "#group-rows", words)
     page.locator("#group-rows button").click()
     shows(page, "#shown", "8 in orders/")

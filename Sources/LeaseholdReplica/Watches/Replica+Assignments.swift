@@ -58,7 +58,8 @@ extension Replica {
 
     /// Responds to the requests that follow the groups which the last applied entry has changed.
     ///
-    /// Workers get a notice only if the assignment may have changed, and not for each move.
+    /// Workers get a notice only if the assignment may have changed, and not for each move. The answer to a roll call
+    /// changes it without an event.
     mutating func notifyGroupFollowers() {
         guard !watches.groupFollowers.isEmpty else { return }
         let notice = AssignmentResponse(metadata: ReadMetadata(index: appliedIndex), version: 0, content: .notice)

@@ -77,7 +77,6 @@ extension Replica {
         watches.record(turn.applyOutput, at: stamp)
         notifyGrantedClients()
         notifyFollowers()
-        notifyGroupFollowers()
     }
 
     /// Tells clients that a claim which waited in a queue now holds its lease.

@@ -1,44 +1,33 @@
 package import LeaseholdBase
 
-/// A stable error code for scripts, with the exit status that belongs to it.
-package struct CommandErrorCode: Hashable, Sendable {
-    /// The name of the code, in snake case.
-    package let rawValue: String
-    /// The exit status of the process.
-    package let exitStatus: Int32
-
-    package init(_ rawValue: String, exitStatus: Int32) {
-        self.rawValue = rawValue
-        self.exitStatus = exitStatus
-    }
-
-    /// The command line is wrong (`EX_USAGE` of `sysexits.h`).
-    package static let usage = CommandErrorCode("usage", exitStatus: 64)
-}
-
 /// An error that ends a command.
 package struct CommandError: Error, Sendable {
     /// The stable code for scripts.
-    package let code: CommandErrorCode
+    package let code: ErrorCode
+    /// The class of the code, or the one that a newer node has sent.
+    package var errorClass: ErrorClass
     /// The message for people: a sentence without a full stop.
     package let message: String
     /// Further keys of the JSON form.
     package let details: [JSON.Member]
     /// The code's exit status, or 128 plus the number of the signal that ended the command.
-    package let exitStatus: Int32
+    package var exitStatus: Int32
 
     package init(
-        _ code: CommandErrorCode, _ message: String, details: [JSON.Member] = [],
+        _ code: ErrorCode, _ message: String, details: [JSON.Member] = [],
         terminatedBy signal: Int32? = nil
     ) {
         self.code = code
+        errorClass = code.errorClass
         self.message = message
         self.details = details
         exitStatus = signal.map { 128 + $0 } ?? code.exitStatus
     }
 
     package var json: JSON {
-        .object([("error", .string(code.rawValue)), ("message", .string(message))] + details)
+        .object(
+            [("error", .string(code.rawValue)), ("class", .string(errorClass.name)), ("message", .string(message))]
+                + details)
     }
 
     /// The flag does not exist, or not for this command.

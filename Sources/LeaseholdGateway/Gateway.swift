@@ -111,7 +111,7 @@ package struct Gateway: ~Copyable {
                 driver.send(UnexpectedProtocol.tlsNotSpokenAlert, to: id)
             } else {
                 core.accept(id, from: driver.address(of: id), now)
-                let error = HTTPError(.badRequest, "tls_required", "this port accepts only TLS: use https://")
+                let error = HTTPError(.tlsRequired, "this port accepts only TLS: use https://")
                 core.refuse(id, error, now)
             }
             core.end(id, now)

@@ -96,13 +96,13 @@ final class SocketDriver: GatewayDriver {
 
     func drawBits() throws(HTTPError) -> UInt64 {
         do throws(SystemError) { return try SystemRandom.next() } catch {
-            throw HTTPError(.internalError, "internal", "\(error)")
+            throw HTTPError(.internal, "\(error)")
         }
     }
 
     func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash {
         do throws(TLSError) { return try unsafe BearerTokenHash(of: secret.span.bytes) } catch {
-            throw HTTPError(.unavailable, "tls_unavailable", error.description)
+            throw HTTPError(.tlsUnavailable, error.description)
         }
     }
 

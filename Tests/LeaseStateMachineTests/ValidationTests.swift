@@ -231,7 +231,7 @@ struct ValidationTests {
         #expect(
             codes == [
                 "name_invalid", "holder_invalid", "value_too_long", "ttl_out_of_range", "capacity_mismatch",
-                "not_supported", "held", "claim_unknown", "ended", "request_expired", "request_reused", "overloaded",
+                "not_supported", "held", "claim_unknown", "ended", "request_expired", "key_reused", "overloaded",
                 "quarantined", "usage", "usage", "budget_exceeded", "budget_invalid", "record_too_long",
                 "version_mismatch", "version_required", "quota_exceeded", "name_reserved", "transfer_blocked",
                 "state_full", "already_done", "attempts_exhausted",

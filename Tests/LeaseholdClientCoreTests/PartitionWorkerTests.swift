@@ -100,7 +100,8 @@ struct PartitionWorkerTests {
         ]
         for ((original, role), isEnd) in zip(cases, ends) {
             var worker = original
-            let hasEnded = worker.handleFailedRequest(code: code, acquiring: role)
+            let code = try #require(ErrorCode(rawValue: code))
+            let hasEnded = worker.handleFailedRequest(code, code.errorClass, acquiring: role)
             #expect(hasEnded == isEnd && worker.isStopping == isEnd)
         }
     }

@@ -1,5 +1,6 @@
 import CommandLineToolkit
 import Foundation
+import LeaseholdBase
 import LeaseholdCommand
 import Testing
 

@@ -15,7 +15,7 @@ struct RequestFailureTests {
     }
 
     @Test(arguments: [
-        (LeaseError.nameInvalid, CommandErrorCode.nameInvalid), (.holderInvalid, .holderInvalid),
+        (LeaseError.nameInvalid, ErrorCode.nameInvalid), (.holderInvalid, .holderInvalid),
         (.valueTooLong, .valueTooLong), (.ttlOutOfRange(minimum: .zero, maximum: .seconds(1)), .ttlOutOfRange),
         (.capacityMismatch, .capacityMismatch), (.notSupported, .notSupported),
         (
@@ -24,12 +24,26 @@ struct RequestFailureTests {
         ), (.claimUnknown, .claimUnknown), (.ended(.expired), .ended), (.requestExpired, .requestExpired),
         (.requestReused, .internal), (.overloaded, .overloaded), (.malformed, .usage), (.settingInvalid, .usage),
     ])
-    func errorsOfTheClusterKeepTheirCode(error: LeaseError, code: CommandErrorCode) {
+    func errorsOfTheClusterKeepTheirCode(error: LeaseError, code: ErrorCode) {
         #expect(CommandError(error).code == code)
         // The codes of the cluster and the command line are the same if both have one.
-        if CommandErrorCode(rawValue: error.code) != nil { #expect(code.rawValue == error.code) }
+        if error.errorCode.traits.exitStatus != nil { #expect(code == error.errorCode) }
         #expect(failure(.declined(error)).code == code)
         #expect(CommandError(SubmissionError.invalid(error)).code == code)
+    }
+
+    @Test(arguments: ErrorClass.allCases) func errorsOfANewerNodeKeepTheirClass(errorClass: ErrorClass) throws {
+        let error: [UInt8] = [200, errorClass.rawValue, 3, 0, 0, 0, 7, 7, 7]
+        var reader = ByteReader(error.span.bytes)
+        let declined = try LeaseError(decoding: &reader)
+        try reader.expectEnd()
+        let refusal: [UInt8] = [200, 0, 0, 0, 0, 0, 0, 0, 0, errorClass.rawValue, 0, 0]
+        let refused = try Refusal(decoding: refusal.span.bytes)
+        for found in [failure(.declined(declined)), failure(.refused(refused))] {
+            #expect(found.code == .unrecognized && found.json["class"]?.stringValue == errorClass.name)
+        }
+        #expect(declined.isAttemptSpecific, "it says nothing about an earlier attempt")
+        #expect(refused.isTransient == [.busy, .unavailable, .unknown].contains(errorClass))
     }
 
     @Test func heldErrorsContainTheHolder() {
@@ -50,9 +64,9 @@ struct RequestFailureTests {
     }
 
     @Test func refusalsHaveACode() {
-        let expected: [RefusalCode: CommandErrorCode] = [
+        let expected: [RefusalCode: ErrorCode] = [
             .overloaded: .overloaded, .diskLow: .diskLow, .notReady: .unreachable, .shuttingDown: .unreachable,
-            .deadlinePassed: .unreachable, .denied: .denied, .notSupported: .notSupported, .malformed: .internal,
+            .deadlinePassed: .unreachable, .denied: .denied, .notSupported: .notSupported, .malformed: .malformed,
             .internalError: .internal, .memberUnknown: .memberUnknown, .transferFailed: .transferFailed,
             .losesQuorum: .losesQuorum, .notCaughtUp: .notCaughtUp, .changeInProgress: .changeInProgress,
             .memberRefused: .memberRefused, .snapshotGone: .snapshotGone, .snapshotInProgress: .snapshotInProgress,

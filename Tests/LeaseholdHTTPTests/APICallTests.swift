@@ -93,7 +93,7 @@ import Testing
     mutating func failuresHaveTheirStatus(result: RequestResult, status: Int, code: String) {
         let response = respond(.acquire(Acquire(name: "a", holder: "h", ttl: .seconds(15))), [result])
         #expect(
-            response.status == status && response.text.hasPrefix(#"{"error": "\#(code)", "message": ""#), "\(response)")
+            response.status == status && response.text.hasPrefix(#"{"error": "\#(code)", "class": ""#), "\(response)")
     }
 
     @Test mutating func leasesAreReadWithTheirQueue() {

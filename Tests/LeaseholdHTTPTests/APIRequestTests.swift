@@ -10,7 +10,7 @@ import Testing
         var parser = HTTPRequestParser()
         let text = "\(line) HTTP/1.1\r\nHost: a\r\n\(fields)Content-Length: \(body.utf8.count)\r\n\r\n\(body)"
         guard case .request(let request) = parser.parse(Array(text.utf8).span.bytes).progress else {
-            throw HTTPError(.internalError, "internal", "the request is not valid")
+            throw HTTPError(.internal, "the request is not valid")
         }
         return try APIRequest(request, APIRoute.find(request), caller: "10.0.0.7:5")
     }
@@ -83,7 +83,7 @@ import Testing
     ])
     func mistakesAreExplained(path: String, body: String, code: String) {
         let error = #expect(throws: HTTPError.self) { try Self.post(path, body) }
-        #expect(error?.report.code == code, "\(error?.report.message ?? "")")
+        #expect(error?.report.code.rawValue == code, "\(error?.report.message ?? "")")
     }
 
     @Test(arguments: [
@@ -107,7 +107,7 @@ import Testing
         guard case .request(let request) = parser.parse(Array((text + #"{"name":"a"}"#).utf8).span.bytes).progress,
             case .leasehold(_, .acquire(let acquire, _), let fields) = try RoutedRequest(
                 request, caller: "10.0.0.7:5")
-        else { throw HTTPError(.internalError, "internal", "the request is not an acquire") }
+        else { throw HTTPError(.internal, "the request is not an acquire") }
         #expect(fields.requestID == CallerFields.requestID(ofKey: "k") && acquire.holder == "http")
     }
 }

@@ -31,7 +31,7 @@ struct CallDriver {
         var parser = HTTPRequestParser()
         let text = "\(line) HTTP/1.1\r\nHost: localhost\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
         guard case .request(let request) = parser.parse(Array(text.utf8).span.bytes).progress else {
-            throw HTTPError(.internalError, "internal", "the request is not valid")
+            throw HTTPError(.internal, "the request is not valid")
         }
         let routed = try RoutedRequest(request, caller: "10.0.0.7:5")
         self.init(routed.makeCall(Self.context), interface: HTTPInterface(request))

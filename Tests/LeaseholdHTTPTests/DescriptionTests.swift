@@ -13,13 +13,10 @@ import Testing
         #expect(Set(APIRoute.all.map(\.operation)) == Set(APIOperation.allCases))
     }
 
-    @Test func everyErrorCodeIsDocumentedWithItsStatus() throws {
+    @Test func everyRouteIsDocumented() throws {
         let page = URL(filePath: #filePath).deletingLastPathComponent()
             .appending(path: "../../Tools/manual/clients/http.md")
         let text = try String(contentsOf: page, encoding: .utf8)
-        for (code, status) in HTTPStatus.errorCodes {
-            #expect(text.contains("| `\(code)` | \(status.rawValue) |"), "\(code)")
-        }
         for route in APIRoute.all {
             #expect(
                 text.contains("`\(route.method.rawValue) \(route.path)\(route.hasName ? "NAME" : "")`"), "\(route.path)"

@@ -38,11 +38,11 @@ import Testing
     }
 
     @Test func errorsSayWhenToTryAgain() {
-        var error = HTTPError(.unavailable, "not_ready", "wait")
+        var error = HTTPError(.notReady, "wait")
         error.allowedMethods = [.get, .head]
         let text = Self.text { HTTPResponse(error).encode(into: &$0, time: Self.time) }
         #expect(text.contains("\r\nAllow: GET, HEAD\r\nRetry-After: 1\r\n"))
-        #expect(text.hasSuffix("{\"error\": \"not_ready\", \"message\": \"wait\"}\n"))
+        #expect(text.hasSuffix("{\"error\": \"not_ready\", \"class\": \"unavailable\", \"message\": \"wait\"}\n"))
     }
 
     @Test func eventStreamsAreChunked() {

@@ -114,7 +114,7 @@ struct LevelTests {
         let response = try #require(try ask(1))
         #expect(response.header.kind == .refused)
         let refusal = try Refusal(decoding: response.body.span.bytes)
-        #expect(refusal.code == .levelUnsupported && !refusal.code.isTransient)
+        #expect(refusal.code == .levelUnsupported && !refusal.isTransient)
         #expect(refusal.message.contains("level 2") && refusal.message.contains("levels up to 1"))
         #expect(try ask(2)?.header.kind == .members)
     }
@@ -125,7 +125,7 @@ struct LevelTests {
         node.isDiskWorking = false
         #expect(try raise(&node, to: 2) == nil)
         let refusal = try refusal(try change(.addLearner(second), of: &node))
-        #expect(refusal.code == .changeInProgress && refusal.code.isTransient && refusal.retryAfter > .zero)
+        #expect(refusal.code == .changeInProgress && refusal.isTransient && refusal.retryAfter > .zero)
         #expect(node.replica.raft.membership.member(second.id) == nil)
     }
 

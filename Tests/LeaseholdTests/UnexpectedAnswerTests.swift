@@ -20,7 +20,7 @@ struct UnexpectedAnswerTests {
         }
         let error = await #expect(throws: LeaseholdError.self) { try await client.thread.call(request, timeout: nil) }
         #expect(error == .unknown(.unexpectedAnswer))
-        #expect(error?.code == "internal" && error?.isTransient == false)
+        #expect(error?.code == "internal" && error?.errorClass == .unknown)
         #expect(try await client.get(lease.name).isHeld == false)
         await client.close()
     }
@@ -32,6 +32,12 @@ struct UnexpectedAnswerTests {
         }
         let error = LeaseholdError(NotDone.refused(Refusal(.notReady, retryAfter: .seconds(1))))
         #expect(error.code == "not_ready" && error.isTransient && error.retryAfter == .seconds(1))
+    }
+
+    @Test(arguments: ErrorClass.allCases) func errorOfANewerNodeKeepsItsClass(errorClass: ErrorClass) {
+        let error = LeaseholdError(LeaseError.unrecognized(number: 200, errorClass))
+        #expect(error.code == "unrecognized" && error.errorClass.rawValue == errorClass.name)
+        #expect(error.errorClass.core == errorClass)
     }
 
     @Test func onlyARefusalPromisesThatNothingWasChanged() {

@@ -245,7 +245,7 @@ extension SimulatedClient {
             let tenure = heldTenures.first(where: { $0.lease == acquired.lease })
         else {
             if case .done(.outcome(.refused(let error))) = result,
-                partitions.worker?.handleFailedRequest(code: error.code, acquiring: role) == true
+                partitions.worker?.handleFailedRequest(error.errorCode, error.errorClass, acquiring: role) == true
             {
                 if case .partitionCountMismatch(let current) = error { partitions.reportedCount = current }
                 partitions.changeAt = now + .milliseconds(200)

@@ -28,6 +28,7 @@ final class SimulatedRunner: CoreProcess {
     private var state = RunnerState(heldUntil: [], ttl: .zero, grace: .zero)
     private var claim = ClaimReference(id: ClaimID(0))
     private var token = FencingToken(0)
+    private var standby: Standby
     /// Requests of an administrator, who shares this client.
     private var operations: [Command.Operation] = []
 
@@ -37,6 +38,7 @@ final class SimulatedRunner: CoreProcess {
         random = world.choices.randomSource(.work, index << 8 | 0xFE)
         guardian = SimulatedGuardian(
             processIndex: index + 1, label: "guardian \(number)", clock: world.clock(of: index))
+        standby = Standby(until: .never, queuesAgain: true, seed: UInt64(index))
         super.init(label: "runner \(number)", world)
     }
 
@@ -75,12 +77,23 @@ final class SimulatedRunner: CoreProcess {
             {
                 startGuardian(for: lease, now, world)
             } else {
-                phase = .acquireDue(at: now + random.duration(in: .milliseconds(100)...(.seconds(1))))
+                let code = Self.errorCode(of: result)
+                // Without a retry, the program exits, and is restarted.
+                phase = .acquireDue(at: standby.retry(after: code, code.errorClass, now: now)?.time ?? now + ttl)
             }
         case (.running, .leaseChanged(_, let change)):
             if let message = state.handleLeaseState(change, now: now) { guardian.send(message, world) }
         case (.releasing(let release), .completed(let request, _)) where request == release: phase = .exiting
         default: break
+        }
+    }
+
+    private static func errorCode(of result: RequestResult) -> ErrorCode {
+        switch result {
+        case .done(.outcome(.refused(let error))), .notDone(.declined(let error)): error.errorCode
+        case .done: .ended
+        case .notDone: .unreachable
+        case .unknown: .outcomeUnknown
         }
     }
 

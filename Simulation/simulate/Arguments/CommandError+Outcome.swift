@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseholdBase
 
 extension CommandError {
     /// Creates an error for invalid input.
@@ -8,7 +9,8 @@ extension CommandError {
 
     /// Creates an error with the exit status of an outcome.
     package init(_ message: String, _ outcome: Outcome) {
-        self.init(CommandErrorCode(outcome.rawValue, exitStatus: outcome.exitCode), message)
+        self.init(.internal, message)
+        exitStatus = outcome.exitCode
     }
 
     /// Ctrl-C was pressed before the command had a result.

@@ -1,4 +1,5 @@
 package import CommandLineToolkit
+internal import LeaseholdBase
 
 /// Runs the command lines of `simulate`.
 package struct Dispatcher: Sendable {

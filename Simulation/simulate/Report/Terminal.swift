@@ -1,4 +1,5 @@
 import Foundation
+import LeaseholdBase
 import Synchronization
 
 /// Output to the terminal.

@@ -66,6 +66,8 @@ package enum LeaseError: Error, Hashable, Sendable {
     /// No rule gives this principal the right to this lease or prefix. For reads, `readable` has the prefixes of the
     /// names that it may read.
     case denied(principal: String, Right, name: String, readable: [String] = [])
+    /// An error of a newer node. Only decoding creates it.
+    case unrecognized(number: UInt8, ErrorClass)
 
     /// The claim that holds the lease.
     package struct CurrentHolder: Hashable, Sendable {
@@ -92,36 +94,44 @@ package enum LeaseError: Error, Hashable, Sendable {
         }
     }
 
-    package var code: String {
+    /// The name of the code.
+    package var code: String { errorCode.rawValue }
+
+    package var errorClass: ErrorClass {
+        if case .unrecognized(_, let errorClass) = self { errorClass } else { errorCode.errorClass }
+    }
+
+    package var errorCode: ErrorCode {
         switch self {
-        case .nameInvalid: "name_invalid"
-        case .holderInvalid: "holder_invalid"
-        case .valueTooLong: "value_too_long"
-        case .ttlOutOfRange: "ttl_out_of_range"
-        case .capacityMismatch: "capacity_mismatch"
-        case .notSupported: "not_supported"
-        case .held: "held"
-        case .claimUnknown: "claim_unknown"
-        case .ended: "ended"
-        case .requestExpired: "request_expired"
-        case .requestReused: "request_reused"
-        case .overloaded: "overloaded"
-        case .stateFull: "state_full"
-        case .quarantined: "quarantined"
-        case .malformed, .settingInvalid: "usage"
-        case .notWaiting: "not_waiting"
-        case .transferBlocked: "transfer_blocked"
-        case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
-        case .budgetExceeded: "budget_exceeded"
-        case .budgetInvalid: "budget_invalid"
-        case .alreadyDone: "already_done"
-        case .attemptsExhausted: "attempts_exhausted"
-        case .denied: "denied"
-        case .recordTooLong: "record_too_long"
-        case .versionMismatch: "version_mismatch"
-        case .versionRequired: "version_required"
-        case .nameReserved: "name_reserved"
-        case .partitionCountMismatch: "partition_count_mismatch"
+        case .unrecognized: .unrecognized
+        case .nameInvalid: .nameInvalid
+        case .holderInvalid: .holderInvalid
+        case .valueTooLong: .valueTooLong
+        case .ttlOutOfRange: .ttlOutOfRange
+        case .capacityMismatch: .capacityMismatch
+        case .notSupported: .notSupported
+        case .held: .held
+        case .claimUnknown: .claimUnknown
+        case .ended: .ended
+        case .requestExpired: .requestExpired
+        case .requestReused: .keyReused
+        case .overloaded: .overloaded
+        case .stateFull: .stateFull
+        case .quarantined: .quarantined
+        case .malformed, .settingInvalid: .usage
+        case .notWaiting: .notWaiting
+        case .transferBlocked: .transferBlocked
+        case .quotaExceeded, .recordQuotaExceeded: .quotaExceeded
+        case .budgetExceeded: .budgetExceeded
+        case .budgetInvalid: .budgetInvalid
+        case .alreadyDone: .alreadyDone
+        case .attemptsExhausted: .attemptsExhausted
+        case .denied: .denied
+        case .recordTooLong: .recordTooLong
+        case .versionMismatch: .versionMismatch
+        case .versionRequired: .versionRequired
+        case .nameReserved: .nameReserved
+        case .partitionCountMismatch: .partitionCountMismatch
         }
     }
 
@@ -130,14 +140,14 @@ package enum LeaseError: Error, Hashable, Sendable {
     package var isAttemptSpecific: Bool {
         switch self {
         case .requestExpired, .requestReused, .overloaded, .quarantined, .malformed, .quotaExceeded,
-            .recordQuotaExceeded, .denied, .stateFull:
+            .recordQuotaExceeded, .denied, .stateFull, .unrecognized:
             true
         default: false
         }
     }
 }
 
-/// The encoding of an error: number 1, then by error
+/// The encoding of an error: number 1, class 1, length of the details 4, then the details by error
 ///
 ///     ttlOutOfRange   minimum 8, maximum 8
 ///     quarantined     remaining time 8
@@ -154,6 +164,14 @@ package enum LeaseError: Error, Hashable, Sendable {
 extension LeaseError {
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(number)
+        bytes.append(errorClass.rawValue)
+        bytes.append(uint32: 0)
+        let start = bytes.count
+        encodeDetails(into: &bytes)
+        bytes.overwrite(uint32: UInt32(bytes.count - start), at: start - 4)
+    }
+
+    private func encodeDetails(into bytes: inout [UInt8]) {
         switch self {
         case .ttlOutOfRange(let minimum, let maximum):
             bytes.append(uint64: UInt64(bitPattern: minimum.rawValue))
@@ -190,7 +208,15 @@ extension LeaseError {
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
-        switch try reader.byte() {
+        let number = try reader.byte()
+        let errorClass = try ErrorClass(decoding: &reader)
+        var details = ByteReader(try reader.slice(Int(try reader.uint32())))
+        try self.init(number: number, errorClass, details: &details)
+    }
+
+    /// Ignores details after the known ones, so that a later version can add some.
+    private init(number: UInt8, _ errorClass: ErrorClass, details reader: inout ByteReader) throws(ByteDecodingError) {
+        switch number {
         case 1: self = .nameInvalid
         case 2: self = .holderInvalid
         case 3: self = .valueTooLong
@@ -242,12 +268,13 @@ extension LeaseError {
         case 28: self = .transferBlocked
         case 29: self = .stateFull
         case 30: self = .attemptsExhausted(try FailedAttempts(decoding: &reader))
-        default: throw .unsupported
+        default: self = .unrecognized(number: number, errorClass)
         }
     }
 
     private var number: UInt8 {
         switch self {
+        case .unrecognized(let number, _): number
         case .nameInvalid: 1
         case .holderInvalid: 2
         case .valueTooLong: 3

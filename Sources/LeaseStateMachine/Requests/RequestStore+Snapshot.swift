@@ -170,7 +170,9 @@ extension SnapshotLoader {
                 throw SnapshotItemError("invalid outcome of a request")
             }
             var reader = ByteReader(answer)
-            _ = try Outcome(decoding: &reader, statuses: &statuses)
+            if case .refused(.unrecognized) = try Outcome(decoding: &reader, statuses: &statuses) {
+                throw ByteDecodingError.unsupported
+            }
             try reader.expectEnd()
         }
         lastSequence = sequence

@@ -27,7 +27,7 @@ struct AcquireOptions: Sendable {
     let name: String
     let ttl: Duration
     var value: [UInt8]
-    let wait: LeaseWait
+    var wait: LeaseWait
     let capacity: Int
     let lockDelay: Duration
     let budget: DisruptionBudget?
@@ -37,6 +37,8 @@ struct AcquireOptions: Sendable {
     /// A lost tenure that the cluster may still count as held. It is resumed if possible. Only for leases with
     /// unlimited capacity.
     var previousLease: HeldLease?
+    /// Whether the same call has held the lease before.
+    var wasAccepted = false
     /// The worker of a partition group.
     var worker: GroupWorker?
 
@@ -120,7 +122,7 @@ extension LeaseClient {
         }
         let answer: AcquireRequest.Answer
         do throws(LeaseholdError) {
-            answer = try await thread.perform(options.request(holder: holder), timeout: timeout)
+            answer = try await acquireWithinWait(options, timeout)
         } catch {
             // The client cancels the acquire before it ends.
             throw error.isStop ? .notDone(.stopped) : error

@@ -46,12 +46,14 @@ extension LeaseClient {
         onLoss: LossPolicy = .waitForBody, onError: ErrorPolicy = .retry, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ leadership: Lease) async throws -> Result
     ) async throws -> Result? {
-        let options = AcquireOptions(name, ttl, value, .forever, for: .leadership, lockDelay: lockDelay)
+        var options = AcquireOptions(name, ttl, value, .forever, for: .leadership, lockDelay: lockDelay)
         var pacer = RetryPacer(seed: .random(in: 0...UInt64.max))
         var backoff = WorkBackoff()
         var random = RandomSource(seed: .random(in: 0...UInt64.max))
         let work = WorkOptions(grace, progressTimeout, onLoss, timeout)
-        while let tenure = try await acquireWithRetries(options, timeout, &pacer) {
+        while let tenure = try await campaign(options, timeout) {
+            options.wasAccepted = true
+            pacer.recordSuccess()
             let startedAt = thread.now
             var end = BodyEnd()
             let result = await runBody(body, with: Lease(tenure, thread: thread), under: [tenure], work, &end)
@@ -69,22 +71,12 @@ extension LeaseClient {
         return nil
     }
 
-    /// Retries an acquire until it is granted, as long as the obstacle may be temporary. Returns nil if the client was
-    /// drained or stopped.
-    private func acquireWithRetries(
-        _ options: AcquireOptions, _ timeout: Duration?, _ pacer: inout RetryPacer
-    ) async throws -> SharedTenure? {
-        while true {
-            do throws(LeaseholdError) {
-                let tenure = try await acquire(options, timeout)
-                pacer.recordSuccess()
-                return tenure
-            } catch {
-                try Task.checkCancellation()
-                if error.isStop { return nil }
-                guard error.isTransient, !thread.isMisconfiguration(error) else { throw error.forCaller }
-                try await thread.pause(after: error, acquiring: options.name, &pacer)
-            }
+    /// Waits for the lease. Returns nil if the client was drained or closed.
+    private func campaign(_ options: AcquireOptions, _ timeout: Duration?) async throws -> SharedTenure? {
+        do throws(LeaseholdError) { return try await acquire(options, timeout) } catch {
+            try Task.checkCancellation()
+            if error.isStop { return nil }
+            throw error.forCaller
         }
     }
 }

@@ -15,6 +15,8 @@ typealias CallResult = Result<Void, LeaseholdError>
     final var isAbandoned = false
     /// The client has ended the call, because it drains.
     final var isEndedByDrain = false
+    /// The acquire has failed after the cluster had queued its claim.
+    final var wasQueued = false
     /// The caller of a request was resumed.
     final var isFinished = false
     /// The request of the core, after it was submitted.

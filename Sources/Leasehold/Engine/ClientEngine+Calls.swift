@@ -164,6 +164,7 @@ extension ClientEngine {
             cleanupTimer.recordResult(result, now: thread.now)
             guard let open = remove(handle) else { return }
             let callResult = callResult(for: open.call, result)
+            if case .failure = callResult { open.call.wasQueued = loop.cores[0].wasQueued(handle) }
             var isChange = false
             if case .success = callResult, case .done(let answer) = result { isChange = answer.isChange }
             finish(open.call, open.continuation, callResult, isChange: isChange)

@@ -233,6 +233,11 @@ final class ClientThread: Sendable {
         error.isAboutSettings && commandQueue.withLock { queue in queue.hasWrongSettings }
     }
 
+    /// Whether a call without a claim gives up. Nodes that refuse settings which have worked before do not end it.
+    func endsNewStandby(_ error: LeaseholdError) -> Bool {
+        error.isAboutSettings ? isMisconfiguration(error) : error.errorClass.core.endsStandby(wasAccepted: false)
+    }
+
     /// Stops the client within a time. A client that was never used ends at once.
     func stop(within limit: Duration?) {
         let unhandled = commandQueue.withLock { queue -> CommandQueue.Unhandled? in

@@ -8,6 +8,8 @@ extension LeaseholdError {
     /// Converts a refusal by the state machine, or by the validation of a request.
     package init(_ error: LeaseError) {
         switch error {
+        case .unrecognized(let number, let errorClass):
+            self = .notDone(.unrecognized("error \(number)", Class(errorClass)))
         case .nameInvalid: self = .refused(.nameInvalid)
         case .holderInvalid: self = .refused(.holderInvalid)
         case .valueTooLong: self = .refused(.valueTooLong)
@@ -97,6 +99,10 @@ extension LeaseholdError {
     }
 
     private init(_ refusal: LeaseholdWire.Refusal) {
+        if let errorClass = refusal.unrecognizedClass {
+            self = .notDone(.unrecognized(refusal.message, Class(errorClass)))
+            return
+        }
         switch refusal.code {
         case .diskLow: self = .notDone(.diskLow)
         case .denied, .unauthenticated:

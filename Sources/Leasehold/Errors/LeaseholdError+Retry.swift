@@ -1,4 +1,50 @@
+package import LeaseholdBase
+
 extension LeaseholdError {
+    /// What to do after an error. Decide by the class instead of the code: a later version can add codes.
+    public enum Class: String, Hashable, Sendable {
+        /// No retry helps.
+        case final
+        /// The identity or the settings of the client are refused.
+        case access
+        /// A definite refusal that waiting can cure, such as a held lease or a full quota.
+        case busy
+        /// Nothing has happened. The call can be repeated.
+        case unavailable
+        /// The call may have taken effect.
+        case unknown
+        /// The claim is gone.
+        case ended
+
+        init(_ errorClass: ErrorClass) {
+            self =
+                switch errorClass {
+                case .final: .final
+                case .access: .access
+                case .busy: .busy
+                case .unavailable: .unavailable
+                case .unknown: .unknown
+                case .ended: .ended
+                }
+        }
+
+        package var core: ErrorClass {
+            switch self {
+            case .final: .final
+            case .access: .access
+            case .busy: .busy
+            case .unavailable: .unavailable
+            case .unknown: .unknown
+            case .ended: .ended
+            }
+        }
+    }
+
+    /// The class of the error.
+    public var errorClass: Class {
+        if case .notDone(.unrecognized(_, let errorClass)) = self { errorClass } else { Class(errorCode.errorClass) }
+    }
+
     /// Whether the same call may succeed later.
     ///
     /// After an unknown outcome, check the state first: a blind retry could act twice.
@@ -6,25 +52,7 @@ extension LeaseholdError {
     /// ```swift
     /// catch let error as LeaseholdError where error.isTransient { … }   // call again later
     /// ```
-    public var isTransient: Bool {
-        switch self {
-        case .refused(let refusal):
-            switch refusal {
-            case .held, .ended, .claimUnknown, .notWaiting, .transferBlocked, .quotaExceeded, .recordQuotaExceeded,
-                .budgetExceeded,
-                .requestExpired:
-                true
-            case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .capacityMismatch, .budgetInvalid,
-                .notSupported, .malformed, .recordTooLong, .versionMismatch, .versionRequired, .nameReserved,
-                .partitionCountMismatch, .jobInvalid, .attemptsExhausted:
-                false
-            }
-        case .notDone(.stopped), .notDone(.system), .notDone(.leaseLost), .notDone(.deadlock), .unknown(.stopped),
-            .notDone(.tooManyNames), .unknown(.unexpectedAnswer):
-            false
-        case .notDone, .unknown: true
-        }
-    }
+    public var isTransient: Bool { errorClass != .final && errorCode != .lost && !isStop }
 
     /// The delay before the next call that the cluster asked for, if it did.
     public var retryAfter: Duration? {

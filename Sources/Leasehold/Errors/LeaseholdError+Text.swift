@@ -1,5 +1,5 @@
 internal import LeaseModel
-internal import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdClientCore
 
 extension LeaseholdError: CustomStringConvertible {
@@ -22,43 +22,47 @@ extension LeaseholdError: CustomStringConvertible {
     }
 
     /// A stable code for scripts, logs and metrics.
-    public var code: String {
+    public var code: String { errorCode.rawValue }
+
+    package var errorCode: ErrorCode {
         switch self {
-        case .refused(let refusal): refusal.code
-        case .notDone(let reason): reason.code
-        case .unknown(.unexpectedAnswer): "internal"
-        case .unknown: "outcome_unknown"
+        case .refused(let refusal): refusal.errorCode
+        case .notDone(let reason): reason.errorCode
+        case .unknown(.unexpectedAnswer): .internal
+        case .unknown: .outcomeUnknown
         }
     }
 }
 
 extension LeaseholdError.Refusal: CustomStringConvertible {
     /// A stable code for scripts, logs and metrics.
-    public var code: String {
+    public var code: String { errorCode.rawValue }
+
+    package var errorCode: ErrorCode {
         switch self {
-        case .held: "held"
-        case .nameInvalid: "name_invalid"
-        case .holderInvalid: "holder_invalid"
-        case .valueTooLong: "value_too_long"
-        case .ttlOutOfRange: "ttl_out_of_range"
-        case .capacityMismatch: "capacity_mismatch"
-        case .notSupported: "not_supported"
-        case .ended: "ended"
-        case .claimUnknown: "claim_unknown"
-        case .notWaiting: "not_waiting"
-        case .transferBlocked: "transfer_blocked"
-        case .quotaExceeded, .recordQuotaExceeded: "quota_exceeded"
-        case .budgetExceeded: "budget_exceeded"
-        case .partitionCountMismatch: "partition_count_mismatch"
-        case .jobInvalid: "usage"
-        case .attemptsExhausted: "attempts_exhausted"
-        case .budgetInvalid: "budget_invalid"
-        case .recordTooLong: "record_too_long"
-        case .versionMismatch: "version_mismatch"
-        case .versionRequired: "version_required"
-        case .nameReserved: "name_reserved"
-        case .requestExpired: "request_expired"
-        case .malformed: "malformed"
+        case .held: .held
+        case .nameInvalid: .nameInvalid
+        case .holderInvalid: .holderInvalid
+        case .valueTooLong: .valueTooLong
+        case .ttlOutOfRange: .ttlOutOfRange
+        case .capacityMismatch: .capacityMismatch
+        case .notSupported: .notSupported
+        case .ended: .ended
+        case .claimUnknown: .claimUnknown
+        case .notWaiting: .notWaiting
+        case .transferBlocked: .transferBlocked
+        case .quotaExceeded, .recordQuotaExceeded: .quotaExceeded
+        case .budgetExceeded: .budgetExceeded
+        case .partitionCountMismatch: .partitionCountMismatch
+        case .jobInvalid: .usage
+        case .attemptsExhausted: .attemptsExhausted
+        case .budgetInvalid: .budgetInvalid
+        case .recordTooLong: .recordTooLong
+        case .versionMismatch: .versionMismatch
+        case .versionRequired: .versionRequired
+        case .nameReserved: .nameReserved
+        case .requestExpired: .requestExpired
+        case .malformed: .malformed
         }
     }
 
@@ -119,27 +123,30 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
 
 extension LeaseholdError.NotDoneReason: CustomStringConvertible {
     /// A stable code for scripts, logs and metrics.
-    public var code: String {
+    public var code: String { errorCode.rawValue }
+
+    package var errorCode: ErrorCode {
         switch self {
-        case .unreachable: "unreachable"
-        case .unavailable: "overloaded"
-        case .notReady: "not_ready"
-        case .quarantined: "quarantined"
-        case .clusterRolledBack: "cluster_rolled_back"
-        case .diskLow: "disk_low"
-        case .stateFull: "state_full"
-        case .denied: "denied"
-        case .unauthenticated: "unauthenticated"
-        case .tlsRequired: "tls_required"
-        case .tlsNotSpoken: "tls_not_spoken"
-        case .untrustedNode: "untrusted_node"
-        case .cancelled: "cancelled"
-        case .stopped: "stopped"
-        case .clientLimitReached: "client_limit_reached"
-        case .deadlock: "deadlock"
-        case .tooManyNames: "too_many_names"
-        case .leaseLost: "lost"
-        case .system: "internal"
+        case .unreachable: .unreachable
+        case .unavailable: .overloaded
+        case .notReady: .notReady
+        case .quarantined: .quarantined
+        case .clusterRolledBack: .clusterRolledBack
+        case .diskLow: .diskLow
+        case .stateFull: .stateFull
+        case .denied: .denied
+        case .unauthenticated: .unauthenticated
+        case .tlsRequired: .tlsRequired
+        case .tlsNotSpoken: .tlsNotSpoken
+        case .untrustedNode: .untrustedNode
+        case .cancelled: .cancelled
+        case .stopped: .stopped
+        case .clientLimitReached: .clientLimitReached
+        case .deadlock: .deadlock
+        case .tooManyNames: .tooManyNames
+        case .leaseLost: .lost
+        case .system: .ioError
+        case .unrecognized: .unrecognized
         }
     }
 
@@ -171,6 +178,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .tooManyNames: "one call can acquire at most 100 leases; use fewer leases that each protect more"
         case .leaseLost(let reason): "the lease was lost (\(reason))"
         case .system(let error): error
+        case .unrecognized(let reason, _): "a newer node has refused the request (\(reason)); upgrade this program"
         }
     }
 }

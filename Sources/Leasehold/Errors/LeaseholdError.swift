@@ -129,6 +129,8 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case leaseLost(TenureEndReason)
         /// The operating system provided no thread, no file descriptor, or another resource.
         case system(String)
+        /// A newer node has sent an error that this library does not know. Contains its reason and its class.
+        case unrecognized(String, Class)
     }
 
     /// Why the outcome of a call is unknown.

@@ -124,10 +124,8 @@ public final class Registration: Sendable {
                 if error.forCaller is CancellationError { throw CancellationError() }
                 if error.isStop { return nil }
                 // Only the first registration can fail permanently. Later ones are retried, because an operator may
-                // undo the cause. `notSupported` is always retried, because an upgrade resolves it.
-                var isPermanent = client.thread.isMisconfiguration(error)
-                if case .refused(let refusal) = error { isPermanent = !error.isTransient && refusal != .notSupported }
-                if previous == nil, isPermanent {
+                // undo the cause.
+                if previous == nil, client.thread.endsNewStandby(error) {
                     state.withLock { state in state.refusal = error }
                     return nil
                 }

@@ -220,12 +220,12 @@ final class PartitionTasks: Sendable {
     private func handleFailure(_ error: LeaseholdError, acquiring role: GroupLeaseName.Role?) -> Nanoseconds {
         if error.isStop || error.forCaller is CancellationError { return .zero }
         var isFinal = false
-        // Without its thread, the client cannot retry.
-        if case .notDone(.system) = error { isFinal = true }
         // The refusal of one node, or of a certificate that is being replaced, says nothing about the worker.
         let isRetryable = error.isAboutSettings && !client.thread.isMisconfiguration(error)
         update { state, _ in
-            isFinal = isFinal || !isRetryable && state.worker.handleFailedRequest(code: error.code, acquiring: role)
+            isFinal =
+                !isRetryable
+                && state.worker.handleFailedRequest(error.errorCode, error.errorClass.core, acquiring: role)
             if isFinal { state.fail(error) }
         }
         if isFinal { return .zero }

@@ -58,6 +58,7 @@ struct HolderReader {
 
     /// Reads the current holders, and starts a watch there. Retries until the cluster answers.
     private mutating func read() async throws(LeaseholdError) -> Update? {
+        var pacer = RetryPacer(seed: .random(in: 0...UInt64.max), backoff: Standby.backoff)
         while !Task.isCancelled, !client.isDraining {
             do throws(LeaseholdError) {
                 var request = CoreRequest.get(name, .linearizable)
@@ -69,19 +70,10 @@ struct HolderReader {
                 watch = WatchReader(subscription, client.thread)
                 return update
             } catch {
-                switch error {
-                case .notDone(.stopped), .notDone(.cancelled): return nil
-                case .unknown(.unexpectedAnswer): throw error
-                // These errors arrive after the timeout, so that no delay is needed.
-                case .notDone(.unreachable), .notDone(.unavailable), .notDone(.notReady), .notDone(.clientLimitReached),
-                    .unknown:
-                    continue
-                // The client's dials delay these errors.
-                case .notDone(.tlsRequired), .notDone(.tlsNotSpoken), .notDone(.untrustedNode),
-                    .notDone(.unauthenticated):
-                    if client.thread.isMisconfiguration(error) { throw error }
-                case .refused, .notDone: throw error
-                }
+                if error.isStop || error.forCaller is CancellationError { return nil }
+                if client.thread.endsNewStandby(error) { throw error }
+                // Most errors arrive after the timeout. A refusal arrives at once.
+                try? await client.thread.pause(for: Duration(pacer.nextDelay()))
             }
         }
         return nil

@@ -18,6 +18,8 @@ package struct ClientContext: Sendable {
     package internal(set) var renewedClaims: [RenewedClaim] = []
     /// The events that ``WatchUpdate/events(_:)`` refers to.
     var watchedEvents: [WatchedEvent] = []
+    /// The acquires in ``effects`` that have failed after their claim had been queued.
+    var failedWaiters: Set<RequestHandle> = []
 
     /// The claim statuses of the answer that is being handled.
     var statuses: [ClaimStatus] = []
@@ -40,6 +42,7 @@ package struct ClientContext: Sendable {
         outgoing.removeAll(keepingCapacity: true)
         renewedClaims.removeAll(keepingCapacity: true)
         watchedEvents.removeAll(keepingCapacity: true)
+        if !failedWaiters.isEmpty { failedWaiters.removeAll() }
     }
 
     /// Returns a correlation ID that was never used before: the slot in the low 16 bits, a counter above (trap 21).

@@ -24,19 +24,11 @@ package struct AcquisitionPlan: Sendable {
         for name in requested.sorted() where !names.contains(name) { names.append(name) }
         self.names = names
         indices = requested.compactMap { names.firstIndex(of: $0) }
-        deadline =
-            switch wait {
-            case .none: now
-            case .upTo(let time): now + time
-            case .forever: .never
-            }
+        deadline = wait.deadline(from: now)
     }
 
-    /// The wait of the next acquire. After the deadline, a lease that is free is still acquired.
-    package func remainingWait(now: MonotonicTime) -> Wait {
-        if deadline == .never { return .forever }
-        return now < deadline ? .upTo(deadline - now) : .none
-    }
+    /// The wait of the next acquire.
+    package func remainingWait(now: MonotonicTime) -> Wait { Wait(until: deadline, now: now) }
 
     /// Whether there is time to try again after a failure, or after the loss of a lease.
     package func allowsRetry(now: MonotonicTime) -> Bool { now < deadline }

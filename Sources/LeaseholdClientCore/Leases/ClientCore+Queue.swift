@@ -75,6 +75,9 @@ extension ClientCore {
         return requests[index].lease.flatMap(leases.index).map { leases[$0].details.claim }
     }
 
+    /// Whether the cluster had queued a managed acquire that has failed in this turn.
+    package func wasQueued(_ request: RequestHandle) -> Bool { context.failedWaiters.contains(request) }
+
     /// Lets an acquire wait for the grant of its queued claim.
     mutating func enqueue(
         _ index: Int, _ claim: ClaimID, _ acquire: Acquire, _ request: RequestID, position: UInt32,

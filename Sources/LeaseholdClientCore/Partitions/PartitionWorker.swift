@@ -55,17 +55,6 @@ package struct PartitionWorker: Sendable {
     /// The pause of acquires after the target has changed although the members have not.
     private static let shiftBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(5))
 
-    /// The errors of a request that is invalid in this cluster.
-    private static let invalidRequestCodes = [
-        "usage", "malformed", "not_supported", "name_invalid", "name_reserved", "holder_invalid", "value_too_long",
-        "ttl_out_of_range", "capacity_mismatch", "partition_count_mismatch",
-    ]
-    /// The errors of a client that the cluster does not accept, or that does not accept the cluster.
-    private static let refusedIdentityCodes = [
-        "denied", "unauthenticated", "wrong_identity", "certificate_invalid", "untrusted_node", "tls_required",
-        "tls_not_spoken",
-    ]
-
     /// A request that the worker makes again and again.
     private struct Activity {
         enum Phase { case idle, requested, running, ending }
@@ -281,15 +270,15 @@ package struct PartitionWorker: Sendable {
     /// Stops the worker if a request has failed for a reason that no retry changes. Report the end of the action as well.
     /// - Parameters:
     ///   - code: The stable code of the error.
+    ///   - errorClass: Its class.
     ///   - role: What the request has tried to acquire. Nil for a read.
     /// - Returns: Whether the worker ends with this error. If not, it retries.
-    package mutating func handleFailedRequest(code: String, acquiring role: GroupLeaseName.Role?) -> Bool {
-        var isInvalid = Self.invalidRequestCodes.contains { $0 == code }
+    package mutating func handleFailedRequest(
+        _ code: ErrorCode, _ errorClass: ErrorClass, acquiring role: GroupLeaseName.Role?
+    ) -> Bool {
         // One partition that is used as a service would otherwise end every worker in turn.
-        if case .partition? = role, code == "capacity_mismatch" { isInvalid = false }
-        // A wrong identity shows at the start. Later, an operator may restore the rights or the certificate.
-        let isRefused = lastClaim == nil && Self.refusedIdentityCodes.contains { $0 == code }
-        guard isInvalid || isRefused else { return false }
+        if case .partition? = role, code == .capacityMismatch { return false }
+        guard errorClass.endsStandby(wasAccepted: lastClaim != nil) else { return false }
         stop()
         return true
     }

@@ -196,7 +196,7 @@ extension ClientCore {
         }
         requests[index].lastRefusal = refusal
         // A caller that cannot follow its claims renews them instead, so it must not get the result at once.
-        if !refusal.code.isTransient, requests[index].kind != .followClaims {
+        if !refusal.isTransient, requests[index].kind != .followClaims {
             completeUnanswered(index, .refused(refusal))
         } else if isNewest {
             context.marks.hit(.refusalRetried)
@@ -353,6 +353,9 @@ extension ClientCore {
         if requests[index].kind == .transferLease, !resolveTransfer(index, result) { return }
         leaveQueue(index)
         requests.clearMayWait(index)
+        if requests[index].queuePosition > 0, requests[index].isManaged {
+            context.failedWaiters.insert(requests.handle(index))
+        }
         context.effects.append(.completed(requests.handle(index), result))
         if requests[index].isManaged { leases.cancelReservation() }
         guard case .unknown = result, !isShutDown, case .acquire(let acquire) = requests[index].command,

@@ -150,11 +150,11 @@ extension SnapshotDownload {
             let slowNode = servers[serverIndex].node
             removeServer()
             return servers.isEmpty ? fail(.creationTimedOut(slowNode)) : []
-        case (.begin, .refused(let refusal)) where !refusal.code.isTransient: return skipServer(reason, now: now)
+        case (.begin, .refused(let refusal)) where !refusal.isTransient: return skipServer(reason, now: now)
         // A follower may not have a new rule yet.
         case (.begin, .declined), (.piece, .declined): return skipServer(reason, now: now)
-        case (.index, .refused(let refusal)) where !refusal.code.isTransient,
-            (.members, .refused(let refusal)) where !refusal.code.isTransient:
+        case (.index, .refused(let refusal)) where !refusal.isTransient,
+            (.members, .refused(let refusal)) where !refusal.isTransient:
             return fail(.notDone(reason))
         default: return retry(downloadError(for: reason), now: now)
         }

@@ -1,10 +1,11 @@
 package import CommandLineToolkit
+internal import LeaseholdBase
 package import LeaseholdSystem
 
 extension CommandError {
     /// TLS cannot be used on this machine or with these files.
     package init(_ error: TLSError) {
-        self.init(CommandErrorCode(rawValue: error.code) ?? .internal, error.description)
+        self.init(ErrorCode(rawValue: error.code) ?? .internal, error.description)
     }
 
     /// No connection to these nodes could be protected.

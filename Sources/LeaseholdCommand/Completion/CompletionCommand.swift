@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 
 extension Subcommand {
     static let completion = Subcommand(

@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension DevClusterLayout {

@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdServer
 internal import LeaseholdSystem

@@ -26,7 +26,7 @@ extension Subcommand {
 
             Waiting clients get the lease in the order of their requests, and keep their position during failovers. Time
             in the queue does not count for --timeout. On a terminal, the command shows the queue position and the claim
-            ID, to which the holder can transfer the lease.
+            ID, to which the holder can transfer the lease. A wait also covers outages and full quotas.
 
             A claim holds only while the number of holders is at most its own capacity: 1 for a lock or a writer, 5 for a
             semaphore with five permits, no limit for a reader (--shared). Clients of one lease may give different
@@ -67,8 +67,32 @@ extension Subcommand {
 extension ClientSession {
     /// Acquires a lease without renewing it.
     mutating func acquire(_ wanted: Acquire) throws(CommandError) -> HeldLeaseReport {
+        guard wanted.wait != .none else { return try acquireOnce(wanted, nil) }
+        let signals = try TerminationSignals()
+        var standby = Standby(
+            until: wanted.wait.deadline(from: SystemClocks.monotonic), queuesAgain: false,
+            seed: loop.cores[coreIndex].instance.rawValue)
+        var wanted = wanted
+        while true {
+            wanted.wait = standby.beginAcquire(now: SystemClocks.monotonic)
+            do throws(CommandError) { return try acquireOnce(wanted, signals) } catch {
+                guard !signals.hasReceived,
+                    let retry = standby.retry(after: error.code, error.errorClass, now: SystemClocks.monotonic)
+                else { throw error }
+                if retry.isReported { Runner.warn("\(printable(error.message)); waiting") }
+                try pause(until: retry.time, signals)
+                if let signal = signals.signal {
+                    throw CommandError(error.code, error.message, details: error.details, terminatedBy: signal.number)
+                }
+            }
+            resetDeadline()
+        }
+    }
+
+    private mutating func acquireOnce(_ wanted: Acquire, _ signals: TerminationSignals?) throws(CommandError)
+        -> HeldLeaseReport
+    {
         let timeout = remaining
-        let signals = wanted.wait == .none ? nil : try TerminationSignals()
         let result = try submitAndWait(isCancelled: { () throws(CommandError) in try signals?.poll() ?? false }) {
             (core, now) throws(SubmissionError) in
             try core.acquire(wanted, isManaged: false, timeout: timeout, now: now)

@@ -165,7 +165,7 @@ struct PartitionRunner: ~Copyable {
     /// - Parameter role: What the request has acquired. Nil for a read.
     mutating func handleFailedRequest(_ error: CommandError, acquiring role: GroupLeaseName.Role?) {
         guard !worker.isStopping else { return }
-        if worker.handleFailedRequest(code: error.code.rawValue, acquiring: role) { return fail(error) }
+        if worker.handleFailedRequest(error.code, error.errorClass, acquiring: role) { return fail(error) }
         guard SystemClocks.monotonic >= nextRetryWarning else { return }
         nextRetryWarning = SystemClocks.monotonic + Self.retryWarningInterval
         Self.warn("\(error.message); retrying")

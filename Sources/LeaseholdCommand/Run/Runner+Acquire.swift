@@ -35,17 +35,27 @@ extension Runner {
         case lost(name: String, LossReason)
     }
 
+    /// What all attempts of one wait share.
+    private struct WaitState {
+        let nameCount: Int
+        var standby: Standby
+        var line = StatusLine()
+    }
+
     /// Waits for all leases within the requested time. On failure, it releases those that it has.
     mutating func acquire(_ order: AcquisitionPlan) throws(CommandError) -> Acquisition {
         // A mistake in the last name must not show only after the wait for the first.
         for name in order.names {
             if let error = ClientCore.refusal(of: request(for: name)) { throw CommandError(error) }
         }
-        var line = StatusLine()
+        let seed = session.loop.cores[session.coreIndex].instance.rawValue
+        var wait = WaitState(
+            nameCount: order.names.count,
+            standby: Standby(until: order.deadline, queuesAgain: plan.acquire.budget?.member == nil, seed: seed))
         while true {
             do throws(Interruption) {
-                defer { line.clear() }
-                return try acquireWithRetries(order, &line)
+                defer { wait.line.clear() }
+                return try acquireWithRetries(order, &wait)
             } catch {
                 // Nobody reads signals during the release, and each of them would end every wait.
                 session.loop.stopWatching(signals)
@@ -63,44 +73,37 @@ extension Runner {
         }
     }
 
-    /// Waits out outages within the time for the leases, with random pauses so that clients do not retry together (trap
-    /// 57).
-    private mutating func acquireWithRetries(
-        _ order: AcquisitionPlan, _ line: inout StatusLine
-    ) throws(Interruption) -> Acquisition {
-        let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(1))
-        var (failures, hasReportedRollback) = (0, false)
-        var random = RandomSource(seed: session.loop.cores[session.coreIndex].instance.rawValue)
+    /// Acquires the leases, and tries again for as long as the standby allows.
+    private mutating func acquireWithRetries(_ order: AcquisitionPlan, _ wait: inout WaitState) throws(Interruption)
+        -> Acquisition
+    {
         while true {
             let failure: CommandError
             do throws(Interruption) {
-                if grants.isEmpty { try checkOuterLeases(order, &line) }
-                return try acquireRemaining(order, &line)
+                if grants.isEmpty { try checkOuterLeases(order, &wait) }
+                return try acquireRemaining(order, &wait)
             } catch {
-                guard case .failed(let cause) = error, cause.code.isTransient,
-                    order.allowsRetry(now: SystemClocks.monotonic)
-                else { throw error }
+                guard case .failed(let cause) = error else { throw error }
                 failure = cause
             }
-            failures += 1
-            if failure.code == .clusterRolledBack, !hasReportedRollback {
-                hasReportedRollback = true
-                line.clear()
-                Self.warn("\(failure.message); waiting")
+            guard let retry = wait.standby.retry(after: failure.code, failure.errorClass, now: SystemClocks.monotonic)
+            else { throw .failed(failure) }
+            if retry.isReported {
+                wait.line.clear()
+                Self.warn("\(printable(failure.message)); waiting")
             }
-            let next = min(SystemClocks.monotonic + backoff.delay(afterFailures: failures, &random), order.deadline)
-            while SystemClocks.monotonic < next {
-                try turn(until: min(next, line.nextUpdate))
-                line.update { "waiting: \(failure.message)" }
+            while SystemClocks.monotonic < retry.time {
+                try turn(until: min(retry.time, wait.line.nextUpdate))
+                wait.line.update { "waiting: \(failure.message)" }
             }
         }
     }
 
     /// Fails if a surrounding runner holds one of the leases. The environment alone does not prove that: it may name
     /// another cluster, and programs such as `at` keep it after that runner has ended.
-    private mutating func checkOuterLeases(_ order: AcquisitionPlan, _ line: inout StatusLine) throws(Interruption) {
+    private mutating func checkOuterLeases(_ order: AcquisitionPlan, _ wait: inout WaitState) throws(Interruption) {
         for outer in plan.outerLeases where order.names.contains(outer.name) {
-            let result = try perform(&line) { (core, timeout, now) throws(SubmissionError) in
+            let result = try perform(&wait) { (core, timeout, now) throws(SubmissionError) in
                 try core.check(outer.token, of: outer.name, timeout: timeout, now: now)
             }
             if case .notDone(let reason) = result, session.notDoneError(reason).code != .denied {
@@ -124,12 +127,12 @@ extension Runner {
 
     /// Requests the leases that are not granted yet, and waits in their queues.
     private mutating func acquireRemaining(
-        _ order: AcquisitionPlan, _ line: inout StatusLine
+        _ order: AcquisitionPlan, _ wait: inout WaitState
     ) throws(Interruption) -> Acquisition {
         for name in order.names.dropFirst(grants.count) {
             var request = request(for: name)
-            request.wait = order.remainingWait(now: SystemClocks.monotonic)
-            let result = try perform(&line) { (core, timeout, now) throws(SubmissionError) in
+            request.wait = wait.standby.beginAcquire(now: SystemClocks.monotonic)
+            let result = try perform(&wait) { (core, timeout, now) throws(SubmissionError) in
                 try core.acquire(request, isManaged: true, timeout: timeout, now: now)
             }
             if case .done(.outcome(.refused(.alreadyDone(let completion)))) = result { return .alreadyDone(completion) }
@@ -156,7 +159,7 @@ extension Runner {
 
     /// Sends a request and waits for its result. After an interruption, the request is abandoned.
     private mutating func perform(
-        _ line: inout StatusLine,
+        _ wait: inout WaitState,
         _ submit: (inout ClientCore, Nanoseconds, MonotonicTime) throws(SubmissionError) -> RequestHandle
     ) throws(Interruption) -> RequestResult {
         session.resetDeadline()
@@ -167,7 +170,7 @@ extension Runner {
         } catch { throw .failed(CommandError(error)) }
         session.loop.scheduleTurn(of: coreIndex)
         while true {
-            do throws(Interruption) { try turn(until: line.nextUpdate) } catch {
+            do throws(Interruption) { try turn(until: wait.line.nextUpdate) } catch {
                 // A lease may have been granted in this turn.
                 if let result = session.result(of: request), case .done = result,
                     let grant = try? grant(of: "", in: result)
@@ -179,7 +182,11 @@ extension Runner {
                 throw error
             }
             if let result = session.result(of: request) { return result }
-            line.update { session.waitStatus(of: request) }
+            // Only a claim on the last name shows that no right is missing.
+            if grants.count == wait.nameCount - 1, session.loop.cores[coreIndex].queuedClaim(of: request) != nil {
+                wait.standby.recordAcceptance()
+            }
+            wait.line.update { session.waitStatus(of: request) }
         }
     }
 

@@ -111,18 +111,6 @@ extension CommandError {
     }
 }
 
-extension CommandErrorCode {
-    /// Whether waiting may help.
-    var isTransient: Bool {
-        switch self {
-        case .held, .budgetExceeded, .quarantined, .unreachable, .overloaded, .diskLow, .outcomeUnknown, .ended,
-            .clusterRolledBack, .stateFull, .notReady:
-            true
-        default: false
-        }
-    }
-}
-
 extension LossReason {
     /// The administrator who ended the lease, and their note.
     var administrator: (by: String, note: String)? {

@@ -97,7 +97,7 @@ struct HTTPThread {
 extension CommandError {
     /// The gateway could not start.
     init(_ error: GatewayError) {
-        self.init(CommandErrorCode(rawValue: error.code) ?? .internal, error.description)
+        self.init(ErrorCode(rawValue: error.code) ?? .internal, error.description)
     }
 }
 

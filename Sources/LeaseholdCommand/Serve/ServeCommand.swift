@@ -102,7 +102,7 @@ extension Subcommand {
         defer { httpThread?.stop() }
         try backups?.start(for: &configuration)
         do throws(ServerError) { try Server.run(configuration) } catch {
-            throw CommandError(CommandErrorCode(rawValue: error.code) ?? .internal, error.description)
+            throw CommandError(ErrorCode(rawValue: error.code) ?? .internal, error.description)
         }
         return 0
     }

@@ -8,7 +8,7 @@ internal import LeaseholdSystem
 
 /// `leasehold service register`: runs `LeaseClient.register` until the command is stopped, and prints its events.
 ///
-/// If the first registration fails, the command fails. After that it fails only for an error that is not transient.
+/// The command fails if it reaches no cluster at its start, or if `register` fails.
 final class ServiceRegistration: LeaseClient.EventHandler {
     private struct State {
         var wasRegistered = false
@@ -110,11 +110,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
         // The client first asks for the lost claim. That it has ended is no news after the warning above.
         case .acquireFailed(_, .refused(.ended), _) where wasRegistered: break
         case .acquireFailed(_, let error, _) where !isEnding:
-            let failure = CommandError(error)
-            // Certificates that have worked before may be in the middle of their replacement.
-            let isRetryable = failure.code.isTransient || error.isAboutSettings
-            guard wasRegistered, isRetryable else { return fail(failure) }
-            Runner.warn("\(printable(failure.message)); retrying")
+            Runner.warn("\(printable(CommandError(error).message)); retrying")
         case .releaseFailed where wasRegistered && isEnding: warnOfFailedRelease()
         default: break
         }

@@ -107,6 +107,17 @@ package struct ClientSession: ~Copyable {
         }
     }
 
+    /// Runs the client until a time or a signal.
+    mutating func pause(until end: MonotonicTime, _ signals: TerminationSignals) throws(CommandError) {
+        while SystemClocks.monotonic < end, try !signals.poll() {
+            do throws(SystemError) {
+                try loop.runTurn(until: min(end, SystemClocks.monotonic + Self.pollInterval))
+            } catch {
+                throw CommandError(error)
+            }
+        }
+    }
+
     /// The result of a request, if it has completed in the last turn.
     func result(of request: RequestHandle) -> RequestResult? {
         for event in loop.coreEvents {

@@ -11,8 +11,12 @@ internal import LeaseholdWire
 extension CommandError {
     /// An error with the exit status of its code.
     package init(_ report: ErrorReport) {
-        self.init(CommandErrorCode(rawValue: report.code) ?? .internal, report.message, details: report.details)
+        self.init(report.code, report.message, details: report.details)
+        errorClass = report.errorClass
     }
+
+    /// A system call failed.
+    package init(_ error: SystemError) { self.init(.ioError, "\(error)") }
 
     /// The cluster declined the request.
     package init(_ error: LeaseError) { self.init(ErrorReport(error, describe: LeaseholdError.describe)) }

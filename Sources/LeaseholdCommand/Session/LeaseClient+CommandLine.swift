@@ -18,18 +18,21 @@ extension LeaseClient.Configuration {
 extension CommandError {
     /// Converts an error of the SDK to the error that `acquire` reports for the same cause.
     init(_ error: LeaseholdError) {
-        let code = CommandErrorCode(rawValue: error.code)
         switch error {
         case .refused(.capacityMismatch): self.init(LeaseError.capacityMismatch)
         case .refused(.quotaExceeded(let prefix, let limit)):
             self.init(LeaseError.quotaExceeded(prefix: prefix, limit: limit))
-        case .refused: self.init(code ?? .usage, error.reason)
+        case .refused: self.init(error.errorCode, error.reason)
         case .notDone(.quarantined(let remaining)): self.init(LeaseError.quarantined(remaining: Nanoseconds(remaining)))
         case .notDone(.denied): self.init(.denied, error.reason)
-        // Errors of the client itself have no code in the cluster.
-        case .notDone: self.init(code ?? .unreachable, "nothing was done: \(error.reason)")
+        case .notDone:
+            // Errors of the client itself have no exit status.
+            self.init(
+                error.errorCode.traits.exitStatus == nil ? .unreachable : error.errorCode,
+                "nothing was done: \(error.reason)")
         case .unknown(.unexpectedAnswer): self.init(ErrorReport.unexpectedAnswer)
         case .unknown: self.init(.outcomeUnknown, "\(error.reason): the request may or may not take effect")
         }
+        errorClass = error.errorClass.core
     }
 }

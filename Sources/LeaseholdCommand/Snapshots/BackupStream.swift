@@ -75,7 +75,7 @@ package struct BackupStream: BackupDestination {
         (corruption, isDamaged) = (DownloadCorruption(node: sender, error: error), true)
     }
 
-    private func incomplete(_ code: CommandErrorCode, _ reason: String) -> CommandError {
+    private func incomplete(_ code: ErrorCode, _ reason: String) -> CommandError {
         progress.end()
         return CommandError(code, "the output is incomplete: \(reason); discard it, and run the command again")
     }

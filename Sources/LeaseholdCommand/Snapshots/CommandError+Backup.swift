@@ -16,13 +16,13 @@ extension CommandError {
                 "\(error.description)\(offset == 0 ? "; the file may not be a backup" : ""); use another backup, or "
                     + "save a new one from a node that still works")
         case .unsupported: self.init(.notSupported, error.description)
-        default: self.init(CommandErrorCode(rawValue: error.code) ?? .internal, "\(path): \(error.description)")
+        default: self.init(ErrorCode(rawValue: error.code) ?? .internal, "\(path): \(error.description)")
         }
     }
 
     /// A data directory cannot be backed up.
     package init(_ error: BackupError, inDirectory path: String) {
-        let code = CommandErrorCode(rawValue: error.code) ?? .internal
+        let code = ErrorCode(rawValue: error.code) ?? .internal
         switch error {
         case .journal(.notInitialized): self = .notDataDirectory(path)
         case .nothingCommitted:
@@ -50,7 +50,7 @@ extension CommandError {
 
     /// A data directory could not be created from a backup.
     package init(_ error: JournalError, making path: String) {
-        let code = CommandErrorCode(rawValue: error.code) ?? .internal
+        let code = ErrorCode(rawValue: error.code) ?? .internal
         switch error {
         case .alreadyInitialized:
             self.init(

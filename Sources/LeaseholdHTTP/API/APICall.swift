@@ -159,7 +159,7 @@ struct APICall: HTTPCall {
             return HTTPResponse(.object([("records", .array(records)), ("next", .nullable(last.map(JSON.string)))]))
         }
         guard let record = page.records.first else {
-            throw HTTPError(.notFound, "not_found", "the lease has no record")
+            throw HTTPError(.notFound, "the lease has no record")
         }
         var response = HTTPResponse(content: record.content)
         response.fields = [("ETag", "\"\(record.version)\"")]
@@ -185,7 +185,7 @@ struct APICall: HTTPCall {
         _ end: ForcedEnd, _ lease: LeaseView, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
         guard let holder = lease.holders.first else {
-            throw HTTPError(ErrorReport("claim_unknown", "nobody holds \(lease.name), so there is nothing to end"))
+            throw HTTPError(ErrorReport(.claimUnknown, "nobody holds \(lease.name), so there is nothing to end"))
         }
         guard lease.holderCount == 1 else {
             throw .usage("\(lease.holderCount) claims hold \(lease.name): choose one with 'claim'")

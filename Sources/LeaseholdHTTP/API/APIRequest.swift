@@ -129,7 +129,7 @@ package enum APIRequest: Hashable, Sendable {
     private static func validate(name: String) throws(HTTPError) {
         guard name.withBytes({ $0.leaseNameError != nil }) else { return }
         throw HTTPError(
-            .badRequest, "name_invalid",
+            .nameInvalid,
             "a lease name needs 1 to \(Limits.nameBytes) bytes of UTF-8 without control characters")
     }
 
@@ -246,7 +246,7 @@ package enum APIRequest: Hashable, Sendable {
         case (nil, nil) where write.claim != .none && requiresVersion:
             // An attempt that its sender has given up can arrive late, and would undo a write that was acknowledged.
             throw HTTPError(
-                .preconditionRequired, "version_required",
+                .versionRequired,
                 "send If-Match with the version that this write replaces, or If-None-Match: * for a new record; "
                     + "If-Match: * accepts that a late write undoes a newer one")
         case (nil, nil), ("*"?, nil): break

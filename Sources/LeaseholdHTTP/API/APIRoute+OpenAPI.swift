@@ -52,7 +52,7 @@ extension APIRoute {
         if hasJSONBody { members.append(("requestBody", requestBody)) }
         if method == .put { members.append(("requestBody", .object([("content", Self.recordContent)]))) }
         let error = JSON.object([
-            ("description", .string("Nothing was done, unless the code is outcome_unknown or internal")),
+            ("description", .string("Nothing was done, unless the class is unknown")),
             ("content", Self.content("application/json", .object([("$ref", .string("#/components/schemas/Error"))]))),
         ])
         let waiting = JSON.object([
@@ -115,7 +115,16 @@ extension APIRoute {
         .object([(mediaType, .object([("schema", schema)]))])
     }
 
-    private static var errorSchema: JSON { objectSchema("error message") }
+    private static var errorSchema: JSON { objectSchema("error class message") }
+
+    /// The codes are no `enum`, because a generated client must accept those of later versions.
+    private static var errorCodeSchema: JSON {
+        let rows = ErrorCode.allCases.compactMap { code in
+            code.traits.httpStatus.map { "| \(code.rawValue) | \(code.errorClass.name) | \($0) |\n" }
+        }
+        let table = "| Code | Class | Status |\n|---|---|---|\n" + rows.joined()
+        return .object([("type", .string("string")), ("description", .string(table))])
+    }
 
     // MARK: Keys of responses
 
@@ -153,7 +162,7 @@ extension APIRoute {
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",
         "failing", "forced", "forgotten", "member",
     ]
-    private static let alwaysPresent = ["name", "claim", "error", "message", "position", "event", "index", "capacity"]
+    private static let alwaysPresent = ["name", "claim", "message", "position", "event", "index", "capacity"]
 
     private static func objectSchema(_ keys: String) -> JSON {
         let names = keys.split(at: " ")
@@ -164,6 +173,12 @@ extension APIRoute {
     }
 
     private static func schema(of key: String, beside keys: [String]) -> JSON {
+        if key == "error", keys.contains("class") { return errorCodeSchema }
+        if key == "class" {
+            return .object([
+                ("type", .string("string")), ("enum", .array(ErrorClass.allCases.map { .string($0.name) })),
+            ])
+        }
         // An event has a position in the log, and a claim has one in its queue.
         if key == "position", !keys.contains("event") { return .object([("type", .string("integer"))]) }
         // A token that is not current has no capacity.

@@ -228,8 +228,7 @@ package struct APIRoute: Sendable {
         let path = request.pathBytes
         let route = try find(request.method) { $0.hasName ? path.hasPrefix(text: $0.path) : path.equals(text: $0.path) }
         guard let route else {
-            throw HTTPError(
-                .notFound, "not_found", "there is nothing here; GET \(prefix)openapi.json describes all paths")
+            throw HTTPError(.notFound, "there is nothing here; GET \(prefix)openapi.json describes all paths")
         }
         return route
     }

@@ -134,7 +134,7 @@ struct AcquireCall: HTTPCall {
         case (.ended(_, .alreadyDone), _), (.ended(_, .attemptsExhausted), _): break
         case (.ended(.cancelled, _), _) where isRepeatable && acquire.wait != .none:
             let message = "\(acquire.name) was not granted within the wait; try again with a new request"
-            throw HTTPError(ErrorReport("held", message, details: ErrorReport.noHolderDetails(name: acquire.name)))
+            throw HTTPError(ErrorReport(.held, message, details: ErrorReport.noHolderDetails(name: acquire.name)))
         case (.ending, _):
             #if PLANTED_BUGS
             if planted(.brokenKeyedClaimReleased) { _ = try? core.release(claim, now: now) }

@@ -16,13 +16,13 @@ extension CallChannel {
         switch (context.callerID?.isKey, result.refusal) {
         case (true, .requestReused):
             throw HTTPError(
-                ErrorReport("key_reused", "this Idempotency-Key was used for another request: choose a new one"))
+                ErrorReport(.keyReused, "this Idempotency-Key was used for another request: choose a new one"))
         case (false, .requestReused):
-            throw HTTPError(ErrorReport("key_reused", "this request ID was used for another request: choose a new one"))
+            throw HTTPError(ErrorReport(.keyReused, "this request ID was used for another request: choose a new one"))
         case (true, .overloaded):
             throw HTTPError(
                 ErrorReport(
-                    "overloaded",
+                    .overloaded,
                     "nothing was done: the cluster is at a limit, such as that of remembered keys "
                         + "(leasehold_idempotency_keys); try again later"))
         default: break
@@ -35,7 +35,7 @@ extension CallChannel {
     func unknownOutcome(_ cause: String, advice: String) -> HTTPError {
         let field = context.callerID.map { $0.isKey ? "Idempotency-Key" : "request ID" }
         return HTTPError(
-            ErrorReport("outcome_unknown", "\(cause); \(field.map { "repeat it with the same \($0)" } ?? advice)"))
+            ErrorReport(.outcomeUnknown, "\(cause); \(field.map { "repeat it with the same \($0)" } ?? advice)"))
     }
 
     /// The JSON form of a held lease.

@@ -134,7 +134,7 @@ struct ClusterCheckedCall: HTTPCall {
     private func failure(_ result: RequestResult, _ core: borrowing ClientCore) -> HTTPError {
         do throws(HTTPError) { _ = try channel.answer(result) } catch { return error }
         return HTTPError(
-            .conflict, "wrong_cluster",
+            .wrongCluster,
             "nothing was done: this server belongs to cluster \(core.clusterID), not to \(cluster); check the address")
     }
 

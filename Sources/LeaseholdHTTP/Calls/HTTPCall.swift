@@ -142,8 +142,8 @@ package struct CallChannel: Sendable {
         switch error {
         case .invalid(let error): httpError(error)
         case .tooManyRequests, .tooManyLeases:
-            HTTPError(.tooManyRequests, "overloaded", "nothing was done: this server has too many requests in flight")
-        case .shutDown: HTTPError(.unavailable, "not_ready", "nothing was done: this server is stopping")
+            HTTPError(.overloaded, "nothing was done: this server has too many requests in flight")
+        case .shutDown: HTTPError(.notReady, "nothing was done: this server is stopping")
         }
     }
 

@@ -127,7 +127,9 @@ struct ConsulReadCall: HTTPCall {
         let silentAt = max(blocking.readAt, core.confirmedAt(watch)) + blocking.maxSilence
         guard now >= silentAt else { return channel.timer = min(endsAt, silentAt) }
         #if PLANTED_BUGS
-        if planted(.silenceFailsBlockingRead) { throw HTTPError(.internalError, "unreachable", "No cluster leader") }
+        if planted(.silenceFailsBlockingRead) {
+            throw HTTPError(.unreachable, "No cluster leader", status: .internalError)
+        }
         #endif
         // Only the node that serves the watch may be silent. The read finds the leader, or fails.
         try beginRead(&core, now)

@@ -77,7 +77,7 @@ struct ConsulSessionCall: HTTPCall {
             }
             let (least, most) = (minimum / ConsulSession.lifetimeFactor, maximum / ConsulSession.lifetimeFactor)
             throw HTTPError(
-                .badRequest, "ttl_out_of_range",
+                .ttlOutOfRange,
                 "Invalid Session TTL: it must be from \(formatDuration(least)) to \(formatDuration(most)), because a "
                     + "session lasts twice its TTL")
         }
@@ -140,13 +140,13 @@ struct ConsulSessionCall: HTTPCall {
     }
 
     private static func notFound(_ id: String) -> HTTPError {
-        HTTPError(.notFound, "not_found", "Session id '\(id)' not found")
+        HTTPError(.notFound, "Session id '\(id)' not found")
     }
 }
 
 extension HTTPError {
     /// The session exists, and another principal has created it.
     static var foreignSession: HTTPError {
-        HTTPError(.forbidden, "denied", "Permission denied: the session belongs to another client")
+        HTTPError(.denied, "Permission denied: the session belongs to another client")
     }
 }

@@ -67,7 +67,7 @@ struct ConsulWriteCall: HTTPCall {
         case (_, .versionMismatch):
             conflicts += 1
             guard conflicts <= Self.maxConflicts else {
-                throw HTTPError(.tooManyRequests, "overloaded", "other clients keep changing the key: try again")
+                throw HTTPError(.overloaded, "other clients keep changing the key: try again")
             }
             return try begin(&core, now)
         case (.acquire, .held), (.release, .ended): return false
@@ -104,6 +104,6 @@ struct ConsulWriteCall: HTTPCall {
     }
 
     private static func invalid(_ session: String) -> HTTPError {
-        HTTPError(.internalError, "ended", "invalid session \"\(session)\"")
+        HTTPError(.ended, "invalid session \"\(session)\"", status: .internalError)
     }
 }

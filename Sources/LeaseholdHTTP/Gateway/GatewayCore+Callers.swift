@@ -22,7 +22,7 @@ extension GatewayCore {
         if let secret = try request.bearerToken() {
             guard driver.isPrivate(id) else {
                 throw HTTPError(
-                    .badRequest, "tls_required",
+                    .tlsRequired,
                     "others on the network could read the bearer token: revoke it, and send the next one over TLS")
             }
             return (.bearerToken(try driver.hash(bearerToken: secret)), .bearerToken(secret))
@@ -64,8 +64,7 @@ extension GatewayCore {
         let check = CallerCheckRequest(caller.identity, needsRights: access == .withRights)
         let timeout = leaderlessTimeout(for: request.http, client: own, now) ?? Self.callerCheckTimeout
         guard let handle = try? driver[own].checkCaller(check, timeout: timeout, now: now) else {
-            throw HTTPError(
-                .tooManyRequests, "overloaded", "nothing was done: this server is checking too many callers")
+            throw HTTPError(.overloaded, "nothing was done: this server is checking too many callers")
         }
         driver.scheduleTurn(of: own)
         clients[own].wait(for: handle, on: id)
@@ -86,7 +85,7 @@ extension GatewayCore {
         case _ where access == .identified: return Self.ownClient
         case (.withoutRights(let principal), _):
             throw HTTPError(
-                .forbidden, "denied",
+                .denied,
                 "no rule lets \(principal) use leases; \(Right.hold.advice(for: principal.description, prefix: nil))")
         case (.accepted, _):
             if let client = callers.client(of: caller.identity) { return client }
@@ -98,7 +97,7 @@ extension GatewayCore {
         let cause = driver.dialFailure ?? driver[Self.ownClient].connectionError?.message
         let advice = cause.map { "the last error of this server's own connections was: \($0)" }
         return HTTPError(
-            .unavailable, "not_ready",
+            .notReady,
             "nothing was done: no leader at \(settings.endpointList) could check the identity; "
                 + (advice ?? "leasehold status shows which nodes answer"))
     }
@@ -114,7 +113,7 @@ extension GatewayCore {
                     driver[$0].activeRequestCount == 0
                 })
             else {
-                throw HTTPError(.tooManyRequests, "overloaded", "nothing was done: this server has too many callers")
+                throw HTTPError(.overloaded, "nothing was done: this server has too many callers")
             }
             removeClient(idle, now)
         }

@@ -86,7 +86,7 @@ extension GatewayCore {
     private mutating func reserveOutput(for response: HTTPResponse, to id: ConnectionID) throws(HTTPError) {
         guard response.body.count > Self.largeResponseBytes else { return }
         guard response.body.count < Self.maxOutputBytes - 2 * Self.highWatermark else {
-            throw HTTPError(.badRequest, "usage", "the response would be too long: ask for less")
+            throw HTTPError(.usage, "the response would be too long: ask for less")
         }
         if !shares.admits(response.body.count, of: .output, for: connections[id.slot].owner) { measureOutput() }
         try reserve(response.body.count, of: .output, for: id)
@@ -136,8 +136,8 @@ extension GatewayCore {
     /// Ends a call with an error: as its response, or as the last line of its stream.
     mutating func failCall(of id: ConnectionID, _ error: HTTPError, _ now: MonotonicTime) {
         var error = error
-        if error.report.code == "unreachable", connections[id.slot].mayKnowCluster, let cause = driver.dialFailure {
-            error = HTTPError(error.status, error.report.code, "\(error.report.message); \(cause)")
+        if error.report.code == .unreachable, connections[id.slot].mayKnowCluster, let cause = driver.dialFailure {
+            error = HTTPError(.unreachable, "\(error.report.message); \(cause)", status: error.status)
         }
         if connections[id.slot].isCallStreaming {
             return send(connections[id.slot].interface.lastLine(for: error), isLast: true, to: id, now)

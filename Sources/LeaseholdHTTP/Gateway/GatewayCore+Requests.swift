@@ -25,8 +25,7 @@ extension GatewayCore {
         guard connectionCount > settings.maxConnections, !makeRoom(for: id, now) else { return }
         refuse(
             id,
-            HTTPError(
-                .unavailable, "too_many_connections", "this server has \(settings.maxConnections) connections"),
+            HTTPError(.tooManyConnections, "this server has \(settings.maxConnections) connections"),
             now)
     }
 
@@ -219,7 +218,7 @@ extension GatewayCore {
     /// Sends an error in the format of the request's interface.
     mutating func respond(_ error: HTTPError, to id: ConnectionID, _ now: MonotonicTime) {
         guard isCurrent(id) else { return }
-        if error.status == .unauthorized || error.report.code == "tls_required" {
+        if error.status == .unauthorized || error.report.code == .tlsRequired {
             driver.reportRefusal(of: connections[id.slot].address, error.report.message)
         }
         respond(completing(connections[id.slot].interface.response(for: error), for: id), to: id, now)

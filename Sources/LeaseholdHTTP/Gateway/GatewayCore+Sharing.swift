@@ -113,7 +113,7 @@ extension GatewayCore {
                 }
             let reason = "\(caller) has too many \(name)"
             driver.reportRefusal(of: connections[id.slot].address, reason)
-            throw HTTPError(.tooManyRequests, "overloaded", "nothing was done: \(reason); try again")
+            throw HTTPError(.overloaded, "nothing was done: \(reason); try again")
         }
         shares.set(units, of: resource, in: &connections[id.slot])
     }

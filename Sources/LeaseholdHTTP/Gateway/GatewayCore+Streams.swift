@@ -9,19 +9,19 @@ extension GatewayCore {
     private static var maxUnreadBytes: Int { 4 << 20 }
 
     private static var tooManyStreams: HTTPError {
-        HTTPError(.tooManyRequests, "overloaded", "this server has too many event streams")
+        HTTPError(.overloaded, "this server has too many event streams")
     }
 
     /// With heartbeats but no events, a client would take a node that is cut off for a quiet cluster.
     static var streamIsCutOff: ErrorReport {
-        ErrorReport("not_ready", "this server reaches no leader; continue at another one, after the last position")
+        ErrorReport(.notReady, "this server reaches no leader; continue at another one, after the last position")
     }
 
     mutating func beginStream(
         _ scope: WatchScope, after position: EventPosition?, showsContent: Bool, _ request: HTTPRequest,
         _ id: ConnectionID, _ now: MonotonicTime
     ) throws(HTTPError) {
-        guard request.method != .head else { throw HTTPError(.badRequest, "usage", "use GET to follow events") }
+        guard request.method != .head else { throw HTTPError(.usage, "use GET to follow events") }
         try reserve(1, of: .streams, for: id)
         let client = connections[id.slot].client
         let watch: WatchHandle

@@ -116,7 +116,7 @@ package struct GatewayCore {
             settings.isInNode
             ? "the node is not a voter that has caught up and reaches a leader; leasehold health --ready says why"
             : "this gateway reaches no leader; leasehold status shows which nodes answer"
-        return HTTPError(.unavailable, "not_ready", message)
+        return HTTPError(.notReady, message)
     }
 
     /// A node knows whether it is ready, so its gateway probes only for callers that wait or follow events.
@@ -197,7 +197,7 @@ package struct GatewayCore {
                 continue
             } else if let start = connections[slot].requestBeganAt {
                 guard now - start > HTTPLimits.requestTime else { continue }
-                refuse(id, HTTPError(.requestTimeout, "request_timeout", "the request was not complete in time"), now)
+                refuse(id, HTTPError(.requestTimeout, "the request was not complete in time"), now)
             } else if now - connections[slot].idleSince > HTTPLimits.idleTime {
                 end(id, now)
                 driver.close(id)

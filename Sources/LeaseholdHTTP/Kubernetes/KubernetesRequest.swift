@@ -46,7 +46,7 @@ package enum KubernetesRequest: Sendable {
                 return (path[4], path.count == 7 ? path[6] : nil)
             }
         }
-        throw HTTPError(.notFound, "not_found", "the server could not find the requested resource: it has only leases")
+        throw HTTPError(.notFound, "the server could not find the requested resource: it has only leases")
     }
 }
 
@@ -103,8 +103,8 @@ package struct ObjectQuery: Sendable {
     func checkVersion(against response: RecordsResponse) throws(HTTPError) {
         guard version > response.metadata.index.rawValue else { return }
         throw HTTPError(
-            .gatewayTimeout, KubernetesStatus.versionTooLarge,
-            "Too large resource version: \(version), current: \(response.metadata.index)")
+            .versionTooLarge,
+            "Too large resource version: \(version), current: \(response.metadata.index)", status: .gatewayTimeout)
     }
 }
 
@@ -133,7 +133,8 @@ package struct ObjectWrite: Sendable {
             ? ["application/merge-patch+json", "application/strategic-merge-patch+json"]
             : ["application/json", "application/vnd.kubernetes.protobuf"]
         guard mediaType.map({ supported.contains($0) }) ?? true || request.body.isEmpty else {
-            throw HTTPError(.unsupportedMediaType, "usage", "the body must be \(supported.joined(separator: " or "))")
+            throw HTTPError(
+                .usage, "the body must be \(supported.joined(separator: " or "))", status: .unsupportedMediaType)
         }
         var objectName = name ?? ""
         switch request.method {

@@ -8,18 +8,15 @@ struct KubernetesStatus {
     let message: String
     let details: [JSON.Member]
 
-    /// The error code for a list of a version that does not exist yet.
-    static let versionTooLarge = "version_too_large"
-
     init(_ error: HTTPError) {
         message = error.report.message
         let (code, reason): (HTTPStatus, String) =
             switch (error.report.code, error.status) {
-            case ("already_exists", _): (.conflict, "AlreadyExists")
-            case ("ttl_out_of_range", _), ("name_invalid", _), ("holder_invalid", _), (_, .unprocessableContent):
+            case (.alreadyExists, _): (.conflict, "AlreadyExists")
+            case (.ttlOutOfRange, _), (.nameInvalid, _), (.holderInvalid, _), (_, .unprocessableContent):
                 (.unprocessableContent, "Invalid")
-            case ("quota_exceeded", _), (_, .forbidden): (.forbidden, "Forbidden")
-            case ("ended", _), ("claim_unknown", _), (_, .conflict), (_, .preconditionFailed): (.conflict, "Conflict")
+            case (.quotaExceeded, _), (_, .forbidden): (.forbidden, "Forbidden")
+            case (.ended, _), (.claimUnknown, _), (_, .conflict), (_, .preconditionFailed): (.conflict, "Conflict")
             case (_, .gone): (.gone, "Expired")
             case (_, .unauthorized): (.unauthorized, "Unauthorized")
             case (_, .notFound): (.notFound, "NotFound")
@@ -35,7 +32,7 @@ struct KubernetesStatus {
         if reason == "Invalid" {
             // Of an invalid object, kubectl prints only the causes.
             details = [("kind", .string("Lease")), Self.causes("FieldValueInvalid", message)]
-        } else if error.report.code == Self.versionTooLarge {
+        } else if error.report.code == .versionTooLarge {
             // With this cause, informers list again without a version.
             details = [Self.causes("ResourceVersionTooLarge", "Too large resource version")]
         } else {
@@ -58,12 +55,12 @@ struct KubernetesStatus {
 
 extension HTTPError {
     /// An object or a parameter breaks a rule of Kubernetes or of Leasehold.
-    static func invalid(_ message: String) -> HTTPError { HTTPError(.unprocessableContent, "usage", message) }
+    static func invalid(_ message: String) -> HTTPError { HTTPError(.usage, message, status: .unprocessableContent) }
 
-    static func notFound(_ name: ObjectName) -> HTTPError { HTTPError(.notFound, "not_found", "\(name) not found") }
+    static func notFound(_ name: ObjectName) -> HTTPError { HTTPError(.notFound, "\(name) not found") }
 
     /// A write does not fit the current object. Clients read it again.
     static func conflict(_ name: ObjectName, _ reason: String) -> HTTPError {
-        HTTPError(.conflict, "held", "Operation cannot be fulfilled on \(name): \(reason)")
+        HTTPError(.held, "Operation cannot be fulfilled on \(name): \(reason)")
     }
 }

@@ -42,7 +42,7 @@ struct KubernetesWatchCall: HTTPCall {
             return .stream(lines)
         case .watch(.begins(_, let isAfterGap)):
             guard isAfterGap else { return .wait }
-            throw HTTPError(.gone, "request_expired", "too old resource version: \(version)")
+            throw HTTPError(.requestExpired, "too old resource version: \(version)")
         case .watch(.refused(let error)): throw channel.httpError(error)
         case .leaderLost: return .wait
         case .timer:

@@ -133,7 +133,7 @@ struct KubernetesWriteCall: HTTPCall {
     private func newObject(replacing current: LeaseObject?) throws(HTTPError) -> LeaseObject? {
         let object: LeaseObject
         switch (request.change, current) {
-        case (.create, _?): throw HTTPError(.conflict, "already_exists", "\(name) already exists")
+        case (.create, _?): throw HTTPError(.alreadyExists, "\(name) already exists", status: .conflict)
         case (.create(let new), nil): return try validated(new)
         case (.replace(let new), nil) where new.resourceVersion.isEmpty: return try validated(new)
         case (_, nil): throw .notFound(name)
@@ -207,7 +207,7 @@ struct KubernetesWriteCall: HTTPCall {
     /// Without `Retry-After`, so that the client reads the object before it writes again.
     private var tooLate: HTTPError {
         HTTPError(
-            .gatewayTimeout, "outcome_unknown",
+            .outcomeUnknown,
             "the write was not confirmed within a tenth of the lease duration; read the lease, and try again")
     }
 

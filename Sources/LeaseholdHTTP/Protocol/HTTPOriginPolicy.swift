@@ -34,7 +34,7 @@ package struct HTTPOriginPolicy: Sendable {
         if !isEncrypted, let host, !isKnown(host), !Self.hasBearerToken(request) {
             // A page can point a name of its own at this server, and would then count as the same origin.
             return HTTPError(
-                .misdirectedRequest, "host_unknown",
+                .hostUnknown,
                 "this server does not know the host name in the request; use its IP address, or start it with --http-host"
             )
         }
@@ -48,7 +48,7 @@ package struct HTTPOriginPolicy: Sendable {
     }
 
     private static var crossOrigin: HTTPError {
-        HTTPError(.forbidden, "cross_origin", "a page of another site cannot change leases")
+        HTTPError(.crossOrigin, "a page of another site cannot change leases")
     }
 
     private func isKnown(_ host: String) -> Bool {

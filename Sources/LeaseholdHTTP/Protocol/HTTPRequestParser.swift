@@ -185,7 +185,7 @@ extension HTTPRequestParser {
         else { throw .malformed("the request line needs a method, a target and a version") }
         try parseVersion(input, last + 1..<line.upperBound)
         guard let method = HTTPMethod(rawValue: text(input, line.lowerBound..<first)) else {
-            throw HTTPError(.notImplemented, "not_supported", "the method is not supported")
+            throw HTTPError(.notSupported, "the method is not supported")
         }
         request.method = method
         let target = first + 1..<last
@@ -207,7 +207,7 @@ extension HTTPRequestParser {
         case "HTTP/1.1": break
         case "HTTP/1.0": request.isVersion11 = false
         case let other where other.hasPrefix("HTTP/") && other.utf8.count == 8:
-            throw HTTPError(.versionNotSupported, "not_supported", "this server speaks HTTP/1.1")
+            throw HTTPError(.notSupported, "this server speaks HTTP/1.1", status: .versionNotSupported)
         default: throw .malformed("the request line does not end with HTTP/1.1")
         }
     }
@@ -306,7 +306,7 @@ extension HTTPRequestParser {
         if let coding = request.value(of: "transfer-encoding") {
             guard request.isVersion11 else { throw .malformed("HTTP/1.0 has no Transfer-Encoding") }
             guard coding.asciiLowercased == "chunked" else {
-                throw HTTPError(.notImplemented, "not_supported", "the only Transfer-Encoding is chunked")
+                throw HTTPError(.notSupported, "the only Transfer-Encoding is chunked")
             }
             phase = .chunkLine
         } else if let text = request.value(of: "content-length") {
@@ -318,7 +318,7 @@ extension HTTPRequestParser {
         }
         guard let expectation = request.value(of: "expect"), request.isVersion11 else { return false }
         guard expectation.asciiLowercased == "100-continue" else {
-            throw HTTPError(.expectationFailed, "not_supported", "the only expectation is 100-continue")
+            throw HTTPError(.notSupported, "the only expectation is 100-continue", status: .expectationFailed)
         }
         if case .body(remaining: 0) = phase { return false }
         return true
@@ -340,15 +340,15 @@ extension HTTPRequestParser {
 
 extension HTTPError {
     fileprivate static var lineTooLong: HTTPError {
-        HTTPError(.uriTooLong, "uri_too_long", "the request line has more than \(HTTPLimits.headerBytes) bytes")
+        HTTPError(.uriTooLong, "the request line has more than \(HTTPLimits.headerBytes) bytes")
     }
     fileprivate static var headerTooLong: HTTPError {
         HTTPError(
-            .headerTooLarge, "header_too_long",
+            .headerTooLong,
             "the header has more than \(HTTPLimits.headerBytes) bytes or \(HTTPLimits.fields) fields")
     }
     fileprivate static var bodyTooLong: HTTPError {
-        HTTPError(.contentTooLarge, "body_too_long", "the body has more than \(HTTPLimits.bodyBytes) bytes")
+        HTTPError(.bodyTooLong, "the body has more than \(HTTPLimits.bodyBytes) bytes")
     }
     fileprivate static var chunkInvalid: HTTPError { .malformed("a chunk of the body is invalid") }
 }

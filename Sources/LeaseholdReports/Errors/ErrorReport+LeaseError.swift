@@ -12,56 +12,57 @@ extension ErrorReport {
         switch error {
         case .held(let held): self.init(held)
         case .ended(let reason): self = .ended(reason, describe: describe)
+        case .unrecognized(_, let errorClass): self.init(unrecognized: errorClass, reason)
         case .overloaded: self = .limitReached
-        case .capacityMismatch: self.init("capacity_mismatch", "\(reason); use another name")
-        case .claimUnknown: self.init("claim_unknown", "\(reason); leasehold get shows the current ones")
-        case .notWaiting: self.init("not_waiting", "\(reason); leasehold get --details shows the queue")
+        case .capacityMismatch: self.init(.capacityMismatch, "\(reason); use another name")
+        case .claimUnknown: self.init(.claimUnknown, "\(reason); leasehold get shows the current ones")
+        case .notWaiting: self.init(.notWaiting, "\(reason); leasehold get --details shows the queue")
         case .transferBlocked:
-            self.init("transfer_blocked", "\(reason); release the lease, or see leasehold get --details")
+            self.init(.transferBlocked, "\(reason); release the lease, or see leasehold get --details")
         case .quotaExceeded(_, let limit):
-            self.init("quota_exceeded", limit == 0 ? reason : "\(reason); try again when some have ended")
+            self.init(.quotaExceeded, limit == 0 ? reason : "\(reason); try again when some have ended")
         case .budgetExceeded(let service, let available, let expected):
             // If all members are available, waiting does not help: the service is too small for its budget.
             let advice =
                 available == expected && expected > 0
                 ? "the budget does not allow it with so few members" : "try again when the service has recovered"
             self.init(
-                "budget_exceeded", "\(reason); \(advice)",
+                .budgetExceeded, "\(reason); \(advice)",
                 details: [
                     ("service", .string(service)), ("available", .number(available)), ("expected", .number(expected)),
                 ])
         case .quarantined(let remaining):
             self.init(
-                "quarantined", "\(reason); if none can, run leasehold quarantine end --force",
+                .quarantined, "\(reason); if none can, run leasehold quarantine end --force",
                 details: [("remaining_ms", .number(max(0, remaining.milliseconds)))])
         case .denied(_, .administer, _, _):
-            self.init("denied", "\(reason); use a certificate from leasehold cert admin")
-        case .denied: self.init("denied", reason)
+            self.init(.denied, "\(reason); use a certificate from leasehold cert admin")
+        case .denied: self.init(.denied, reason)
         case .alreadyDone(let completion):
             self.init(
-                "already_done", "\(completion.holder) has already completed \(completion.occurrence); skip this run",
+                .alreadyDone, "\(completion.holder) has already completed \(completion.occurrence); skip this run",
                 details: completion.members)
         case .attemptsExhausted(let attempts):
             self.init(
-                error.code, reason,
+                error.errorCode, reason,
                 details: [("occurrence", .string(attempts.occurrence)), ("attempts", .number(attempts.count))])
-        case .requestReused: self.init("internal", "the request ID was used before with different content")
+        case .requestReused: self.init(.internal, "the request ID was used before with different content")
         case .versionMismatch(let current):
-            self.init(error.code, reason, details: [("version", .decimalString(current))])
+            self.init(error.errorCode, reason, details: [("version", .decimalString(current))])
         case .partitionCountMismatch(let current):
-            self.init(error.code, reason, details: [("partition_count", .number(current))])
-        case .settingInvalid: self.init("usage", "the setting is out of range or conflicts with another one")
+            self.init(error.errorCode, reason, details: [("partition_count", .number(current))])
+        case .settingInvalid: self.init(.usage, "the setting is out of range or conflicts with another one")
         case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .budgetInvalid,
             .requestExpired, .malformed, .recordTooLong, .versionRequired, .recordQuotaExceeded, .nameReserved,
             .stateFull:
-            self.init(error.code, reason)
+            self.init(error.errorCode, reason)
         }
     }
 
     /// Another client holds the lease.
     package init(_ held: LeaseError.CurrentHolder) {
         self.init(
-            "held",
+            .held,
             LeaseError.CurrentHolder.describe(
                 held.holder, of: held.name, token: held.token.rawValue, remaining: held.remaining)
                 + "; try again later",
@@ -80,7 +81,7 @@ extension ErrorReport {
     /// The claim has ended.
     package static func ended(_ reason: EndReason, describe: MessageFormatter) -> ErrorReport {
         ErrorReport(
-            "ended", "\(describe(.ended(reason))); acquire the lease again", details: [("reason", .string(reason.code))]
+            .ended, "\(describe(.ended(reason))); acquire the lease again", details: [("reason", .string(reason.code))]
         )
     }
 
@@ -91,7 +92,7 @@ extension ErrorReport {
         case .ended(let reason, _): self = .ended(reason, describe: describe)
         case .ending(let reason, let validFor, _):
             self.init(
-                "ended",
+                .ended,
                 "an administrator is ending the claim (\(reason.code)), in \(formatRemaining(validFor)) at the latest, "
                     + "so it was not extended; stop the work that depends on it, then release it",
                 details: [
@@ -100,7 +101,7 @@ extension ErrorReport {
         case .unknown: self.init(.claimUnknown, describe: describe)
         case .waiting(let position):
             self.init(
-                "held",
+                .held,
                 "claim \(claim) was extended, but is waiting at queue position \(position) and does not hold \(name) yet",
                 details: Self.noHolderDetails(name: name))
         }

@@ -10,11 +10,11 @@ extension ErrorReport {
         case .declined(let error): self.init(error, describe: describe)
         case .refused(let refusal): self.init(refusal, asking: list, within: timeout)
         case .unreachable(let code?): self.init(code, asking: list)
-        case .rolledBack(let rollback): self.init("cluster_rolled_back", "\(rollback)")
+        case .rolledBack(let rollback): self.init(.clusterRolledBack, "\(rollback)")
         case .unreachable(nil): self = .noLeader(list, timeout)
         case .abandoned:
-            self.init("unreachable", "nothing was done: the request was stopped before its answer; try again")
-        case .shutDown: self.init("internal", "the client was shut down")
+            self.init(.unreachable, "nothing was done: the request was stopped before its answer; try again")
+        case .shutDown: self.init(.internal, "the client was shut down")
         }
     }
 
@@ -23,42 +23,46 @@ extension ErrorReport {
         switch refusal.code {
         // Only a refusal by the state machine has no message.
         case .overloaded where detail.isEmpty: self = .limitReached
-        case .overloaded: self.init("overloaded", "nothing was done: a node is overloaded\(detail); try again later")
+        case .overloaded: self.init(.overloaded, "nothing was done: a node is overloaded\(detail); try again later")
         case .diskLow:
             self.init(
-                "disk_low",
+                .diskLow,
                 "nothing was done: the disk space reserved for the journal is nearly used up\(detail); "
                     + "renewals and releases still work")
         case .notReady where refusal.scope == .request && !detail.isEmpty:
-            self.init("not_ready", "nothing was done\(detail)")
+            self.init(.notReady, "nothing was done\(detail)")
         case .notReady, .shuttingDown, .deadlinePassed:
             self.init(
-                "unreachable",
+                .unreachable,
                 "nothing was done: no node at \(list) served the request within \(formatDuration(timeout)); the last "
                     + "refusal was \(refusal.code.name)\(detail); see leasehold status")
         case .memberUnknown:
-            self.init("member_unknown", "nothing was done\(detail); leasehold member list shows the members")
+            self.init(.memberUnknown, "nothing was done\(detail); leasehold member list shows the members")
         case .transferFailed:
             self.init(
-                "transfer_failed",
+                .transferFailed,
                 "the old leader is still leading\(detail); the transfer may still complete, and leasehold status shows "
                     + "who leads")
-        case .memberRefused: self.init("member_refused", "nothing was done\(detail)")
-        case .levelUnsupported: self.init("level_unsupported", "nothing was done\(detail)")
+        case .memberRefused: self.init(.memberRefused, "nothing was done\(detail)")
+        case .levelUnsupported: self.init(.levelUnsupported, "nothing was done\(detail)")
         case .losesQuorum:
             self.init(
-                "loses_quorum",
+                .losesQuorum,
                 "nothing was done\(detail); --force does it anyway, and the cluster then stops until a majority is back"
             )
-        case .tooManyWatches: self.init("overloaded", "nothing was done\(detail)")
-        case .notCaughtUp: self.init("not_caught_up", "nothing was done\(detail); try again later")
-        case .changeInProgress: self.init("change_in_progress", "nothing was done\(detail); try again later")
-        case .snapshotGone: self.init("snapshot_gone", "nothing was saved\(detail); try again")
-        case .snapshotInProgress: self.init("snapshot_in_progress", "nothing was saved\(detail); try again later")
-        case .denied: self.init("denied", "the cluster does not allow this\(detail)")
-        case .unauthenticated: self.init("unauthenticated", "the cluster does not know who you are\(detail)")
-        case .notSupported: self.init("not_supported", "the cluster does not support this yet\(detail)")
-        case .malformed, .internalError: self.init("internal", "the node refused the request\(detail)")
+        case .tooManyWatches: self.init(.overloaded, "nothing was done\(detail)")
+        case .notCaughtUp: self.init(.notCaughtUp, "nothing was done\(detail); try again later")
+        case .changeInProgress: self.init(.changeInProgress, "nothing was done\(detail); try again later")
+        case .snapshotGone: self.init(.snapshotGone, "nothing was saved\(detail); try again")
+        case .snapshotInProgress: self.init(.snapshotInProgress, "nothing was saved\(detail); try again later")
+        case .denied: self.init(.denied, "the cluster does not allow this\(detail)")
+        case .unauthenticated: self.init(.unauthenticated, "the cluster does not know who you are\(detail)")
+        case .notSupported: self.init(.notSupported, "the cluster does not support this yet\(detail)")
+        case .malformed, .internalError:
+            let message = "the node refused the request\(detail)"
+            self =
+                refusal.unrecognizedClass.map { ErrorReport(unrecognized: $0, message) }
+                ?? ErrorReport(refusal.code.errorCode, message)
         }
     }
 
@@ -81,27 +85,27 @@ extension ErrorReport {
     ) {
         switch code {
         case .wrongCluster, .wrongNode:
-            self.init("wrong_identity", "the nodes at \(list) belong to different clusters; check --endpoints")
+            self.init(.wrongIdentity, "the nodes at \(list) belong to different clusters; check --endpoints")
         case .authentication:
             self.init(
-                "unauthenticated", "the nodes at \(list) refuse this identity: \(message ?? "credentials are missing")")
+                .unauthenticated, "the nodes at \(list) refuse this identity: \(message ?? "credentials are missing")")
         case .tlsRequired:
-            self.init("tls_required", "the nodes at \(list) accept only TLS: use --tls DIR, or set LEASE_TLS")
+            self.init(.tlsRequired, "the nodes at \(list) accept only TLS: use --tls DIR, or set LEASE_TLS")
         case .tlsUnavailable:
-            self.init("tls_unavailable", "the nodes at \(list) cannot check bearer tokens: \(message ?? "TLS is off")")
+            self.init(.tlsUnavailable, "the nodes at \(list) cannot check bearer tokens: \(message ?? "TLS is off")")
         case .notReady:
             self.init(
-                "not_ready", "the nodes at \(list) know no leader or are behind, and cannot check this identity")
+                .notReady, "the nodes at \(list) know no leader or are behind, and cannot check this identity")
         case .tooManyConnections:
             self.init(
-                "unreachable",
+                .unreachable,
                 "nothing was done: a node at \(list) accepts no more clients (\(code.name)): "
                     + (message ?? "check --max-clients and --max-clients-per-identity of serve"))
         case .protocolUnsupported:
-            self.init("not_supported", "the nodes at \(list) use an incompatible protocol version")
+            self.init(.notSupported, "the nodes at \(list) use an incompatible protocol version")
         default:
             self.init(
-                "unreachable",
+                .unreachable,
                 "nothing was done: no node at \(list) served the request; the last one closed the connection "
                     + "(\(code.name))")
         }
@@ -109,14 +113,14 @@ extension ErrorReport {
 
     private static func noLeader(_ list: String, _ timeout: Nanoseconds) -> ErrorReport {
         ErrorReport(
-            "unreachable",
+            .unreachable,
             "nothing was done: no leader was reached within \(formatDuration(timeout)) at \(list); leasehold status "
                 + "shows which nodes answer")
     }
 
     static var limitReached: ErrorReport {
         ErrorReport(
-            "overloaded",
+            .overloaded,
             "nothing was done: a limit of the cluster is reached, such as the claims of one lease or the number of "
                 + "quotas; see leasehold settings show, or try again later")
     }
@@ -126,13 +130,13 @@ extension ErrorReport {
     /// The timeout need not have passed: a refusal of a retry also ends a request whose earlier attempt got no answer.
     package static func unknownOutcome(shownBy command: String) -> ErrorReport {
         ErrorReport(
-            "outcome_unknown",
+            .outcomeUnknown,
             "an attempt got no answer: the request may or may not take effect; check with \(command)")
     }
 
     /// The answer does not fit the request, so its outcome is unknown.
     package static var unexpectedAnswer: ErrorReport {
-        ErrorReport("internal", "the cluster sent an answer of the wrong type: the request may have taken effect")
+        ErrorReport(.internal, "the cluster sent an answer of the wrong type: the request may have taken effect")
     }
 
     /// The client rejected the request before sending it.
@@ -140,7 +144,7 @@ extension ErrorReport {
         switch error {
         case .invalid(let error): self.init(error, describe: describe)
         case .tooManyRequests, .tooManyLeases, .shutDown:
-            self.init("internal", "the client has too many requests in flight")
+            self.init(.internal, "the client has too many requests in flight")
         }
     }
 }

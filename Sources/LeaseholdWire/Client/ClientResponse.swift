@@ -141,6 +141,20 @@ package struct Refusal: Hashable, Sendable {
     package var message: String
     /// ``Scope/node`` if this build does not know it.
     package var scope: Scope
+    /// The class that the node has sent, if this build does not know the code.
+    package private(set) var unrecognizedClass: ErrorClass?
+
+    package var errorClass: ErrorClass { unrecognizedClass ?? code.errorCode.errorClass }
+
+    /// Whether a client repeats the request until its timeout.
+    package var isTransient: Bool {
+        switch errorClass {
+        case .busy, .unavailable: true
+        // A transfer of leadership has no request ID, and each attempt pauses the cluster.
+        case .unknown: code != .transferFailed
+        case .final, .access, .ended: false
+        }
+    }
 
     package init(_ code: RefusalCode, scope: Scope = .node, retryAfter: Nanoseconds = .zero, message: String = "") {
         self.code = code
@@ -158,16 +172,20 @@ package struct Refusal: Hashable, Sendable {
         bytes.append(milliseconds: retryAfter)
         bytes.append(longText: message, upTo: WireLimits.messageBytes)
         bytes.append(scope.rawValue)
+        bytes.append(errorClass.rawValue)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
-        code = RefusalCode(rawValue: try reader.uint16()) ?? .internalError
+        let known = RefusalCode(rawValue: try reader.uint16())
+        code = known ?? .internalError
         retryAfter = try reader.milliseconds()
         message = try reader.longText(upTo: WireLimits.messageBytes)
         scope = Scope(rawValue: try reader.byte()) ?? .node
+        let sentClass = try ErrorClass(decoding: &reader)
+        unrecognizedClass = known == nil ? sentClass : nil
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

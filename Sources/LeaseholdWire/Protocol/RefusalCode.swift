@@ -1,3 +1,5 @@
+package import LeaseholdBase
+
 /// Why a node refused an attempt of a request. It neither appended nor forwarded the command.
 ///
 /// Numbers and names never change. A refusal applies to one attempt only: an earlier attempt of the same request may
@@ -46,15 +48,26 @@ package enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     /// The client's bearer token was revoked. A retry will not help.
     case unauthenticated = 20
 
-    /// Whether the same request may succeed later, or at another node.
-    package var isTransient: Bool {
+    /// The code that determines the class of the refusal.
+    package var errorCode: ErrorCode {
         switch self {
-        case .overloaded, .diskLow, .notReady, .shuttingDown, .deadlinePassed, .internalError, .notCaughtUp,
-            .changeInProgress, .snapshotInProgress:
-            true
-        case .denied, .notSupported, .malformed, .memberUnknown, .transferFailed, .losesQuorum, .memberRefused,
-            .snapshotGone, .levelUnsupported, .tooManyWatches, .unauthenticated:
-            false
+        case .overloaded, .tooManyWatches: .overloaded
+        case .notReady, .shuttingDown, .deadlinePassed: .notReady
+        case .internalError: .internal
+        case .diskLow: .diskLow
+        case .denied: .denied
+        case .notSupported: .notSupported
+        case .malformed: .malformed
+        case .memberUnknown: .memberUnknown
+        case .transferFailed: .transferFailed
+        case .losesQuorum: .losesQuorum
+        case .notCaughtUp: .notCaughtUp
+        case .changeInProgress: .changeInProgress
+        case .memberRefused: .memberRefused
+        case .snapshotGone: .snapshotGone
+        case .snapshotInProgress: .snapshotInProgress
+        case .levelUnsupported: .levelUnsupported
+        case .unauthenticated: .unauthenticated
         }
     }
 

@@ -111,11 +111,6 @@ def test_first_registration_fails_under_an_exclusive_lease(line):
     line.failure(64, "capacity_mismatch", "service", "register", "services/exclusive", "--value", "v")
 
 
-def test_first_registration_fails_beyond_the_quota(line):
-    line.value(None, "quota", "set", "services/none", "0")
-    line.failure(69, "quota_exceeded", "service", "register", "services/none", "--value", "v")
-
-
 def test_first_registration_fails_without_a_cluster(line):
     line.failure(
         69, "unreachable", "service", "register", "s", "--value", "v", "--endpoints", "127.0.0.1:1", "--timeout", "300ms"

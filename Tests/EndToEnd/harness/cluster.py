@@ -15,7 +15,7 @@ from harness.timing import boot_time, wait_for
 #: The format of a node's log lines: time, level, event, message.
 LOG_LINE = re.compile(r"^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z (debug|info|notice|warning|error) \w+( .*)?$")
 #: The format of the last line of a command that fails.
-FAILURE_LINE = re.compile(r'^leasehold: .* \(\w+\)$|^\{"error": "\w+", "message": ".*\}$')
+FAILURE_LINE = re.compile(r'^leasehold: .* \(\w+\)$|^\{"error": "\w+", "class": "\w+", "message": ".*\}$')
 
 
 class Node:

@@ -375,6 +375,7 @@ def read_status_of_claim(reader):
 def read_error(reader):
     number = reader.number(1)
     error = {"code": ERRORS.get(number, str(number))}
+    reader.slice(5)  # The class, and the length of the details.
     if error["code"] == "ttl_out_of_range":
         reader.slice(16)
     elif error["code"] == "held":

@@ -112,11 +112,11 @@ struct BackupDownloadTests {
     }
 
     /// Streams a download to a file. Returns the output, and the code of the error if there is one.
-    private func stream(_ events: [SnapshotDownload.Event]) throws -> (output: [UInt8], error: CommandErrorCode?) {
+    private func stream(_ events: [SnapshotDownload.Event]) throws -> (output: [UInt8], error: ErrorCode?) {
         let scratch = try ScratchDirectory()
         let file = try File(scratch("output"), .create)
         var stream = BackupStream(to: StandardStream(descriptor: file.number))
-        var code: CommandErrorCode?
+        var code: ErrorCode?
         do throws(CommandError) { _ = try stream.handleEvents(events) } catch { code = error.code }
         var output: [UInt8] = []
         try file.read(at: 0, count: try file.size(), appendingTo: &output)

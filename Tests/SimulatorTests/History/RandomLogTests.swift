@@ -39,7 +39,7 @@ struct LogCoverage {
         "acquired", "duplicate acquired", "duplicate ended", "renewed", "released", "released expired", "cancelled",
         "cancelled remembered", "cancelled without effect", "cancelled after end", "updated", "settings", "held",
         "ended",
-        "request_expired", "request_reused", "overloaded", "claim_unknown", "usage", "name_invalid", "holder_invalid",
+        "request_expired", "key_reused", "overloaded", "claim_unknown", "usage", "name_invalid", "holder_invalid",
         "ttl_out_of_range", "capacity_mismatch", "not_waiting", "transfer_blocked", "event expired", "many expirations",
         "frozen",
         "snapshot",

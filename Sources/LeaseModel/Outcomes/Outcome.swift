@@ -8,7 +8,7 @@ package enum Outcome: Hashable, Sendable {
     /// The claim has ended. The reason is `released` if any attempt of a release or completion ended it.
     case released(claim: ClaimID, EndReason)
     case cancelled(Cancellation)
-    /// The claim has its new value.
+    /// The claim has its new value, or that of a later update by the same client instance.
     case updated(claim: ClaimID)
     case settingsChanged
     /// An administrator has ended the claim, as of its deadline or already: `ending` or `ended`.
@@ -166,6 +166,21 @@ extension Outcome {
         case 16: self = .jobForgotten(wasKnown: try reader.byte() != 0)
         default: throw .unsupported
         }
+    }
+}
+
+/// What a successful write under a claim has replaced.
+package enum WriteTarget: Hashable, Sendable {
+    case value(of: ClaimID)
+    case record(of: ClaimID)
+
+    /// Reads the target without decoding the whole outcome. Nil if it is not that of such a write.
+    package init?(ofEncodedOutcome outcome: RawSpan) {
+        guard outcome.byteCount > 0, outcome[0] == 5 || outcome[0] == 15 else { return nil }
+        let isRecord = outcome[0] == 15
+        var reader = ByteReader(outcome.extracting(droppingFirst: isRecord ? 9 : 1))
+        guard let claim = try? reader.uint64(), claim > 0 else { return nil }
+        self = isRecord ? .record(of: ClaimID(claim)) : .value(of: ClaimID(claim))
     }
 }
 

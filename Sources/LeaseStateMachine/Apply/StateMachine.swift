@@ -244,7 +244,7 @@ package struct StateMachine: Sendable {
         case .renew: preconditionFailure("a renewal is not deduplicated")
         case .release(let claim): return release(claim, by: principal, into: &output)
         case .cancel(let request): return cancel(request, by: principal, into: &output)
-        case .update(let request): return update(request, by: principal, into: &output)
+        case .update(let request): return update(request, command.header, into: &output)
         case .settings:
             if let changed, !allowsStateLimit(Int(clamping: changed.stateBytes)) { return .refused(.stateFull) }
             settings = changed ?? settings

@@ -127,20 +127,27 @@ extension StateMachine {
         return .released(claim: id, reason)
     }
 
-    mutating func update(_ command: borrowing UpdateView, by principal: RawSpan, into output: inout ApplyOutput)
+    mutating func update(
+        _ command: borrowing UpdateView, _ header: borrowing RequestHeaderView, into output: inout ApplyOutput
+    )
         -> Outcome
     {
         let id = command.claim.id
+        let principal = header.principal
         guard let slot = findLiveClaim(id, name: command.claim.name, principal: principal, into: &output) else {
             let reason = endedClaimStore.reason(of: id, name: command.claim.name, principal: principal)
             return .refused(reason.map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
+        // A late update counts as applied just before the newer one. A caller that still waits gets no error.
+        if requestStore.hasWrite(of: .value(of: id), after: header.request, by: principal) {
+            return .updated(claim: id)
+        }
         let growth = command.value.byteCount - Int(claimStore.claims[slot].valueLength)
         let weight = claimStore.weightChange(of: slot, withValue: command.value)
         guard hasRoom(for: weight, of: principal, contentGrowth: growth) else {
             return recordExpirationsToMakeRoom(into: &output)
-                ? update(command, by: principal, into: &output) : refuseStateFull()
+                ? update(command, header, into: &output) : refuseStateFull()
         }
         claimStore.setValue(slot, to: command.value)
         if claimStore.claims[slot].phase == .holding { output.appendEvent(.updated, slot, of: claimStore) }

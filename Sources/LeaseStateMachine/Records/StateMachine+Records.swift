@@ -17,7 +17,7 @@ extension StateMachine {
         }
         let existing = recordStore.entry(named: write.claim.name)
         if let error = fencingError(for: write, by: principal, claim) ?? versionError(for: write, existing)
-            ?? recordLimitError(for: write, by: principal, existing)
+            ?? lateWriteError(for: write, header, existing) ?? recordLimitError(for: write, by: principal, existing)
         {
             return .refused(error)
         }
@@ -112,6 +112,17 @@ extension StateMachine {
         #endif
         marks.hit(.recordVersionMismatch)
         return .versionMismatch(current: current)
+    }
+
+    /// Refuses a write that a newer one of the same client and claim has overtaken. In reserved namespaces, one instance
+    /// of a gateway acts for unrelated callers.
+    private func lateWriteError(
+        for write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView, _ existing: RecordStore.Entry?
+    ) -> LeaseError? {
+        guard ReservedNamespace(of: write.claim.name) == nil,
+            requestStore.hasWrite(of: .record(of: write.claim.id), after: header.request, by: header.principal)
+        else { return nil }
+        return .versionMismatch(current: existing?.record.version ?? 0)
     }
 
     /// Returns the error for the limit that a write would exceed, or nil. A record that does not grow is accepted.

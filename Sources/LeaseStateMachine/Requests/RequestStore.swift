@@ -66,6 +66,8 @@ struct RequestStore: Sendable {
     var work = 0
     var instanceByNumber = HashIndex<InstanceRow>(segmentBits: 10)
     var requestByID = HashIndex<RequestRow>(segmentBits: 10)
+    /// For each instance and `WriteTarget`, the stored write with the highest number.
+    var newestWrites = HashIndex<RequestRow>(segmentBits: 8)
     private var principals = Table<PrincipalRow>()
     private var principalByName = HashIndex<PrincipalRow>(segmentBits: 4)
     /// The instances of each principal, and their weight with that of their requests.
@@ -297,12 +299,14 @@ struct RequestStore: Sendable {
         instances[owner].requestCount += 1
         recordUsage(of: owner, count: 0, bytes: StateWeight.request(answerBytes: answer.byteCount))
         requestByID.insert(slot, hash: hash(instances[owner].instance.rawValue, sequence.rawValue))
+        if kind == .answered { indexWrite(slot) }
         digest &+= hashOfRequest(slot)
     }
 
     private mutating func removeRequest(_ slot: RequestSlot) {
         digest &-= hashOfRequest(slot)
         let request = requests[slot]
+        if request.kind == .answered { unindexWrite(slot) }
         if request.previous == .none {
             instances[request.owner].firstRequest = request.next
         } else {

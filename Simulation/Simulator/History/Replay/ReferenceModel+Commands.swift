@@ -177,13 +177,16 @@ extension ReferenceModel {
         return .released(claim: claim.id, .released)
     }
 
-    /// Changes the value of an active claim.
+    /// Changes the value of an active claim, unless a later request of the client has done so.
     mutating func update(_ update: Update, _ header: RequestHeader) -> Outcome {
         guard update.value.count <= Limits.valueBytes else { return .refused(.valueTooLong) }
         guard isValid(name: update.claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: update.claim.id)
         if let offset = activeClaimIndex(update.claim.id, update.claim.name, header.principal) {
             if update.claim.id <= restoredThrough { return .refused(.ended(.restored)) }
+            if outcomes(after: header).contains(.updated(claim: update.claim.id)) {
+                return .updated(claim: update.claim.id)
+            }
             var changed = claims[offset]
             changed.value = update.value
             let growth = update.value.count - claims[offset].value.count

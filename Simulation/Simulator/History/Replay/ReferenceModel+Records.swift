@@ -35,6 +35,10 @@ extension ReferenceModel {
         if let error = fencingError(for: write, header.principal) { return .refused(error) }
         let current = former?.shown.version ?? 0
         guard write.version ?? current == current else { return .refused(.versionMismatch(current: current)) }
+        for case .recordWritten(_, let id, _) in outcomes(after: header)
+        where id == claim?.id && !isReserved(write.name) {
+            return .refused(.versionMismatch(current: current))
+        }
         if let error = limitError(for: write, header.principal) { return .refused(error) }
         var record = updatedRecord(for: write, header.principal)
         let outcome = actOnClaim(write, header, &record)

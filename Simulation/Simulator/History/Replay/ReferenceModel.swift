@@ -330,6 +330,14 @@ struct ReferenceModel {
         instance(request.instance, principal)?.requests[request.sequence]
     }
 
+    /// The remembered outcomes of the requests that a client has numbered after this one.
+    func outcomes(after header: RequestHeader) -> [Outcome] {
+        (instance(header.request.instance, header.principal)?.requests ?? [:]).compactMap { sequence, record in
+            guard sequence > header.request.sequence, case .answered(let outcome, _) = record else { return nil }
+            return outcome
+        }
+    }
+
     /// Whether another request with a key can be remembered. A principal may use a quarter of them.
     private func hasKeyCapacity(of principal: String) -> Bool {
         let keys = instances.filter { $0.lowestUnanswered >= .keyed }

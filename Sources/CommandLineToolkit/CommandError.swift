@@ -8,6 +8,8 @@ package struct CommandError: Error, Sendable {
     package var errorClass: ErrorClass
     /// The message for people: a sentence without a full stop.
     package let message: String
+    /// Printable lines for people, which precede the message.
+    package var explanation = ""
     /// Further keys of the JSON form.
     package let details: [JSON.Member]
     /// The code's exit status, or 128 plus the number of the signal that ended the command.

@@ -40,7 +40,8 @@ extension FuzzTarget {
             (.acquire, #"{"name":"a","ttl":"1m1.5s","value":"\u00e9"}"#),
             (.renewal, #"{"claims":[{"name":"a","claim":"4"},{"name":"b","claim":"5"}]}"#), (.object, leaseObject),
             (.patch, leaseObject), (.record, leaseObject), (.session, #"{"Name":"a","TTL":"15s","Checks":["a",1]}"#),
-            (.selector, "a%3Db,c+in+(d,e),!f"), (.query, "prefix=a&limit=5&stale"), (.path, "v1/kv/a?keys&separator=/"),
+            (.selector, "a%3Db,c+in+(d,e),!f"), (.query, "prefix=a&limit=5&stale=true"),
+            (.path, "v1/kv/a?keys&separator=/"),
             (.path, "api/v1/namespaces/a"), (.field, "Host: a\r\nAccept: a;as=Table\r\nConnection: a\r\nOrigin: a"),
         ]
         return texts.map { ($0, Array($1.utf8)) } + [

@@ -21,7 +21,7 @@ struct CapacityTests {
         #expect(holders(log) == [1, 2])
         #expect(
             log.acquireWithOptions("a", 6, capacity: Self.reader, wait: .none)
-                == held("a", 1, .seconds(10), holder: "h1"))
+                == held("a", 1, .seconds(10), holder: "h1", waiter: "h3"))
         log.release(1, 1)
         #expect(holders(log) == [2])
         log.release(2, 2)

@@ -87,7 +87,8 @@ import Testing
     }
 
     @Test(arguments: [
-        "?token=a", "?access_token=a", "?stale=maybe", "?limit=0", "?limit=1001", "?a=%zz", "?stale&stale",
+        "?token=a", "?access_token=a", "?stale=maybe", "?limit=0", "?limit=1001", "?a=%zz", "?stale=true&stale=true",
+        "?stale=", "?stale",
     ])
     func queriesAreChecked(query: String) {
         let error = #expect(throws: HTTPError.self) { try Self.request("GET /leasehold/v1/leases\(query)") }

@@ -56,6 +56,7 @@ struct EventTests {
         let blocked = LeaseholdError.NotDoneReason(unreachable: .authentication, message: "client/a is blocked", nil)
         #expect(blocked == .unauthenticated("client/a is blocked") && "\(blocked)".hasSuffix("client/a is blocked"))
         #expect(LeaseholdError.NotDoneReason(unreachable: nil, message: "", nil) == .unreachable(nil))
+        #expect(LeaseholdError.NotDoneReason(unreachable: .notReady, message: "", nil).code == "not_ready")
         let untrusted = LeaseholdError.NotDoneReason(unreachable: nil, message: "", .untrusted("it has expired"))
         #expect("\(untrusted)".contains("it has expired"))
     }

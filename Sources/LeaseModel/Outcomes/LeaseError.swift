@@ -77,6 +77,8 @@ package enum LeaseError: Error, Hashable, Sendable {
         package var token: FencingToken
         /// How long the holder's claim lasts unless it is renewed, measured from the entry that refused the command.
         package var remaining: Nanoseconds
+        /// The label of the first waiter, if the holders would allow the acquire, and only the queue does not.
+        package var waiter = ""
 
         /// Describes who holds a lease, for people.
         package static func describe(
@@ -151,7 +153,7 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///
 ///     ttlOutOfRange   minimum 8, maximum 8
 ///     quarantined     remaining time 8
-///     held            token 8, remaining time 8, name and label with a two-byte length each
+///     held            token 8, remaining time 8, name, label and waiter with a two-byte length each
 ///     ended           reason 1, detail length 2, detail
 ///     quotaExceeded   limit 8, prefix with a two-byte length
 ///     budgetExceeded  available 4, expected 4, service with a two-byte length
@@ -181,6 +183,7 @@ extension LeaseError {
             bytes.append(uint64: UInt64(bitPattern: held.remaining.rawValue))
             bytes.append(prefixedText: held.name)
             bytes.append(prefixedText: held.holder)
+            bytes.append(prefixedText: held.waiter)
         case .ended(let reason):
             bytes.append(reason.rawValue)
             bytes.append(uint16: 0)
@@ -229,8 +232,9 @@ extension LeaseError {
             let token = FencingToken(try reader.uint64())
             let remaining = try reader.nanoseconds()
             let name = try reader.prefixedText()
-            self = .held(
-                CurrentHolder(name: name, holder: try reader.prefixedText(), token: token, remaining: remaining))
+            var held = CurrentHolder(name: name, holder: try reader.prefixedText(), token: token, remaining: remaining)
+            held.waiter = try reader.prefixedText()
+            self = .held(held)
         case 8: self = .claimUnknown
         case 9:
             let reason = try EndReason(decoding: &reader)

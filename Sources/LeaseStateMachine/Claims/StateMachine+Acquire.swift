@@ -103,7 +103,12 @@ extension StateMachine {
         case .held:
             guard let lease else { return refuseOverloaded() }
             marks.hit(.acquireFoundHeld)
-            return .refused(.held(currentHolder(ofLease: lease)))
+            var held = currentHolder(ofLease: lease)
+            let waiter = claimStore[.waiting, lease].first
+            if waiter != .none, claimStore.hasFreeSlot(lease, forCapacity: command.capacity) {
+                held.waiter = Text.string(claimStore.holder(ofClaim: waiter))
+            }
+            return .refused(.held(held))
         case .tokenTaken: return refuseOverloaded()
         }
     }

@@ -86,7 +86,7 @@ extension LeaseholdError {
     /// Converts the reason why a request was not done.
     init(_ reason: NotDone) {
         switch reason {
-        case .unreachable(let code): self = .notDone(.unreachable(code?.name))
+        case .unreachable(let code): self = .notDone(NotDoneReason(unreachable: code, message: "", nil))
         case .refused(let refusal): self.init(refusal)
         case .declined(let error): self.init(error)
         case .rolledBack(let rollback):
@@ -129,6 +129,8 @@ extension LeaseholdError.NotDoneReason {
     package init(unreachable code: ConnectionErrorCode?, message: String, _ failure: TLSFailure?) {
         if code == .authentication {
             self = .unauthenticated(message)
+        } else if code == .notReady {
+            self = .notReady("the nodes know no leader or are behind, and cannot check this identity", retryAfter: nil)
         } else {
             self = .unreachable(code?.name ?? failure.map { "\($0)" })
         }

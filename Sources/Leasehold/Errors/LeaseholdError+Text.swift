@@ -153,7 +153,8 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
     /// A phrase for people.
     public var description: String {
         switch self {
-        case .unreachable(let error): error.map { "no node could be reached (\($0))" } ?? "no leader could be reached"
+        case .unreachable(let error):
+            error.map { "no node has served the request (\($0))" } ?? "no leader could be reached"
         case .unavailable(let reason, let delay), .notReady(let reason, let delay):
             delay.map { "\(reason), retry after \($0)" } ?? reason
         case .quarantined(let remaining):

@@ -14,8 +14,8 @@ extension Subcommand {
         details: """
             For resources that cannot store the highest token that they have seen, which is safer. The lease can change
             hands right after the answer, so act on it immediately. The answer includes the capacity of the claim. Accept
-            a write only if it is 1: other holders may be readers. The exit status is 0 for both answers, so a script
-            must read "current" from -o json.
+            a write only if it is 1: other holders may be readers. If the token is not current, the command prints its
+            answer, and exits with 79.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -45,6 +45,9 @@ extension Subcommand {
                 fields.append(("current", newest.map { "no, token \($0) is" } ?? "no, nobody holds the lease"))
             }
             return fieldTable(fields)
+        }
+        guard case .current = token.validity else {
+            throw CommandError(.staleToken, "token \(number) belongs to no holder of \(name); refuse its request")
         }
         return 0
     }

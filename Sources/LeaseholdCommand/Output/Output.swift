@@ -61,7 +61,7 @@ package struct Output: Sendable {
 
     /// Formats an error as ``write(_:)`` writes it.
     package func render(_ failure: CommandError) -> String {
-        var text = "leasehold: \(printable(failure.message)) (\(failure.code.rawValue))\n"
+        var text = failure.explanation + "leasehold: \(printable(failure.message)) (\(failure.code.rawValue))\n"
         if format != .table { text += failure.json.text + "\n" }
         return text
     }

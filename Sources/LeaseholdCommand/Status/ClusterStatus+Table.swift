@@ -43,7 +43,7 @@ extension ClusterStatus {
     }
 
     /// Continues a long line with an indentation.
-    private static func wrapped(_ line: String) -> String {
+    static func wrapped(_ line: String) -> String {
         var lines: [String] = []
         for word in line.split(at: " ").map({ shortened($0, to: maxColumns - 2) }) {
             if let last = lines.last, last.utf8.count + 1 + word.utf8.count <= maxColumns {

@@ -95,9 +95,12 @@ extension CommandError {
 
     fileprivate static func problems(of status: ClusterStatus) -> CommandError {
         let problems = status.diagnosis.problems
-        return CommandError(
-            status.hasQuorum ? .unhealthy : .noQuorum, problems.map(\.description).joined(separator: ". "),
+        let count = problems.count == 1 ? "1 problem" : "\(problems.count) problems"
+        var error = CommandError(
+            status.hasQuorum ? .unhealthy : .noQuorum, "the cluster has \(count); see leasehold status",
             details: [("problems", .array(problems.map(\.json)))])
+        error.explanation = problems.map { ClusterStatus.wrapped(printable($0.description)) + "\n" }.joined()
+        return error
     }
 
     fileprivate static func noAnswer(_ errors: [(address: String, error: LinkError)]) -> CommandError {

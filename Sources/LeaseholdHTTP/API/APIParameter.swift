@@ -176,7 +176,7 @@ struct APIArguments {
         switch value(name) {
         case nil: false
         case .bool(let value): value
-        case .string(let text) where isText && ["", "true", "false"].contains(text): text != "false"
+        case .string(let text) where isText && ["true", "false"].contains(text): text == "true"
         case .some(let value): throw .usage("'\(name)' takes true or false, not \(value.text)")
         }
     }

@@ -210,10 +210,9 @@ extension APIRoute {
 
 extension APIParameter {
     fileprivate func openAPI(in location: String) -> JSON {
-        .object(omittingNil: [
+        .object([
             ("name", .string(name)), ("in", .string(location)), ("required", .bool(isRequired)),
-            ("description", .string(help)), ("allowEmptyValue", kind == .boolean ? .bool(true) : nil),
-            ("schema", schema),
+            ("description", .string(help)), ("schema", schema),
         ])
     }
 

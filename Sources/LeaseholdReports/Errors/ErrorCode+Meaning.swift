@@ -192,6 +192,7 @@ extension ErrorCode {
     /// The keys that the error has in JSON besides `error`, `class` and `message`.
     package var furtherKeys: String {
         switch self {
+        case .alreadyDone: "`occurrence` `holder` `token` `claim` `granted_at_ms` `ended_at_ms`"
         case .attemptsExhausted: "`occurrence` `attempts`"
         case .budgetExceeded: "`service` `available` `expected`"
         case .deadlock: "`name`"

@@ -61,11 +61,13 @@ extension ErrorReport {
 
     /// Another client holds the lease.
     package init(_ held: LeaseError.CurrentHolder) {
-        self.init(
-            .held,
-            LeaseError.CurrentHolder.describe(
+        let cause =
+            held.waiter.isEmpty
+            ? LeaseError.CurrentHolder.describe(
                 held.holder, of: held.name, token: held.token.rawValue, remaining: held.remaining)
-                + "; try again later",
+            : "\(held.waiter) waits for \(held.name), which \(held.holder) holds, and later claims cannot overtake it"
+        self.init(
+            .held, "\(cause); try again later",
             details: [
                 ("name", .string(held.name)), ("holder", .string(held.holder)),
                 ("token", .decimalString(held.token.rawValue)),

@@ -1,5 +1,6 @@
 """Readers, writers and semaphores on the command line. Runs the examples of the manual."""
 
+import json
 import os
 import re
 
@@ -49,7 +50,8 @@ def test_check_reports_the_capacity_of_a_current_token(line):
         tenure = line.value(None, "acquire", "checked", "--ttl", "10m", *flags)
         assert line.value(None, "check", "checked", "--token", tenure["token"])["capacity"] == capacity
         line.value(None, "release", "checked", "--claim", tenure["claim"])
-        assert line.value(None, "check", "checked", "--token", tenure["token"])["capacity"] is None
+        status, output, error = line.run("check", "checked", "--token", tenure["token"], "-o", "json")
+        assert (status, json.loads(output)["capacity"]) == (79, None) and "(stale_token)" in error
 
 
 def test_waiting_writer_holds_back_readers_and_gets_the_lease_after_the_last_one(line):
@@ -57,7 +59,8 @@ def test_waiting_writer_holds_back_readers_and_gets_the_lease_after_the_last_one
     writer = processes.start([line.binary, "acquire", "queued", "--ttl", "10m", "--wait", "forever"], env=line.environment)
     [waiter] = wait_for(lambda: line.value(None, "get", "queued", "--details")["queue"], 30, "the waiting writer")
     assert waiter["capacity"] == 1
-    line.failure(75, "held", "acquire", "queued", "--shared", keys=["name", "holder", "token", "remaining_ms"])
+    error = line.failure(75, "held", "acquire", "queued", "--shared", keys=["name", "holder", "token", "remaining_ms"])
+    assert error["message"].startswith(f"{waiter['holder']} waits for queued")
     line.failure(79, "transfer_blocked", "transfer", "queued", "--claim", first, "--to", waiter["claim"])
     for claim in (first, second):
         line.value(None, "release", "queued", "--claim", claim)

@@ -153,9 +153,12 @@ func holding(_ token: UInt64, for time: Nanoseconds = .seconds(10)) -> ClaimStat
     .holding(token: FencingToken(token), validFor: time)
 }
 
-func held(_ name: String, _ token: UInt64, _ remaining: Nanoseconds, holder: String = "h") -> Outcome {
-    .refused(
-        .held(LeaseError.CurrentHolder(name: name, holder: holder, token: FencingToken(token), remaining: remaining)))
+func held(_ name: String, _ token: UInt64, _ remaining: Nanoseconds, holder: String = "h", waiter: String = "")
+    -> Outcome
+{
+    var held = LeaseError.CurrentHolder(name: name, holder: holder, token: FencingToken(token), remaining: remaining)
+    held.waiter = waiter
+    return .refused(.held(held))
 }
 
 extension Command {

@@ -280,10 +280,11 @@ extension LeaseError {
         let word = try fields.string("is")
         switch word {
         case "held":
-            self = .held(
-                CurrentHolder(
-                    name: try fields.string("name"), holder: try fields.string("holder"), token: try fields.token(),
-                    remaining: try fields.time("remaining")))
+            var held = CurrentHolder(
+                name: try fields.string("name"), holder: try fields.string("holder"), token: try fields.token(),
+                remaining: try fields.time("remaining"))
+            held.waiter = (try? fields.string("waiter")) ?? ""
+            self = .held(held)
         case "ended": self = .ended(try fields.reason("reason"))
         case "already_done": self = .alreadyDone(try fields.completion())
         case "attempts_exhausted": self = .attemptsExhausted(try fields.failedAttempts())

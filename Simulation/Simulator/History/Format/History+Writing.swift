@@ -281,7 +281,7 @@ extension LeaseError {
             [
                 field("is", code), field("name", held.name), field("holder", held.holder),
                 field("token", held.token.rawValue), field("remaining", held.remaining),
-            ]
+            ] + (held.waiter.isEmpty ? [] : [field("waiter", held.waiter)])
         case .ended(let reason): [field("is", code), field("reason", "\(reason)")]
         case .alreadyDone(let completion): [field("is", code)] + completion.members
         case .attemptsExhausted(let attempts): [field("is", code)] + attempts.members

@@ -47,7 +47,9 @@ extension ReferenceModel {
         let hasGranted = grantedByEntry.contains(acquire.name)
         let isBehindWaiter = first.map { hasGranted || !hasFreeSlot(acquire.name, for: $0.capacity) } ?? false
         if isBehindWaiter || !hasFreeSlot(acquire.name, for: acquire.capacity) {
-            return currentHolder(of: acquire.name).map { .held($0) } ?? .overloaded
+            guard var held = currentHolder(of: acquire.name) else { return .overloaded }
+            if let first, hasFreeSlot(acquire.name, for: acquire.capacity) { held.waiter = first.holder }
+            return .held(held)
         }
         if let first { return first.budget.map { budgetError(for: $0, readBy: principal) } ?? .overloaded }
         if hasGranted { return .overloaded }

@@ -74,6 +74,7 @@ func emitFailure(_ error: any Error, of id: Int) {
     case let error as LeaseClient.ConfigurationError: keys["code"] = error.code
     default: keys["code"] = (error as? DriverError)?.code ?? "work_failed"
     }
+    keys["class"] = (error as? LeaseholdError)?.errorClass.rawValue
     if case LeaseholdError.refused(.held(let holder, _, _)) = error { keys["holder"] = holder }
     emit("done", ["id": id, "error": keys])
 }

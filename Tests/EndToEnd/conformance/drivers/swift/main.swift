@@ -24,7 +24,9 @@ do {
     try await client.run()
     // The body of a registration continues after its client has stopped.
     let remaining = tasks.withLock { Array($0.values) }
-    for task in remaining { task.cancel() }
+    for work in Work.running.withLock({ $0.values.joined() }) where work.registration != nil {
+        work.orders.continuation.finish()
+    }
     for task in remaining { await task.value }
     if !log.blocks { await client.flushEvents() }
     // `exit` would wait for the lock of standard input.

@@ -44,7 +44,8 @@ extension LeaseholdError {
             self = .refused(.attemptsExhausted(occurrence: failed.occurrence, attempts: Int(failed.count)))
         // `alreadyDone` answers only `runJob`, which handles it as a result.
         case .alreadyDone: self = .unknown(.unexpectedAnswer)
-        case .requestReused, .malformed, .settingInvalid: self = .refused(.malformed)
+        case .malformed, .settingInvalid: self = .refused(.argumentInvalid("the cluster could not decode the request"))
+        case .requestReused: self = .refused(.malformed)
         }
     }
 
@@ -105,7 +106,8 @@ extension LeaseholdError {
         }
         switch refusal.code {
         case .diskLow: self = .notDone(.diskLow)
-        case .denied, .unauthenticated:
+        case .unauthenticated: self = .notDone(.credentialEnded(refusal.message))
+        case .denied:
             self = .notDone(.denied(refusal.message.isEmpty ? "the cluster does not allow it" : refusal.message))
         case .notSupported: self = .refused(.notSupported)
         case .malformed: self = .refused(.malformed)

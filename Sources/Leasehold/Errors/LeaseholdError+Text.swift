@@ -54,7 +54,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .quotaExceeded, .recordQuotaExceeded: .quotaExceeded
         case .budgetExceeded: .budgetExceeded
         case .partitionCountMismatch: .partitionCountMismatch
-        case .jobInvalid: .usage
+        case .argumentInvalid: .usage
         case .attemptsExhausted: .attemptsExhausted
         case .budgetInvalid: .budgetInvalid
         case .recordTooLong: .recordTooLong
@@ -99,7 +99,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
             "no other member of \(service) may be unavailable now: \(available) of \(expected) are available"
         case .partitionCountMismatch(let current):
             "the group has \(current) partitions: use that count, or stop all its workers before you change it"
-        case .jobInvalid(let reason): reason
+        case .argumentInvalid(let reason): reason
         case .attemptsExhausted(let occurrence, let attempts):
             "the job was not run, because attempt \(attempts) for \(occurrence) has failed, and no more are allowed: "
                 + "repair it, and run it without the limit"
@@ -135,7 +135,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .diskLow: .diskLow
         case .stateFull: .stateFull
         case .denied: .denied
-        case .unauthenticated: .unauthenticated
+        case .unauthenticated, .credentialEnded: .unauthenticated
         case .tlsRequired: .tlsRequired
         case .tlsNotSpoken: .tlsNotSpoken
         case .untrustedNode: .untrustedNode
@@ -167,7 +167,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
             "the cluster's state, or this identity's half of it, is full: release leases, delete records, or raise "
                 + "the limit with leasehold settings set state-bytes"
         case .denied(let reason): reason
-        case .unauthenticated(let reason): "the nodes refuse this identity: \(reason)"
+        case .unauthenticated(let reason), .credentialEnded(let reason): "the nodes refuse this identity: \(reason)"
         case .tlsRequired(let reason): "the client needs a certificate folder in its setting tls (\(reason))"
         case .tlsNotSpoken:
             "the nodes do not use TLS: remove the setting tls and LEASE_TLS, or start them with --tls DIR"

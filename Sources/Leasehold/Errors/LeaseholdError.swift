@@ -65,8 +65,8 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case budgetInvalid
         /// The members and owners of the partition group use this other number of partitions.
         case partitionCountMismatch(current: Int)
-        /// The period, zone, occurrence or maximum of attempts of a job is invalid. Contains the reason.
-        case jobInvalid(String)
+        /// Another argument is invalid, such as the period or the zone of a job. Contains the reason.
+        case argumentInvalid(String)
         /// The occurrence of a job has failed as often as the call allows.
         case attemptsExhausted(occurrence: String, attempts: Int)
         /// The content of a record is longer than 16 KiB.
@@ -109,6 +109,8 @@ public enum LeaseholdError: Error, Hashable, Sendable {
         case denied(String)
         /// The nodes do not accept the identity of this client. Contains their reason.
         case unauthenticated(String)
+        /// The credential of an open connection has ended, for example a revoked token. Its code is `unauthenticated`.
+        case credentialEnded(String)
         /// All nodes accept only TLS, or a bearer token would be sent without it. Contains the reason.
         case tlsRequired(String)
         /// The client uses TLS, and no node does.

@@ -16,7 +16,7 @@ package enum JobSchedule {
     /// The request of a run that starts at a time. All its acquires must use it, however long they wait.
     package func request(at time: WallTime, maxAttempts: Int?, isForced: Bool) throws(LeaseholdError) -> JobRequest {
         guard maxAttempts != 0, let limit = UInt16(exactly: maxAttempts ?? 0) else {
-            throw .refused(.jobInvalid("the maximum of attempts must be from 1 to \(UInt16.max)"))
+            throw .refused(.argumentInvalid("the maximum of attempts must be from 1 to \(UInt16.max)"))
         }
         switch self {
         case .calendar(let period, let zone):
@@ -26,7 +26,8 @@ package enum JobSchedule {
             let request = JobRequest(occurrence, maxAttempts: limit, isForced: isForced)
             if request.isValid { return request }
             throw .refused(
-                .jobInvalid("an occurrence must have 1 to \(Limits.occurrenceBytes) bytes, and no control characters"))
+                .argumentInvalid(
+                    "an occurrence must have 1 to \(Limits.occurrenceBytes) bytes, and no control characters"))
         }
     }
 
@@ -41,7 +42,7 @@ package enum JobSchedule {
             return rules
         }
         throw .refused(
-            .jobInvalid(
+            .argumentInvalid(
                 "the time zone '\(printable(name))' cannot be read from \(folder): use a name such as Europe/Berlin, "
                     + "and install tzdata"))
     }

@@ -45,7 +45,7 @@ extension LeaseClient {
     ) async throws -> JobResult<Value> {
         guard let period = period.calendar else {
             throw LeaseholdError.refused(
-                .jobInvalid(
+                .argumentInvalid(
                     "a period must be a week, a month, or whole minutes that divide a day; otherwise use onceFor"))
         }
         return try await runJob(

@@ -196,8 +196,8 @@ def test_client_sends_nothing_to_an_impostor_at_the_address_of_the_leader(stage,
 
 @pytest.mark.nightly
 def test_run_keeps_its_lease_beside_an_impostor_and_through_a_failover_with_an_expired_node(stage, foreign):
-    """The next leader needs node 1, whose established connections survive the end of its certificate."""
-    cluster = SecureCluster(stage)
+    """The connections of node 1 end with its certificate. Without it and the leader, three of five nodes remain."""
+    cluster = SecureCluster(stage, nodes=5)
     end = datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(seconds=VALIDITY)
     names, period = "leasehold:node/127.0.0.1,IP:127.0.0.1", ("20200101000000Z", end.strftime("%Y%m%d%H%M%SZ"))
     sign(cluster.certs, f"{cluster.certs}/node-127.0.0.1", names, *period, "serverAuth,clientAuth")
@@ -216,9 +216,8 @@ def test_run_keeps_its_lease_beside_an_impostor_and_through_a_failover_with_an_e
         wait_for(started.exists, 20, "the start of the command")
         renewed_by = boot_time() + TTL
         wait_for(lambda: datetime.datetime.now(datetime.timezone.utc) > end, VALIDITY + 5, "the end of a certificate")
-        # Node 1 may lead, but no new connection can ask it.
-        leader = cluster.nodes[wait_for(lambda: (cluster.nodes[2].status() or {}).get("leader"), 15, "a leader")]
-        leader.kill()
+        (leader,) = wait_for(lambda: {(cluster.nodes[2].status() or {}).get("leader")} - {None, 1}, 15, "a leader beside node 1")
+        cluster.nodes[leader].kill()
         began = boot_time()
         line.value(None, "acquire", "after", "--ttl", "1h", "--timeout", "25s")
         say(f"with an expired node, the next leader granted a lease after {milliseconds(boot_time() - began)}")

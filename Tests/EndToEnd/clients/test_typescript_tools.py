@@ -49,7 +49,7 @@ def test_node_runs_tests_with_the_real_server(binary):
 def test_jest_runs_tests_with_the_real_server(binary, project, settings):
     shutil.copy(USER_TESTS, project / "user.test.js")
     (project / "package.json").write_text(json.dumps({"jest": settings | {"testTimeout": 60_000, "cacheDirectory": "cache"}}))
-    output = node(packages.jest_modules() / "jest/bin/jest.js", "--config", project / "package.json", LEASEHOLD=binary)
+    output = node(packages.node_modules("jest") / "jest/bin/jest.js", "--config", project / "package.json", LEASEHOLD=binary)
     assert f"{TEST_COUNT} passed, {TEST_COUNT} total" in output and "did not exit" not in output, output
 
 

@@ -95,11 +95,11 @@ def consul_program():
     return str(folder / "bin/consul")
 
 
-def jest_modules():
-    """Unpacks Debian's Jest in `.build`, and returns the folder of its modules. An installation could replace Node.js."""
-    folder = BUILD / "jest"
+def node_modules(package):
+    """Unpacks a package of Debian in `.build`, and returns the folder of its modules. An installation could replace Node.js."""
+    folder = BUILD / package
     if not folder.exists():
-        plan = ["apt-get", "install", "--simulate", "--no-install-recommends", "-o", "Dir::State::status=/dev/null", "jest"]
+        plan = ["apt-get", "install", "--simulate", "--no-install-recommends", "-o", "Dir::State::status=/dev/null", package]
         names = re.findall(r"^Inst (jest|node-\S+|libjs-\S+) ", subprocess.check_output(plan, text=True), re.MULTILINE)
         with tempfile.TemporaryDirectory(dir=BUILD) as work:
             unpack = 'apt-get download -qq "$@"; for file in *.deb; do dpkg-deb -x "$file" .; done'

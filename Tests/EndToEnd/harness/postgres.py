@@ -3,6 +3,7 @@
 import contextlib
 import glob
 import os
+import pathlib
 import signal
 import uuid
 
@@ -21,16 +22,25 @@ def program_folder():
     return os.path.dirname(max(found))
 
 
+def log(stage):
+    return pathlib.Path(stage.directory, "postgres.log")
+
+
 @contextlib.contextmanager
-def running_postgres(stage):
-    """Runs a new database with the user `postgres`. Yields its `host`."""
+def running_postgres(stage, port=None):
+    """Runs the test's database, with the user `postgres`. Yields its `host`. With a port, it also listens at 127.0.0.1."""
     programs, data = program_folder(), f"{stage.directory}/data"
-    succeed([*AS_NOBODY, f"{programs}/initdb", "--no-sync", "--username", "postgres", data])
+    if not os.path.exists(data):
+        succeed([*AS_NOBODY, f"{programs}/initdb", "--no-sync", "--username", "postgres", data])
     # The path of a socket in the test's directory could be too long. An abstract one has no path.
     address = f"@{uuid.uuid4()}"
-    server = processes.start([*AS_NOBODY, f"{programs}/postgres", "-D", data, "-F", "-h", "", "-k", address])
+    host, ports = ("127.0.0.1", ["-p", str(port)]) if port else ("", [])
+    with log(stage).open("ab") as output:
+        command = [*AS_NOBODY, f"{programs}/postgres", "-D", data, "-F", "-h", host, "-k", address, *ports]
+        server = processes.start(command, stderr=output)
+    probe = [f"{programs}/pg_isready", "-h", address, "-U", "postgres", *ports]
     try:
-        wait_for(lambda: processes.run([f"{programs}/pg_isready", "-h", address, "-U", "postgres"], 10)[0] == 0, 60, "PostgreSQL")
+        wait_for(lambda: processes.run(probe, 10)[0] == 0, 60, "PostgreSQL")
         yield address
     finally:
         server.send_signal(signal.SIGINT)

@@ -1,4 +1,5 @@
 import { write } from "node:fs";
+import { types } from "node:util";
 import type { Warning } from "./types.js";
 
 /** Further lines are dropped until standard error accepts the earlier ones. */
@@ -8,8 +9,10 @@ const MAX_QUEUED_LINES = 100;
 const lines: string[] = [];
 
 /** Writes a warning to standard error. Unlike `console.warn`, it does not block the event loop at a full pipe. */
-export function logWarning({ message }: Warning): void {
-  if (lines.length < MAX_QUEUED_LINES && lines.push(`leasehold: ${message}\n`) === 1) writeNext();
+export function logWarning({ kind, message, error }: Warning): void {
+  // No call rejects with the error of retried work, so only this shows where it was thrown.
+  const stack = kind === "work_failed" && types.isNativeError(error) ? `${error.stack}\n` : "";
+  if (lines.length < MAX_QUEUED_LINES && lines.push(`leasehold: ${message}\n${stack}`) === 1) writeNext();
 }
 
 function writeNext(): void {

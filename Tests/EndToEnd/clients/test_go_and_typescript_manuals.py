@@ -2,6 +2,7 @@
 
 import os
 import re
+import shutil
 import signal
 
 import pytest
@@ -51,7 +52,7 @@ def build_go(module):
 
 def build_typescript(project, extension="mjs"):
     """Installs the package in a folder, and writes the examples there. Returns their commands by heading."""
-    run_tool([LIBRARIES / "typescript/build", project / "node_modules/leasehold"], project)
+    shutil.copytree(libraries.node_modules(), project / "node_modules")
     commands = {}
     for number, (heading, source) in enumerate(examples("typescript").items()):
         path = project / f"example-{number}.{extension}"

@@ -249,3 +249,19 @@ def test_rule30_group_resumes_after_all_work_has_failed_everywhere(lab):
         40,
         "work on all partitions",
     )
+
+
+def test_rule18_small_groups_spread_over_their_processes(lab):
+    def join_groups():
+        driver = lab.start()
+        return [
+            driver.send("partitions", name=f"{lab.name}/{number}", count=1, ttl_ms=60_000, steps=False) for number in range(50)
+        ]
+
+    for call in (older := join_groups()):
+        call.started()
+    younger = join_groups()
+    # A fair assignment gives a process fewer than five with a probability of 10^-9.
+    wait_for(lambda: sum(len(call.working) for call in younger) >= 5, TIMEOUT, "partitions for the younger process")
+    time.sleep(6)
+    assert sum(len(call.working) for call in older) >= 5, "all partitions have moved"

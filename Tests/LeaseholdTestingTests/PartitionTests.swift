@@ -29,7 +29,7 @@ import Testing
     private func start(_ name: String, _ bodies: Bodies) -> (client: LeaseClient, task: Task<Void, any Error>) {
         let client = cluster.client(holder: name)
         let task = Task {
-            try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(3_600)) {
+            try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(3_600), grace: .seconds(3_600)) {
                 try await bodies.run($0, as: name)
             }
         }

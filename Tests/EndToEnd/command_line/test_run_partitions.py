@@ -86,7 +86,10 @@ class Group:
             view = json.loads(output) if status == 0 else {"workers": []}
             if {worker["holder"]: worker["state"] for worker in view["workers"]} != dict.fromkeys(self.workers, "active"):
                 return None
-            labels, started = {one["worker"]: one["holder"] for one in view["workers"]}, {one.token for one in self.events("start")}
+            labels, started = (
+                {one["worker"]: one["holder"] for one in view["workers"]},
+                {one.token for one in self.events("start")},
+            )
             shares = [worker["owned_count"] for worker in view["workers"]]
             if max(shares) - min(shares) > 1 or any(one["state"] != "owned" for one in view["partitions"]):
                 return None

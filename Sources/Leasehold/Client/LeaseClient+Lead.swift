@@ -37,8 +37,8 @@ extension LeaseClient {
     ///   - body: The work of the leader. It runs again for each tenure.
     /// - Returns: The result of the body; nil if the client was drained or stopped before the body returned.
     /// - Throws: With ``ErrorPolicy/stop``, the failure of the body; `CancellationError` if the task was cancelled;
-    ///   ``LeaseholdError`` if no cluster would grant the lease, for example because its name is too long, or if all
-    ///   endpoints refuse the client's TLS settings or identity, and none has ever accepted them.
+    ///   ``LeaseholdError`` of the class `final`, for example because the name is too long, or of the class `access`
+    ///   if the cluster has never accepted a claim of this call.
     @discardableResult
     public func lead<Result: ~Copyable>(
         _ name: String, ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](),

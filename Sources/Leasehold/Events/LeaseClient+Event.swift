@@ -30,7 +30,7 @@ extension LeaseClient {
         case acquired(name: String, token: Lease.Token)
         /// `register` has registered its member, for the first time or after a loss. Follows `acquired`.
         case registered(name: String, claimID: Lease.ClaimID, token: Lease.Token, remaining: Duration)
-        /// `lead` or `register` could not acquire its lease. The client tries again after the delay.
+        /// An acquire has failed, and the client tries again after the delay. A wait reports a lasting cause once.
         case acquireFailed(name: String, LeaseholdError, retryAfter: Duration)
         /// A renewal was confirmed. The lease is held for the remaining time, unless it is renewed again.
         case renewed(name: String, token: Lease.Token, remaining: Duration)

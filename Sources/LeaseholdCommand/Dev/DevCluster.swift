@@ -153,7 +153,7 @@ struct DevCluster: ~Copyable {
         try session.changeRights(.setRules([RightsRule(principal: "*", right: .hold, prefix: "")], replacing: 0))
     }
 
-    /// Throws if nobody reads the output, as when the parent has ended before this process could know it.
+    /// A temporary cluster throws at a closed pipe: its parent may have ended before this process could know it.
     private func reportReadiness(_ leader: NodeID) throws(CommandError) {
         let scheme = plan.certificates == nil ? "http" : "https"
         let urls = plan.ids.map { "\(scheme)://\(plan.httpEndpoint($0))" }
@@ -161,7 +161,8 @@ struct DevCluster: ~Copyable {
             ("endpoints", .string(plan.endpoints)), ("http_endpoints", .string(urls.joined(separator: ","))),
             ("pids", .array(nodes.map { .number($0.process.id) })),
         ])
-        try Output(format: output.format == .table ? .table : .jsonl).write(report) { ready(leader) }
+        let done = plan.isTemporary ? "the cluster has started" : ""
+        try Output(format: output.format == .table ? .table : .jsonl).write(report, done: done) { ready(leader) }
     }
 
     private func ready(_ leader: NodeID) -> String {

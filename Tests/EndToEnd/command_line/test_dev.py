@@ -124,10 +124,10 @@ def test_cluster_is_founded_again_after_all_its_directories_were_deleted(stage, 
     again.stop()
 
 
-def start_temporary(stage, *launcher):
+def start_temporary(stage, *launcher, output=subprocess.PIPE):
     """Starts a temporary cluster with its files in the test's directory."""
     command = [*launcher, stage.binary, "dev", "--temporary", "--port", "0", "-o", "json"]
-    return processes.start(command, stdout=subprocess.PIPE, env=os.environ | {"TMPDIR": str(stage.directory)})
+    return processes.start(command, stdout=output, env=os.environ | {"TMPDIR": str(stage.directory)})
 
 
 def temporary_files(stage):
@@ -157,3 +157,11 @@ def test_temporary_cluster_ends_with_its_parent(stage):
     parent.kill()
     assert parent.stdout.read() == b"", "output until the end of dev"
     assert not os.path.exists(f"/proc/{node}") and not temporary_files(stage)
+
+
+def test_temporary_cluster_ends_if_nobody_reads_its_line(stage):
+    reader, writer = os.pipe()
+    os.close(reader)
+    orphan = start_temporary(stage, output=writer)
+    os.close(writer)
+    assert orphan.wait(30) == 1 and not temporary_files(stage)

@@ -76,6 +76,7 @@ extension ClientSession {
         while true {
             wanted.wait = standby.beginAcquire(now: SystemClocks.monotonic)
             do throws(CommandError) { return try acquireOnce(wanted, signals) } catch {
+                if wasQueued { standby.recordAcceptance() }
                 guard !signals.hasReceived,
                     let retry = standby.retry(after: error.code, error.errorClass, now: SystemClocks.monotonic)
                 else { throw error }

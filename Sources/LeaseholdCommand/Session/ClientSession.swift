@@ -24,6 +24,8 @@ package struct ClientSession: ~Copyable {
     var verificationCommand = "leasehold get"
     /// The ID of the last request, once it was sent.
     package private(set) var lastRequestID: RequestID?
+    /// Whether the cluster has queued the claim of any acquire in ``submitAndWait(isCancelled:_:)``.
+    private(set) var wasQueued = false
 
     /// Larger than any cluster.
     private static var connectionsMax: Int { 64 }
@@ -93,6 +95,7 @@ package struct ClientSession: ~Copyable {
             } catch { throw CommandError(error) }
             waiting.update { waitStatus(of: request) }
             if let id = loop.cores[coreIndex].requestID(of: request) { lastRequestID = id }
+            if loop.cores[coreIndex].queuedClaim(of: request) != nil { wasQueued = true }
             // Time will not help. With several endpoints, another node may accept the identity.
             // So may a follower that has answered, if the error is about the leader.
             let hasMetCluster = loop.cores[coreIndex].clusterID != .uninitialized

@@ -1,12 +1,16 @@
 """Commands that wait for a lease follow the classes of errors."""
 
 import json
+import os
 import pathlib
+import select
 
 import pytest
 
 from harness import processes
+from harness.access import new_token, set_rules
 from harness.cluster import Cluster
+from harness.gateway import SecureCluster, paused
 from harness.timing import wait_for
 
 STANDBYS = {
@@ -45,6 +49,41 @@ def test_wait_that_times_out_under_a_full_quota_names_the_holder(line, command):
     status, _, text = line.run(command[0], name, "--wait", "300ms", "-o", "json", *command[1:])
     error = json.loads(text.splitlines()[-1])
     assert (status, error["error"], error["class"], error["holder"]) == (75, "held", "busy", "first")
+
+
+@pytest.mark.nightly
+@pytest.mark.parametrize("command", [["acquire"], ["run", "--", "true"]], ids=["acquire", "run"])
+def test_standby_that_was_queued_waits_until_its_right_is_back(stage, command):
+    cluster = SecureCluster(stage)
+    admin, token = cluster.admin, pathlib.Path(stage.directory, "token")
+    set_rules(stage, admin, "client/worker hold a\n")
+    token.touch(0o600)
+    token.write_text(new_token(admin)[1])
+    claim = admin.value(None, "acquire", "a", "--ttl", "10m")["claim"]
+    # Only a terminal shows that the command knows of its claim.
+    near, far = os.openpty()
+    standby = processes.start(
+        [stage.binary, command[0], "a", "--wait", "forever", "--ttl", "4s", *command[1:]],
+        stderr=far,
+        env=admin.environment | {"LEASE_TLS": cluster.trust, "LEASE_BEARER_TOKEN_FILE": str(token)},
+    )
+    shown = bytearray()
+
+    def shows(words):
+        if select.select([near], [], [], 0)[0]:
+            shown.extend(os.read(near, 4096))
+        return words in shown
+
+    wait_for(lambda: shows(b"in the queue"), 30, "a queued claim")
+    with paused(standby):
+        wait_for(lambda: admin.value(None, "get", "a")["waiter_count"] == 0, 30, "the expiration of the claim", 0.5)
+        set_rules(stage, admin, "client/worker hold b\n")
+    wait_for(lambda: shows(b"client/worker"), 30, "the refusal")
+    set_rules(stage, admin, "client/worker hold a\n")
+    admin.value(None, "release", "a", "--claim", claim)
+    assert standby.wait(30) == 0, shown
+    os.close(near)
+    os.close(far)
 
 
 def test_final_error_ends_a_standby(line):

@@ -10,7 +10,7 @@ import pytest
 from harness import processes
 from harness.command_line import Dev
 from harness.paths import TOP
-from harness.timing import wait_for
+from harness.timing import avoid_midnight, wait_for
 
 README, HTTP_PAGE = TOP / "README.md", TOP / "Tools/manual/clients/http.md"
 #: A person reads and types between two commands.
@@ -86,6 +86,7 @@ def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
     environment = CRON_ENVIRONMENT | {"HOME": str(home)} | dict(setting.split("=", 1) for setting in settings)
     command = entry.split(maxsplit=5)[5]
     assert "%" not in command, "cron ends a command at a percent sign"
+    avoid_midnight()
     for _ in range(2):
         # cron would send any output as mail.
         assert processes.run(["/bin/sh", "-c", command], 60, env=environment, cwd=home) == (0, "", "")

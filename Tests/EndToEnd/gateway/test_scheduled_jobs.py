@@ -4,7 +4,6 @@ import json
 import os
 import re
 import sys
-import time
 
 import pytest
 
@@ -15,7 +14,7 @@ from harness.command_line import CommandLine
 from harness.gateway import API, Caller, SecureCluster, followers, metrics_of, queue_length, reachable, start_http
 from harness.paths import TOP
 from harness.python_client import environment
-from harness.timing import wait_for
+from harness.timing import avoid_midnight, wait_for
 
 PAGE = TOP / "Tools/manual/use/scheduled-jobs.md"
 
@@ -44,10 +43,6 @@ def examples(language):
 def run_job(caller, name, succeeded=True, **options):
     claim = caller.post("acquire", name=name, **{"occurrence": "Q4", "ttl": "10m", **options})["claim"]
     assert caller.post("release", name=name, claim=claim, succeeded=succeeded)["released"]
-
-
-def avoid_midnight():
-    wait_for(lambda: time.time() % 86400 < 86400 - 30, 60, "enough time before the next daily occurrence")
 
 
 def jobs(caller, prefix):

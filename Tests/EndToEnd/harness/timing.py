@@ -29,6 +29,11 @@ def wait_for(condition, seconds, what, interval=0.02):
         time.sleep(interval)
 
 
+def avoid_midnight():
+    """Keeps the runs of a short test within one daily occurrence of a job."""
+    wait_for(lambda: time.time() % 86400 < 86400 - 30, 60, "enough time before the next daily occurrence")
+
+
 def in_time(began, limit, what):
     """Returns the seconds since `began`, which must not exceed the limit."""
     took = boot_time() - began

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -39,6 +40,9 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
         if (getppid() != parent) _exit(127);
     }
 #endif
+    // The witness must be in the group before the program can handle a signal.
+    char byte;
+    while (options->witness > 0 && read(report, &byte, 1) < 0 && errno == EINTR) {}
     // Blocked and ignored signals survive exec, but programs expect to start with the defaults.
     for (int number = 1; number < 32; number++) {
         int always_reset = number == SIGPIPE || number == SIGCHLD;
@@ -63,9 +67,9 @@ failed:;
 int32_t leasehold_spawn(const leasehold_spawn_options *options) {
     int report[2];
 #ifdef __linux__
-    if (pipe2(report, O_CLOEXEC) < 0) return -errno;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, report) < 0) return -errno;
 #else
-    if (pipe(report) < 0) return -errno;
+    if (socketpair(AF_UNIX, SOCK_STREAM, 0, report) < 0) return -errno;
     fcntl(report[0], F_SETFD, FD_CLOEXEC);
     fcntl(report[1], F_SETFD, FD_CLOEXEC);
 #endif
@@ -77,7 +81,12 @@ int32_t leasehold_spawn(const leasehold_spawn_options *options) {
     int error = child < 0 ? errno : 0;
     close(report[1]);
     if (child > 0) {
-        // If exec succeeds, the pipe closes without any data.
+        if (options->witness > 0) {
+            setpgid(child, child);
+            setpgid(options->witness, child);
+            shutdown(report[0], SHUT_WR);
+        }
+        // If exec succeeds, the socket closes without any data.
         ssize_t length;
         do length = read(report[0], &error, sizeof error);
         while (length < 0 && errno == EINTR);

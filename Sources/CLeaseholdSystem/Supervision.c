@@ -143,6 +143,33 @@ int32_t leasehold_probe_supervision(void) {
     return result;
 }
 
+int32_t leasehold_start_witness(void) {
+    sigset_t all, before;
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    pid_t parent = getpid();
+    int32_t child = (int32_t)checked(fork());
+    if (child == 0) {
+        prctl(PR_SET_NAME, "lease-witness");
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        while (getppid() == parent) pause();
+        _exit(0);
+    }
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return child;
+}
+
+int32_t leasehold_is_pending(int32_t pid, int32_t signal) {
+    char path[64], line[256];
+    snprintf(path, sizeof path, "/proc/%d/status", pid);
+    FILE *status = has_own_proc() ? fopen(path, "re") : NULL;
+    if (status == NULL) return 0;
+    unsigned long long pending = 0;
+    while (fgets(line, sizeof line, status) != NULL && sscanf(line, "ShdPnd: %llx", &pending) != 1) {}
+    fclose(status);
+    return (pending >> (signal - 1)) & 1;
+}
+
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity) {
     if (!has_own_proc()) return -ESRCH;
     DIR *directory = opendir("/proc");
@@ -207,6 +234,8 @@ int32_t leasehold_become_subreaper(void) { return -ENOSYS; }
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
 int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
 int32_t leasehold_probe_supervision(void) { return -ENOSYS; }
+int32_t leasehold_start_witness(void) { return -ENOSYS; }
+int32_t leasehold_is_pending(int32_t pid, int32_t signal) { return 0; }
 int32_t leasehold_channel_create(int32_t ends[2]) { return -ENOSYS; }
 int32_t leasehold_timer_create(void) { return -ENOSYS; }
 int32_t leasehold_timer_set(int32_t timer, uint64_t time) { return -ENOSYS; }

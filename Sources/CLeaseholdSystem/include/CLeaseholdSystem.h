@@ -219,6 +219,8 @@ typedef struct {
     int32_t inherited_descriptor;
     // The terminal whose foreground group the child's group becomes. -1: none.
     int32_t terminal;
+    // A child from leasehold_start_witness, which joins the new group before the program starts. 0: none.
+    int32_t witness;
 } leasehold_spawn_options;
 
 int32_t leasehold_spawn(const leasehold_spawn_options *options);
@@ -264,6 +266,10 @@ int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity);
 // Starts a child that forbids core files, looks for it in /proc, and kills it. Returns 0 if that works, 1 if /proc is
 // not of this PID namespace, 2 if it hides the child, and 3 if the signal is not permitted.
 int32_t leasehold_probe_supervision(void);
+// Starts an idle child that blocks all signals, and ends with the calling thread. Returns its PID.
+int32_t leasehold_start_witness(void);
+// Returns 1 if /proc shows that the signal is pending for the process, else 0.
+int32_t leasehold_is_pending(int32_t pid, int32_t signal);
 int32_t leasehold_kill_group(int32_t group, int32_t signal);
 int32_t leasehold_process_group(void);
 int32_t leasehold_close_at_exec(int32_t descriptor);

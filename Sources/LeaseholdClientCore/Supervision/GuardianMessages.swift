@@ -46,6 +46,8 @@ package enum GuardianMessage: Hashable, Sendable {
     case executionFailed(errno: Int32)
     /// The command was stopped at the terminal, and the runner must stop too.
     case stopped
+    /// The terminal has asked the command to end, as with Ctrl-C. Such a signal does not reach the runner.
+    case interrupted
     /// The command and all of its descendants have ended. The status is the command's own.
     case ended(ExitStatus, GuardianState.Cause)
 
@@ -57,6 +59,7 @@ package enum GuardianMessage: Hashable, Sendable {
         case .stopped: encode(3)
         case .ended(.exited(let code), let cause): encode(4, UInt64(UInt32(bitPattern: code)), UInt64(cause.rawValue))
         case .ended(.killed(let signal), let cause): encode(5, UInt64(signal), UInt64(cause.rawValue))
+        case .interrupted: encode(6)
         }
     }
 
@@ -71,6 +74,7 @@ package enum GuardianMessage: Hashable, Sendable {
         case (3, _): self = .stopped
         case (4, let cause?): self = .ended(.exited(number), cause)
         case (5, let cause?): self = .ended(.killed(signal: number), cause)
+        case (6, _): self = .interrupted
         default: return nil
         }
     }

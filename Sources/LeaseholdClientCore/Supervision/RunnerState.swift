@@ -117,12 +117,12 @@ package struct RunnerState: Sendable {
         return .stop(CommandDeadlines(terminateAt: time, killAt: time + grace))
     }
 
-    /// The guardian has sent a message. The caller handles `stopped`.
+    /// The guardian has sent a message. The caller handles `stopped` and `interrupted`.
     package mutating func handleMessage(_ message: GuardianMessage) {
         switch message {
         case .started(let id): commandID = id
         case .executionFailed(let code): finish(.executionFailed(errno: code))
-        case .stopped: break
+        case .stopped, .interrupted: break
         case .ended(let status, .finished): finish(.ended(status))
         case .ended(let status, .stop): finish(.stopped(status))
         // The guardian reports a started command before its end.

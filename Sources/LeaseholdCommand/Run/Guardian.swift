@@ -23,6 +23,8 @@ struct Guardian: ~Copyable {
     private var jobControl: JobControl
     private var command = ProcessGroup(id: 0)
     private var status: ExitStatus?
+    /// For a job at a terminal: a process in the command's group, until the command has ended.
+    private var witness: SignalWitness?
     private var hasRunner = true
     /// Signals that arrived before the command was started.
     private var earlySignals: [Signal] = []
@@ -96,6 +98,8 @@ struct Guardian: ~Copyable {
         options.diesWithParent = true
         options.inheritsIgnoredSignals = true
         options.foregroundTerminal = jobControl.terminalForStart()
+        if plan.isJob, jobControl.hasTerminal { witness = try SignalWitness() }
+        options.witness = witness
         command = ProcessGroup(id: try ChildProcess.spawn(options).id)
         report(.started(command.id))
         for signal in earlySignals { command.send(signal) }
@@ -110,13 +114,23 @@ struct Guardian: ~Copyable {
             case .noChildren: return false
             case .noChange: return true
             case .ended(let id, let status):
+                if id == witness?.process.id { witness = nil }
                 guard id == command.id, self.status == nil else { continue }
+                endWitness()
                 self.status = status
                 state.commandExited(now: SystemClocks.monotonic)
             case .stopped(let id, let signal):
                 if id == command.id, jobControl.commandStopped(command, by: Signal(number: signal)) { report(.stopped) }
             }
         }
+    }
+
+    /// Reports a signal of the terminal. TERM does not count, because scripts clean up with `kill 0`.
+    private mutating func endWitness() {
+        guard let witness = witness.take() else { return }
+        let ending: [Signal] = [.interrupt, .quit, .hangUp]
+        if ending.contains(where: { !SignalQueue.isIgnored($0) && witness.hasReceived($0) }) { report(.interrupted) }
+        try? witness.process.send(.kill)
     }
 
     private mutating func receiveMessages() {

@@ -28,6 +28,9 @@ struct GuardianArguments {
     /// The command line as the runner received it.
     var command: [[UInt8]]
 
+    /// Whether the command is the run of a scheduled job.
+    var isJob: Bool { environment.contains { $0.name == "LEASE_OCCURRENCE" } }
+
     /// The arguments of the guardian process.
     var words: [[UInt8]] {
         var words = [

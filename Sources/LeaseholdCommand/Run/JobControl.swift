@@ -14,6 +14,8 @@ struct JobControl {
         self.runner = runner ?? .current
     }
 
+    var hasTerminal: Bool { terminal != nil }
+
     /// The terminal whose foreground the command starts in. In a pipeline other processes may read from the terminal,
     /// so the command gets the foreground only when it asks for it.
     mutating func terminalForStart() -> Int32? {

@@ -26,7 +26,7 @@ struct Runner: ~Copyable {
     /// How often everything was killed. The pause grows with each round.
     private var killRounds = 0
     private var resumeBackoff = ResumeBackoff()
-    /// Whether a signal has asked this process to end. Exit 0 of the command then does not mean that its work is done,
+    /// Whether a signal has asked this run to end. Exit 0 of the command then does not mean that its work is done,
     /// and supervisors kill this process after some seconds (`docker stop` after ten).
     private(set) var hasTerminationSignal = false
     /// Set if the command was not run because another client had completed the work.
@@ -185,6 +185,7 @@ struct Runner: ~Copyable {
             case .message(let bytes):
                 guard let event = GuardianMessage(bytes) else { continue }
                 run.handleMessage(event)
+                if event == .interrupted { hasTerminationSignal = true }
                 guard event == .stopped else { continue }
                 ProcessGroup.stopCurrent()
                 // A signal resumed this process. It is forwarded in this turn.

@@ -6,6 +6,7 @@ import os
 import pathlib
 import signal
 import subprocess
+import sys
 import zoneinfo
 
 import pytest
@@ -151,6 +152,44 @@ def test_job_is_no_success_if_it_has_ended_before_run_sees_the_signal(line, runs
     stopped.send_signal(signal.SIGCONT)
     assert mail(stopped)[0] == 0
     assert line.value(None, "get", "cron/service")["last_success"] is None
+
+
+@pytest.mark.parametrize("name, key, succeeds", [("interrupt", b"\x03", False), ("quit", b"\x1c", False), ("enter", b"\n", True)])
+def test_job_is_no_success_after_a_signal_of_its_terminal(line, runs, name, key, succeeds):
+    near, far = os.openpty()
+    # Scripts often end their own group with TERM, which is no interruption.
+    program = f"""
+import os, pathlib, select, signal
+for number in (signal.SIGINT, signal.SIGQUIT, signal.SIGTERM):
+    signal.signal(number, lambda *_: os._exit(0))
+pathlib.Path("{runs}").write_text("started")
+while not select.select([0], [], [], 0.05)[0]:
+    pass
+os.killpg(0, signal.SIGTERM)
+"""
+    # The first terminal that a session leader opens becomes its controlling terminal.
+    at_terminal = ["env", "--default-signal", "sh", "-c", 'exec "$@" <>"$0" >&0', os.ttyname(far)]
+    command = [
+        line.binary,
+        "run",
+        f"terminal/{name}",
+        "--once-for",
+        "monday",
+        "--ttl",
+        "60s",
+        "--",
+        sys.executable,
+        "-c",
+        program,
+    ]
+    job = processes.start(at_terminal + command, start_new_session=True, env=line.environment)
+    wait_for(runs.read_text, 30, "start of the job")
+    assert os.tcgetpgrp(near) != job.pid, "the command is not in the foreground"
+    os.write(near, key)
+    assert job.wait(30) == 0
+    os.close(near)
+    os.close(far)
+    assert line.value(None, "jobs", f"terminal/{name}")[0]["done"] == (["monday"] if succeeds else [])
 
 
 def test_jobs_shows_the_last_success_and_failure_until_the_job_is_forgotten(line):

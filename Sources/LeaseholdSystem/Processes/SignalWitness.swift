@@ -1,0 +1,17 @@
+internal import CLeaseholdSystem
+internal import LeaseholdBase
+
+/// An idle child that shows which signals another process group has received, as from a terminal.
+///
+/// It blocks all signals, so they stay pending. It ends with the thread that has started it.
+/// See ``ChildProcess/Options/witness``.
+package struct SignalWitness: Sendable {
+    package let process: ChildProcess
+
+    package init() throws(SystemError) {
+        process = ChildProcess(id: try syscall(.spawn) { leasehold_start_witness() })
+    }
+
+    /// Never waits for the child. False where `/proc` does not show it.
+    package func hasReceived(_ signal: Signal) -> Bool { leasehold_is_pending(process.id, signal.number) == 1 }
+}

@@ -41,7 +41,7 @@ def build_go(module):
         if heading == "Test your code":
             (module / "consume-partitions/main_test.go").write_text(source)
             continue
-        folder = module / heading.lower().replace(" ", "-")
+        folder = module / re.sub(r"\W+", "-", heading.lower())
         folder.mkdir()
         (folder / "main.go").write_text(source)
         commands[heading] = [module / "bin" / folder.name]

@@ -19,12 +19,11 @@ func TestRealLeaseFollowsTheRules(t *testing.T) {
 	t.Setenv("LEASE_TLS", "/of/another/cluster")
 	for name, rule := range rules {
 		t.Run(name, func(t *testing.T) {
-			server, hasRun := Start(t), false
+			server, options, hasRun := Start(t), leasehold.Options{TTL: 6 * time.Second}, false
 			ctx, stop := context.WithCancel(context.Background())
 			defer stop()
-			err := server.Client.WithLease(ctx, "x", leasehold.Options{TTL: time.Hour}, func(ctx context.Context, lease leasehold.Lease) error {
-				// The update reveals the loss before the next renewal.
-				rule(t, subject{lease, ctx, stop, func() { server.Revoke("x"); _ = lease.Update(ctx, nil) }})
+			err := server.Client.WithLease(ctx, "x", options, func(ctx context.Context, lease leasehold.Lease) error {
+				rule(t, subject{lease, ctx, stop, func() { server.Revoke("x") }})
 				hasRun = true
 				return nil
 			})

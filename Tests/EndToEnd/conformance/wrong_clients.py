@@ -303,8 +303,8 @@ WRONG_CLIENTS = [
         "'earlier' == 'later'",
         [
             ("_core/records.py", "**write_fields(tenure.record_version)", '**write_fields(1), "If-Match": "*"'),
-            # The cluster also refuses an attempt whose request the client has reported as answered.
-            (REQUESTS, "str(next(iter(self._instance.unanswered)))", '"1"'),
+            # The cluster also refuses an attempt that a later request of the same instance has overtaken.
+            (REQUESTS, "{self._instance.id:016x}", "{self._instance.id ^ request.sequence:016x}"),
         ],
     ),
     WrongClient(
@@ -316,7 +316,7 @@ WRONG_CLIENTS = [
     WrongClient(
         "rule15_gives_up_a_save_at_the_timeout",
         "rule15_save_outlasts_an_outage_that_its_lease_survives",
-        "'op': 'save'",
+        '"saved"} has failed',
         [("_core/records.py", "now + claim.options.ttl", "now + claim.options.timeout")],
     ),
     WrongClient(

@@ -19,8 +19,13 @@ export function lengthOf(period: JobPeriod): number {
 
 /** Returns the offset from UTC at a time, such as `+05:30`, or `Z` for none. */
 function offsetOf(zone: string, unixMs: number): string {
-  const text = new Intl.DateTimeFormat("en-US", { timeZone: zone, timeZoneName: "longOffset" }).format(unixMs);
-  const offset = /GMT([+-]\d\d:\d\d)/.exec(text)?.[1];
+  let format: Intl.DateTimeFormat;
+  try {
+    format = new Intl.DateTimeFormat("en-US", { timeZone: zone, timeZoneName: "longOffset" });
+  } catch (cause) {
+    throw new RangeError(`the time zone "${zone}" is unknown; use a name such as Europe/Berlin`, { cause });
+  }
+  const offset = /GMT([+-]\d\d:\d\d)/.exec(format.format(unixMs))?.[1];
   return offset === undefined || offset === "+00:00" ? "Z" : offset;
 }
 

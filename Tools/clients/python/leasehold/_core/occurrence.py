@@ -19,7 +19,7 @@ def period_seconds(period: Period) -> int:
     if not isinstance(period, (int, float)) or period <= 0 or period % 60 or DAY % period:
         raise ValueError(
             f'once_per must be "week", "month", or the seconds of whole minutes that divide a day, not {period!r}; '
-            "name other occurrences with once_for"
+            "use 86400 for a day, and name other occurrences with once_for"
         )
     return int(period)
 

@@ -8,7 +8,7 @@ internal import LeaseholdSystem
 extension Flag {
     /// The flags that make a command a scheduled job.
     static let job: [Flag] = [
-        .value("once-per", "PERIOD", "run once per PERIOD of the calendar, such as 15m, 1h, 1d, week or month"),
+        .value("once-per", "PERIOD", "run once per PERIOD of the calendar, such as 15m, 1h, day, week or month"),
         .value("zone", "NAME", "the time zone of --once-per, such as Europe/Berlin (default UTC)"),
         .value("once-for", "TEXT", "run once for the occurrence with this name, such as 2026-Q4"),
         .value("max-attempts", "COUNT", "give up an occurrence after COUNT failures (default no limit)"),
@@ -41,6 +41,7 @@ extension Arguments {
         guard text("once-for") == nil else { throw CommandError(.usage, "give --once-per or --once-for, not both") }
         let period: CalendarPeriod? =
             switch word {
+            case "day": CalendarPeriod(length: .seconds(86_400))
             case "week": .week
             case "month": .month
             default: parseDuration(word).flatMap(CalendarPeriod.init(length:))
@@ -48,7 +49,7 @@ extension Arguments {
         guard let period else {
             throw CommandError(
                 .usage,
-                "--once-per takes week, month, or whole minutes that divide a day, such as 15m or 1d, not '\(word)'; "
+                "--once-per takes day, week, month, or whole minutes that divide a day, such as 15m, not '\(word)'; "
                     + "for other schedules, use --once-for")
         }
         return .calendar(period, zone: text("zone") ?? "UTC")

@@ -134,8 +134,8 @@ struct PartitionRunner: ~Copyable {
             worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)
             Self.warn("the guardian of \(lease.name) was killed, and the command with it")
         case .ended(let status):
-            worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)
-            Self.warn("the command of \(lease.name) has ended: \(status)")
+            let pause = worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)
+            Self.warn("the command of \(lease.name) has ended: \(status); pausing for \(pause.milliseconds) ms")
         case .stopped(let status):
             guard status != .exited(0), plan.acquire.wantsRecord else { break }
             Self.warn(

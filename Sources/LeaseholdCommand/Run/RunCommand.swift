@@ -50,7 +50,8 @@ extension Subcommand {
             With --partitions, NAME is a group whose workers share its partitions evenly. One command runs for each
             partition that this worker owns, with LEASE_PARTITION (from 0) and LEASE_PARTITION_COUNT. When a partition
             moves, its command gets TERM, and KILL after the grace period. A command that ends is started again, after
-            at most 5s. On TERM, INT, HUP or QUIT the worker stops all commands, leaves the group, and exits with 0.
+            at most 5s, or 30s if it fails. After three failures in a row, its partition is offered to other workers.
+            On TERM, INT, HUP or QUIT the worker stops all commands, leaves the group, and exits with 0.
 
               leasehold run orders --partitions 32 --record -- ./consume.sh
 

@@ -75,7 +75,7 @@ def test_skip_names_the_run_of_its_own_occurrence(line):
     )
 
 
-@pytest.mark.parametrize("period, form", [("1d", "%F"), ("week", "%G-W%V"), ("month", "%Y-%m")])
+@pytest.mark.parametrize("period, form", [("day", "%F"), ("week", "%G-W%V"), ("month", "%Y-%m")])
 def test_occurrence_comes_from_the_calendar_of_the_zone(line, period, form):
     # These zones never have the same date.
     for zone in ("Pacific/Kiritimati", "Pacific/Pago_Pago"):

@@ -84,8 +84,8 @@ type JobResult struct {
 	Occurrence string
 	// Ran is true if this call has started the work.
 	Ran bool
-	// DoneBy is the earlier run that has completed the occurrence, if the work was skipped. Otherwise it is nil.
-	DoneBy *JobRun
+	// SkippedBy is the earlier run that has completed the occurrence, if the work was skipped. Otherwise it is nil.
+	SkippedBy *JobRun
 }
 
 // A JobRun is a run that has succeeded.
@@ -119,7 +119,7 @@ func (c *Client) RunJob(ctx context.Context, name string, job Job, options Optio
 		return cmp.Or(work(workCtx, leases[0]), contextError(ctx))
 	})
 	if codeOf(err) == errAlreadyDone {
-		result.DoneBy, err = err.(*Error).doneBy, nil
+		result.SkippedBy, err = err.(*Error).doneBy, nil
 	}
 	return result, err
 }

@@ -180,8 +180,8 @@ const operations = {
   partitions: (command, signal) => client.runPartitions(command.name, optionsOf(command, signal), workFor(command)),
   async job(command, signal) {
     const work = (lease) => workFor(command)(lease).then(() => "result");
-    const { earlierRun, ...result } = await client.runJob(command.name, optionsOf(command, signal), work);
-    return { ...result, token: earlierRun?.token.toString() };
+    const { skippedBy, ...result } = await client.runJob(command.name, optionsOf(command, signal), work);
+    return { ...result, token: skippedBy?.token.toString() };
   },
   async acquire(command, signal) {
     const lease = await client.acquire(command.name, optionsOf(command, signal));

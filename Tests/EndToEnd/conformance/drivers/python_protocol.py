@@ -93,7 +93,7 @@ def options(command):
     if command.get("capacity") == "shared":
         keywords.update(capacity=1, shared=True)
     if period := command.get("once_per"):
-        keywords["once_per"] = {"day": 86_400, "week": "week", "month": "month"}.get(period) or seconds(period)
+        keywords["once_per"] = period if isinstance(period, str) else seconds(period)
     if command.get("on_loss") == "exit":
         keywords["on_loss"] = leasehold.exit_process
     elif command.get("on_loss") == "call":

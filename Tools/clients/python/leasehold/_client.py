@@ -113,7 +113,7 @@ class Client(BaseClient):
         If the function raises an exception, is stopped or loses the lease, the call raises, and the next process runs
         it. If a success cannot be recorded, the client logs a warning. `lease` explains the other arguments.
 
-        once_per: Derives the occurrence from the calendar: "week", "month", or seconds that divide a day.
+        once_per: Derives the occurrence from the calendar: "day", "week", "month", or seconds that divide a day.
         once_for: Names the occurrence instead, such as "2026-Q4".
         zone: The time zone for `once_per`, such as "Europe/Berlin". The default is UTC.
         max_attempts: After this many failed runs of the occurrence, the error is `attempts_exhausted`.

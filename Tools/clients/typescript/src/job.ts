@@ -51,6 +51,6 @@ export async function runJob<T>(
     });
   } catch (error) {
     if (hasStarted || !(error instanceof LeaseholdError) || error.code !== "already_done") throw error;
-    return { ran: false, occurrence, earlierRun: parseJobRun(error.details) };
+    return { ran: false, occurrence, skippedBy: parseJobRun(error.details) };
   }
 }

@@ -121,10 +121,12 @@ export interface JobOptions extends WorkOptions {
 /** The job has run here, or was skipped because an earlier run has succeeded. */
 export type JobResult<T> =
   | { readonly ran: true; readonly occurrence: string; readonly value: T }
-  | { readonly ran: false; readonly occurrence: string; readonly earlierRun: JobRun };
+  | { readonly ran: false; readonly occurrence: string; readonly skippedBy: JobRun };
 
 /** A successful run of a job. */
-export interface JobRun extends Pick<LeaseHolder, "label" | "token" | "claimID"> {
+export interface JobRun extends Pick<LeaseHolder, "token" | "claimID"> {
+  /** The label of the client that has done the work. */
+  readonly holder: string;
   readonly grantedAt: Date;
   readonly endedAt: Date;
 }

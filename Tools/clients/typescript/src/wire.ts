@@ -122,7 +122,7 @@ export function parseHolder(element: unknown): LeaseHolder {
 
 export function parseJobRun(run: JSONObject): JobRun {
   return serializable({
-    label: asString(run.holder),
+    holder: asString(run.holder),
     token: asBigInt(run.token),
     claimID: asBigInt(run.claim),
     grantedAt: new Date(asInteger(run.granted_at_ms)),

@@ -220,8 +220,8 @@ func (d *driver) runJob(ctx context.Context, c *command) (object, error) {
 		return c.workOnOne(ctx, lease)
 	})
 	keys["ran"], keys["occurrence"] = result.Ran, result.Occurrence
-	if result.DoneBy != nil {
-		keys["token"] = decimal(result.DoneBy.Token)
+	if result.SkippedBy != nil {
+		keys["token"] = decimal(result.SkippedBy.Token)
 	}
 	return keys, err
 }

@@ -6,7 +6,7 @@ import datetime
 from typing import Literal, Union
 
 #: A number is in seconds.
-Period = Union[float, Literal["week", "month"]]
+Period = Union[float, Literal["day", "week", "month"]]
 
 DAY = 86_400
 _WEEK, _MONTH = 7 * DAY, 31 * DAY
@@ -14,12 +14,14 @@ _WEEK, _MONTH = 7 * DAY, 31 * DAY
 
 def period_seconds(period: Period) -> int:
     """Returns the length of a period, which is 31 days for a month. Raises `ValueError` for an invalid one."""
+    if period == "day":
+        return DAY
     if period in ("week", _WEEK, "month"):
         return _MONTH if period == "month" else _WEEK
     if not isinstance(period, (int, float)) or period <= 0 or period % 60 or DAY % period:
         raise ValueError(
-            f'once_per must be "week", "month", or the seconds of whole minutes that divide a day, not {period!r}; '
-            "use 86400 for a day, and name other occurrences with once_for"
+            'once_per must be "day", "week", "month", or the seconds of whole minutes that divide a day, '
+            f"not {period!r}; name other occurrences with once_for"
         )
     return int(period)
 

@@ -21,7 +21,7 @@ def pytest_generate_tests(metafunc):
     excluded = {name for marker in test.iter_markers("not_for") for name in marker.args}
     names = ["other"] if os.environ.get("CONFORMANCE_DRIVER") else [name for name in libraries.NAMES if name not in excluded]
     parameters = [pytest.param(name, marks=marks) for name in names]
-    if (for_run := test.get_closest_marker("for_run")) and names != ["other"]:
+    if (for_run := test.get_closest_marker("for_run")) and names != ["other"] and "run" not in excluded:
         parameters.append(
             pytest.param("run", id="leasehold_run", marks=[] if for_run.kwargs.get("is_short") else [pytest.mark.nightly])
         )

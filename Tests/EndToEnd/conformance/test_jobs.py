@@ -7,6 +7,7 @@ import zoneinfo
 import pytest
 
 from harness.driver import TIMEOUT
+from harness.fault_proxy import DROP
 from harness.timing import wait_for
 
 pytestmark = pytest.mark.for_run
@@ -61,6 +62,21 @@ def test_rule31_attempts_can_be_limited(lab):
     waiter.error("attempts_exhausted")
     job(lab, driver, max_attempts=2).error("attempts_exhausted")
     check_runs(job(lab, driver, max_attempts=2, once_for="2027-Q1"))
+
+
+@pytest.mark.not_for("swift", "run", reason="the native protocol announces a grant without a request")
+def test_rule31_grant_that_was_never_used_is_no_attempt(lab):
+    first = job(lab, lab.start(), once_for="2026-Q3")
+    first.started()
+    driver, proxy = lab.start_behind_proxy()
+    proxy.rule = lambda request: DROP if request.mentions("/renew") else None
+    job(lab, driver, max_attempts=1, ttl_ms=600_000)
+    wait_for(lambda: any(request.mentions("/renew") for request in proxy.requests), TIMEOUT, "the renewal of the waiter")
+    check_runs(first)
+    lab.wait_for_claims(1)
+    driver.terminate()
+    lab.wait_for_claims(0)
+    check_runs(job(lab, first.driver, max_attempts=1))
 
 
 def test_rule31_forced_run_neither_causes_a_skip_nor_is_skipped(lab):

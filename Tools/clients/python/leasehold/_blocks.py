@@ -176,6 +176,7 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
             raise self.loss
         if self._activity.interruption is not None:
             raise self._activity.interruption
+        self._activity.claims[0].unused_acquire = None
         self._started_at = self._activity.progress_at = _system.now()
 
     def _finish_work(self, error: BaseException | None, is_shutdown: bool) -> float:

@@ -134,7 +134,8 @@ export class Acquisition {
       if (requests.cluster.rollback) throw requests.cluster.rollback;
       this.#mark = requests.cluster.mark;
       const answer = await this.#sendAcquire();
-      this.#claim = { name: this.#name, claim: answer.value.claim, cluster: answer.cluster, ttlMs };
+      const jobRequestID = this.#options.job && answer.requestID;
+      this.#claim = { name: this.#name, claim: answer.value.claim, cluster: answer.cluster, ttlMs, jobRequestID };
       this.#call.wasAccepted = true;
       status = answer;
     }
@@ -217,7 +218,7 @@ export class Acquisition {
   }
 
   #leaveQueue(): void {
-    if (this.#claim) this.cleanup = this.#session.release(this.#claim);
+    if (this.#claim) this.cleanup = this.#session.releaseUnused(this.#claim);
     this.#claim = undefined;
   }
 

@@ -41,6 +41,8 @@ export interface Answer<T> {
   readonly endpoint: number;
   /** The ID of the cluster that has answered. */
   readonly cluster: string | undefined;
+  /** Set for a change. */
+  readonly requestID?: string;
 }
 
 interface Flight {

@@ -116,7 +116,7 @@ export class Requests implements Network {
     try {
       const answer = await exchange.result;
       this.#unanswered.delete(number);
-      return answer;
+      return { ...answer, requestID: id };
     } catch (error) {
       const { mayTakeEffect } = exchange;
       // A grant that an administrator is ending blocks the lease until it is given up.

@@ -18,6 +18,8 @@ const EXIT_STATUS_LOST = 79;
 
 export type HoldOptions = ClaimOptions & Omit<WorkOptions, "ttlMs" | "signal">;
 
+type Use = "unused" | "used" | "succeeded";
+
 /** How work has ended. It is `aborted` if its error only reports its own signal or loss. */
 export type Outcome<T> = ({ kind: "returned"; value: T } | { kind: "failed" | "aborted"; error: unknown }) & {
   /** Whether `stopping` had aborted before. */
@@ -131,10 +133,10 @@ export class Scope {
    * Releases the leases, and returns whether the cluster has confirmed that. It waits only briefly, unless work has
    * ended by itself (rule 12).
    */
-  async release(use: "unused" | "used" | "succeeded" = "used"): Promise<boolean> {
+  async release(use: Use = "used"): Promise<boolean> {
     const { clock, requests } = this.#session;
     this.#finish();
-    const releases = Promise.all(this.#tenures.map((tenure) => this.#releaseOne(tenure, use === "succeeded")));
+    const releases = Promise.all(this.#tenures.map((tenure) => this.#releaseOne(tenure, use)));
     let isConfirmed: boolean | undefined;
     const done = Promise.all([releases, this.#acquisition?.cleanup]).then(([confirmations]) => {
       isConfirmed = confirmations.every(Boolean);
@@ -151,10 +153,12 @@ export class Scope {
     await this.release("unused");
   }
 
-  async #releaseOne(tenure: Tenure, hasSucceeded: boolean): Promise<boolean> {
+  async #releaseOne(tenure: Tenure, use: Use): Promise<boolean> {
     const transfer = this.#transfers.get(tenure);
     if (transfer && (await transfer)) return true;
-    const reason = await this.#session.release(tenure.claim, hasSucceeded);
+    const reason = await (use === "unused"
+      ? this.#session.releaseUnused(tenure.claim)
+      : this.#session.release(tenure.claim, use === "succeeded"));
     if (reason === "released") return true;
     // An expiry during a slow release takes nothing from the work.
     const isExpiry = reason === "expired" || reason === "claim_unknown";

@@ -70,8 +70,13 @@ export class Session {
     return this.#cleanUp("release", claim, { claim: claim.claim, succeeded: hasSucceeded || undefined });
   }
 
+  /** Ends a claim whose work has not started. For a job, a release would count as a failed attempt (rule 31). */
+  releaseUnused(claim: Claim): Promise<LossReason | undefined> {
+    return claim.jobRequestID ? this.cancel(claim, claim.jobRequestID) : this.release(claim);
+  }
+
   /** Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later. */
-  cancel(acquire: Omit<Claim, "claim">, requestID: string): Promise<unknown> {
+  cancel(acquire: Omit<Claim, "claim">, requestID: string): Promise<LossReason | undefined> {
     return this.#cleanUp("cancel", acquire, { request: requestID });
   }
 

@@ -9,6 +9,8 @@ export interface Claim {
   readonly claim: string;
   readonly cluster: string | undefined;
   readonly ttlMs: number;
+  /** The request ID of the acquire, if the claim is for a job. */
+  readonly jobRequestID?: string | undefined;
 }
 
 /** One holding of a lease. Once it has ended, nothing revives it (rule 3). */

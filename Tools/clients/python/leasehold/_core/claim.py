@@ -109,6 +109,8 @@ class Claim:
     tenure: Tenure | None = None
     #: The acquire, the renewal of a waiter, or the read of the record that is in flight.
     request: Request | None = None
+    #: The acquire of a job whose work has not begun. The caller clears it.
+    unused_acquire: Request | None = None
     #: When the next acquire or renewal is due. Infinite while one is in flight.
     due_at: float = math.inf
     wait_until: float = math.inf

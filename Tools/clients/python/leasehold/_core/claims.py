@@ -238,6 +238,7 @@ class ClaimTable:
             claim.request, claim.cluster = None, request.cluster
             if result.error is None:
                 claim.id, claim.was_accepted = result.value.claim_id, True
+                claim.unused_acquire = request if options.job else None
             elif result.error.code == "outcome_unknown" or (end_reason(result.error) and grace_end(result.error, now)):
                 # The second case is a grant that an administrator is ending. It blocks the lease until it is given up.
                 self.cleanups.cancel(request, options.name, options.ttl, now, claim)

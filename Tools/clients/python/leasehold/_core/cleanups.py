@@ -33,7 +33,10 @@ class Cleanups:
 
     def release(self, claim: Claim, now: float) -> None:
         """Releases a claim or leaves its queue, if the cluster has accepted it."""
-        if claim.id is not None and not claim.is_transferring:
+        if claim.unused_acquire and claim.id is not None:
+            # The release of a grant would count as a failed attempt of the job.
+            self.cancel(claim.unused_acquire, claim.options.name, claim.options.ttl, now, claim)
+        elif claim.id is not None and not claim.is_transferring:
             body: dict[str, Any] = {"name": claim.options.name, "claim": claim.id}
             if claim.has_succeeded:
                 body["succeeded"] = True

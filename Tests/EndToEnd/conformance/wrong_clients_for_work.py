@@ -75,7 +75,7 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule31_counts_a_stopped_job_as_a_success",
         "rule31_job_that_was_stopped_is_no_success",
         "has ended before its work started",
-        [("_blocks.py", "has_succeeded = hold.has_returned", "has_succeeded = error is None")],
+        [("_blocks.py", "is_undisturbed and error is None", "error is None")],
         case="stopped",
     ),
     WrongClient(

@@ -181,13 +181,15 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
 
     def _finish_work(self, error: BaseException | None, is_shutdown: bool) -> float:
         hold, now = self._activity, _system.now()
+        # Work that was asked to end may have returned halfway.
+        is_undisturbed = not (self.was_interrupted or self.was_cancelled)
+        # The core can send the release as soon as the tenure has ended.
+        hold.claims[0].is_job_complete = is_undisturbed and error is None and hold.options.job is not None
         self._record_ending(lambda tenure: tenure.finish(now))
         wake_listeners(hold)
         self.duration, self._started_at = now - (self._started_at or now), None
-        # Work that was asked to end may have returned halfway.
-        if not (self.loss or self.was_interrupted or self.was_cancelled or hold.is_transferred):
+        if is_undisturbed and not (self.loss or hold.is_transferred):
             hold.has_returned, hold.has_failed = error is None, error is not None
-        hold.claims[0].has_succeeded = hold.has_returned and hold.options.job is not None
         seconds = min(hold.options.timeout, min(tenure.valid_until for tenure in hold.tenures) - now)
         return max(_MIN_RELEASE_SECONDS, min(seconds, cleanups.PATIENCE) if is_shutdown or self.loss else seconds)
 

@@ -7,7 +7,7 @@ import math
 import threading
 from unittest import mock
 
-from leasehold import FOREVER, AsyncClient, LeaseholdError, _runtime, _work
+from leasehold import FOREVER, AsyncClient, LeaseholdError, _blocks, _runtime, _work
 from leasehold._core.claim import Caller, WorkOptions
 from leasehold._core.group import Group
 from leasehold._core.hold import Hold
@@ -96,6 +96,14 @@ class WorkTests(ClientTest):
             self.client.run_job("a", lambda lease: lease.stopping.set(), once_for="x")
         self.assertEqual(self.client.run_job("a", lambda lease: lease.occurrence, once_for="x").value, "x")
         self.assertEqual([claim.has_succeeded for claim in self.cluster.claims.values()], [False, True])
+
+    def test_success_is_recorded_if_a_timer_releases_the_lease_before_the_block_does(self):
+        def close_claim(hold):
+            self.client._session().perform(lambda core, ticket, now: core.claims.close(hold.claims[0], ticket, now))
+
+        self.patch(_blocks, "wake_listeners", close_claim)
+        self.client.run_job("a", lambda _: None, once_for="x")
+        self.assertEqual([claim.has_succeeded for claim in self.cluster.claims.values()], [True])
 
     def test_success_that_cannot_be_recorded_is_a_warning(self):
         self.assertTrue(self.client.run_job("a", lambda lease: self.cluster.revoke("a", lease.claim), once_for="x").ran)

@@ -134,8 +134,13 @@ class Claim:
     cleanup: Request | None = None
     #: The reason of a loss that only the release has revealed.
     revealed_loss: str | None = None
-    #: Whether the release records a success. The caller sets it before it closes the claim.
-    has_succeeded: bool = False
+    #: Whether the work of a job has returned by itself. The caller sets it before it ends the tenure.
+    is_job_complete: bool = False
+
+    @property
+    def has_succeeded(self) -> bool:
+        """Whether the release records a success."""
+        return self.is_job_complete and self.tenure is not None and self.tenure.is_released
 
     @property
     def owner_keys(self) -> list[tuple[Any, str]]:

@@ -71,6 +71,11 @@ class Tenure:
         """Whether its holder has begun a transfer."""
         return self._ending.get(None) == Ending("transferred", False)
 
+    @property
+    def is_released(self) -> bool:
+        """Whether it has ended without a loss or a transfer."""
+        return self._ending.get(None) == Ending("released", False)
+
     def finish(self, now: float, reason: str = "released") -> Ending:
         """Ends the tenure without a loss. Returns the first ending."""
         return self.ending(now) or self._ending.setdefault(None, Ending(reason, False))

@@ -156,8 +156,9 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
 
     @property
     def has_failed(self) -> bool:
-        """Whether the work has hung, or has failed without a stop or a loss."""
-        return self._activity.has_failed or (self.loss is not None and self.loss.reason == "hung")
+        """Whether the work has failed or hung without a stop or an earlier loss."""
+        has_hung = self.loss is not None and self.loss.reason == "hung"
+        return self._activity.has_failed or (has_hung and not self.was_interrupted)
 
     def stop_work(self) -> bool:
         """Begins an orderly stop. Returns false if no work runs."""

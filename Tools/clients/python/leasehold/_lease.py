@@ -164,8 +164,11 @@ class BaseLease:
 
     def check(self) -> None:
         """Raises `LeaseLostError` if the lease is lost. Costs no request, and counts as progress."""
-        self._hold.progress_at = _system.now()
+        self._record_progress()
         self._ensure_held()
+
+    def _record_progress(self) -> None:
+        self._hold.progress_at = _system.now()
 
     def _ensure_held(self) -> None:
         if ending := _ending(self._session, self._tenure):
@@ -220,7 +223,10 @@ class Lease(BaseLease):
         lost; the next holder may then find either record. If another holder of a shared lease has saved meanwhile, the
         error has the code `version_mismatch`: call `reload`, and save again.
         """
-        self._session.perform(self._save(content))
+        try:
+            self._session.perform(self._save(content))
+        finally:
+            self._record_progress()
 
     def reload(self) -> bytes | None:
         """Reads the record again and returns it. Needed only if other holders of a shared lease save, too."""
@@ -254,7 +260,10 @@ class AsyncLease(BaseLease):
 
     async def save(self, content: str | bytes) -> None:
         """Like `Lease.save`. After a cancellation, it may still take effect, but never after a later save."""
-        await self._session.perform_async(self._save(content))
+        try:
+            await self._session.perform_async(self._save(content))
+        finally:
+            self._record_progress()
 
     async def reload(self) -> bytes | None:
         """Like `Lease.reload`."""

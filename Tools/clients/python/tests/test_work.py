@@ -54,6 +54,13 @@ class SupervisionTests(WorldTest):
         self.end(hold, 10)
         self.assertEqual((self.finish(ticket).error, hold.claims[0].revealed_loss, self.world.losses), (None, None, []))
 
+    def test_transfer_of_one_lease_begins_the_grace_of_the_others(self):
+        hold, waiter = self.work("a", "b", grace=10), self.start(wait=60)
+        self.world.run(1)
+        hold.transfer(hold.claims[0], hold.tenures[0], waiter.claim.id, Ticket(), self.world.now)
+        self.world.run(11)
+        self.assertEqual(self.world.losses, [("b", "hung")])
+
     def test_decline_survives_a_new_registration(self):
         self.begin(Group(options_for("g", wait=math.inf, work=WorkOptions(progress_timeout=1)), 2, 1))
         for _ in range(2):
@@ -82,6 +89,19 @@ class WorkTests(ClientTest):
         barrier = threading.Barrier(2)
         self.client.run_partitions("g", 2, lambda _: (barrier.wait(HANG), self.client.close()))
         self.wait_for_claims(0)
+
+    def test_hang_after_close_does_not_fail_a_leader_that_stops_at_errors(self):
+        def body(lease):
+            self.client.close()
+            return lease.lost.wait(HANG)
+
+        self.assertIsNone(self.client.lead("a", body, grace=0, on_error="stop"))
+
+    def test_end_of_a_save_counts_as_progress(self):
+        with self.client.lease("a") as lease:
+            with mock.patch.object(lease._session, "perform", lambda _: setattr(lease._hold, "progress_at", 0)):
+                lease.save("slow")
+            self.assertGreater(lease._hold.progress_at, 0)
 
     def test_lease_without_a_block_outlives_its_object_and_can_be_released_by_another_thread(self):
         token = self.client.acquire("a").token

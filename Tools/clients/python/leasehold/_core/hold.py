@@ -92,6 +92,7 @@ class Hold(Activity):
             self.core.claims.end_transfer(claim, now)
 
         self.core.claims.begin_transfer(claim, tenure, now)
+        self._begin_grace(now)
         self.core.effects.append(Changed(self))
         self.core.holder.transfer(claim, successor, handle_result, now)
 

@@ -37,8 +37,6 @@ export interface ClaimOptions {
   readonly value?: (() => string | undefined) | undefined;
   readonly worker?: { worker: string; partition_count: number } | undefined;
   readonly job?: JobKeys;
-  /** Whether the caller waits until a cluster that was rolled back is restored (rule 23). */
-  readonly isStandby?: boolean;
   /** Whether the cluster has accepted an earlier claim of this call. */
   readonly wasAccepted?: boolean;
 }
@@ -106,10 +104,10 @@ export class Acquisition {
     const { clock, requests } = this.#session;
     const [code, reason] = [codeOf(error), endReason(error)];
     const isRollback = code === "cluster_rolled_back";
-    const wasQueued = this.#claim !== undefined && this.#options.waitMs > 0;
+    const wasQueued = this.#claim !== undefined && this.#options.waitMs > 0 && !isRollback;
     const isGone = reason !== undefined && !("remaining_ms" in (error as LeaseholdError).details);
     if (isGone || code === "already_done" || this.#claim?.cluster !== requests.cluster.id) this.#claim = undefined;
-    const isHopeless = isRollback ? !this.#options.isStandby : endsStandby(error, this.#call.wasAccepted);
+    const isHopeless = endsStandby(error, this.#call.wasAccepted);
     const isOver = clock.now() >= this.#waitUntil;
     if (reason || isRollback || isHopeless || isOver || this.#signal.aborted) this.#leaveQueue();
     this.#signal.throwIfAborted();

@@ -15,7 +15,7 @@ export async function lead<T>(
   const { clock } = session;
   let failures = 0;
   for (let wasAccepted = false; !signal.aborted; wasAccepted = true) {
-    const standby = { ...options, waitMs: Infinity, isStandby: true, wasAccepted };
+    const standby = { ...options, waitMs: Infinity, wasAccepted };
     const attempt = await withScope(session, [name], standby, signal, async (scope) => {
       const startedAt = clock.now();
       let hungAt: number | undefined;

@@ -1,6 +1,6 @@
 import { LeaseholdError } from "./errors.js";
 import { PartitionPlan } from "./partition-plan.js";
-import { backoff, codeOf, silenceFor } from "./policy.js";
+import { backoff, codeOf, endsStandby, silenceFor } from "./policy.js";
 import { MemberValue, stayRegistered } from "./registration.js";
 import { renewal } from "./renewer.js";
 import { randomID } from "./requests.js";
@@ -155,6 +155,7 @@ export class PartitionWorker {
         }
       } catch (error) {
         if (signal.aborted) return;
+        if (endsStandby(error, true)) return this.#fail(error);
         this.#session.warn("request_failed", this.#group, `cannot read the assignment of ${this.#group}`, error);
         await pause(clock, backoff(++failures, 100, 2000), signal);
       }
@@ -173,7 +174,7 @@ export class PartitionWorker {
 
   async #own(partition: number, signal: AbortSignal): Promise<void> {
     const name = `${this.#group}/${partition}`;
-    const options = { ...this.#options, waitMs: Infinity, isStandby: true, wasAccepted: true };
+    const options = { ...this.#options, waitMs: Infinity, wasAccepted: true };
     try {
       await withScope(this.#session, [name], options, signal, async (scope) => {
         if (!this.#stop.signal.aborted && this.#plan.handleGrant(partition, this.#session.clock.now())) {

@@ -227,8 +227,7 @@ export async function withScope<T>(
     } catch (error) {
       await scope.abandon(error);
       signal.throwIfAborted();
-      const isHopeless = endsStandby(error, call.wasAccepted) || codeOf(error) === "cluster_rolled_back";
-      if (isHopeless || clock.now() >= call.waitUntil) throw error;
+      if (endsStandby(error, call.wasAccepted) || clock.now() >= call.waitUntil) throw error;
       // A lease was lost, or its record could not be read.
       if (!scope.loss) session.warn("request_failed", names[0] as string, `waiting for ${names.join(", ")}`, error);
       await pause(clock, backoff(failures, 100, 2000), signal);

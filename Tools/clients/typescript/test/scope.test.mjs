@@ -30,6 +30,11 @@ test("no acquire follows a token that is not above an earlier one", async () => 
     await clock.advance(100);
     assert.equal(outcome.error?.code, code);
   }
+  const waiter = holdUntilSignalled(session, "a", { waitMs: 5000 });
+  await clock.advance(4999);
+  assert.deepEqual(waiter, {});
+  await clock.advance(1);
+  assert.equal(waiter.error.code, "cluster_rolled_back");
   assert.deepEqual([count(sent, "acquire"), count(sent, "release")], [2, 2]);
 });
 

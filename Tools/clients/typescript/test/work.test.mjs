@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { lead } from "../dist/lead.js";
+import { PartitionWorker } from "../dist/partition-worker.js";
 import { holdOne } from "../dist/scope.js";
 import { pause } from "../dist/signals.js";
 import { count, fakeSession, healthy, never, observe, options, refusal } from "./fakes.mjs";
@@ -116,4 +117,13 @@ test("a leader can end at an error, but not at one in an orderly stop", async ()
     await clock.advance(0);
     assert.deepEqual(outcome, isStopping ? { value: undefined } : { error });
   }
+});
+
+test("a worker ends if no retry can read its assignment", async () => {
+  const { clock, session } = fakeSession((attempt) =>
+    attempt.path.startsWith("assignments") ? refusal(404, "not_found") : healthy(attempt),
+  );
+  const outcome = observe(new PartitionWorker(session, "g", 1, options, never, () => {}).run());
+  await clock.advance(1000);
+  assert.equal(outcome.error.code, "not_found");
 });

@@ -25,7 +25,8 @@ export async function lead<T>(
       const outcome = await scope.run(() => work(scope.lease(name)), recordHang);
       if ((hungAt ?? clock.now()) - startedAt >= HEALTHY_ATTEMPT_MS) failures = 0;
       if (outcome.kind === "failed") session.warnOfFailure(name, outcome.error);
-      const hasFailed = !signal.aborted && (scope.loss ? scope.loss.reason === "hung" : outcome.kind === "failed");
+      const hasThrown = outcome.kind === "failed" && !outcome.wasStopped;
+      const hasFailed = !signal.aborted && (scope.loss ? scope.loss.reason === "hung" : hasThrown);
       await scope.release();
       return { scope, outcome, hasFailed };
     }).catch((error) => {

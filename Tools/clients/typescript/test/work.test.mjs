@@ -127,3 +127,11 @@ test("a worker ends if no retry can read its assignment", async () => {
   await clock.advance(1000);
   assert.equal(outcome.error.code, "not_found");
 });
+
+test("a leader ends after a transfer, also if the interruption makes its work fail", async () => {
+  const { clock, lease, fail, outcome } = await startWork({}, (attempt) => ({ token: "1", ...healthy(attempt) }), lead);
+  await lease.transfer(5n);
+  fail(new Error("the query was cancelled"));
+  await clock.advance(1000);
+  assert.deepEqual(outcome, { value: undefined });
+});

@@ -88,7 +88,7 @@ export class PartitionWorker {
     }
     this.#reader?.abort();
     // The others learn of the departure first, so that they wait in the queues when the partitions are released.
-    await waitFor(clock, membership, clock.now() + DEPARTURE_WAIT_MS);
+    if (codeOf(signal.reason) !== "lost") await waitFor(clock, membership, clock.now() + DEPARTURE_WAIT_MS);
     for (const { controller } of this.#active.values()) controller.abort(signal.reason);
     await Promise.all([membership, ...[...this.#active.values()].map(({ done }) => done)]);
     this.#stop.detach();

@@ -2,6 +2,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { types } from "node:util";
+import { LeaseLostError } from "./errors.js";
 import type { Session } from "./session.js";
 import { Completion } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";
@@ -31,7 +32,8 @@ export class WorkSignals {
 
   /** Begins an orderly stop. Work that has never looked at `stopping` would miss it, and is interrupted. */
   stop(reason: unknown): void {
-    if (this.#isCooperative) this.#stopping.abort(reason);
+    // The loss of a surrounding lease gives no grace.
+    if (this.#isCooperative && !(reason instanceof LeaseLostError)) this.#stopping.abort(reason);
     else this.interrupt(reason);
   }
 

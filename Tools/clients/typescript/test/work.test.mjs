@@ -135,3 +135,12 @@ test("a leader ends after a transfer, also if the interruption makes its work fa
   await clock.advance(1000);
   assert.deepEqual(outcome, { value: undefined });
 });
+
+test("the loss of a surrounding lease gives no grace", async () => {
+  const outer = await startWork({ progressTimeoutMs: 500 });
+  const { controller, lease } = await startWork();
+  assert.equal(lease.stopping.aborted, false);
+  await outer.clock.advance(500);
+  controller.abort(outer.lease.signal.reason);
+  assert.ok(lease.signal.aborted);
+});

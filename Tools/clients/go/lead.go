@@ -28,6 +28,7 @@ func (c *Client) Lead(ctx context.Context, name string, options Options, work fu
 	if err = cmp.Or(err, options.refuse("Lead", "Wait")); err != nil {
 		return err
 	}
+	caller := ctx
 	ctx, end, err := c.begin(ctx, spec.Grace)
 	if err != nil {
 		return err
@@ -39,7 +40,7 @@ func (c *Client) Lead(ctx context.Context, name string, options Options, work fu
 		var failure error
 		result := c.runTenure(ctx, []string{name}, spec, func(ctx context.Context, leases []*tenure) error {
 			began := time.Now()
-			failure = leases[0].runLogged(func() error { return work(ctx, leases[0]) })
+			failure = leases[0].runLogged(caller, func() error { return work(ctx, leases[0]) })
 			if time.Since(began) >= stableRun {
 				failures = 0
 			}
@@ -66,8 +67,12 @@ func (c *Client) Lead(ctx context.Context, name string, options Options, work fu
 
 // runLogged calls the work of a leader or a partition, and logs its error. It returns that error unless the work had
 // been asked to stop, because database drivers report a cancellation with errors of their own.
-func (l *tenure) runLogged(work func() error) error {
+func (l *tenure) runLogged(caller context.Context, work func() error) error {
 	err := recovering(work)
+	if caller.Err() != nil {
+		// Work that uses the context of the caller itself can return before the stop has reached its lease.
+		l.supervisor.stop(caller.Err())
+	}
 	isStopping := l.err() != nil || l.supervisor.stopping.Err() != nil
 	switch {
 	case err == nil || l.supervisor.repeatsSignal(err):

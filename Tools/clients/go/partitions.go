@@ -44,6 +44,7 @@ func (c *Client) RunPartitions(ctx context.Context, group string, count int, opt
 	if count < 1 || count > maxPartitions {
 		return newError(ErrUsage, "a group has 1 to %d partitions, not %d", maxPartitions, count)
 	}
+	caller := ctx
 	ctx, end, err := c.begin(ctx, spec.Grace)
 	if err != nil {
 		return err
@@ -52,7 +53,7 @@ func (c *Client) RunPartitions(ctx context.Context, group string, count int, opt
 
 	spec.worker, spec.partitionCount = 1+rand.Uint64N(math.MaxUint64), count
 	w := &worker{
-		client: c, group: group, spec: *spec, work: work, plan: newPartitionPlan(count),
+		client: c, caller: caller, group: group, spec: *spec, work: work, plan: newPartitionPlan(count),
 		cancels: make([]context.CancelCauseFunc, count), wakePublisher: make(chan struct{}, 1),
 		wake: make(chan struct{}, 1), failed: make(chan struct{}), registered: make(chan struct{}),
 	}
@@ -62,6 +63,7 @@ func (c *Client) RunPartitions(ctx context.Context, group string, count int, opt
 // A worker carries out a partitionPlan.
 type worker struct {
 	client *Client
+	caller context.Context
 	group  string
 	spec   claimSpec
 	work   func(context.Context, Partition) error
@@ -202,7 +204,7 @@ func (w *worker) runWork(ctx context.Context, lease *tenure, number int) workOut
 	if !starts {
 		return workStopped
 	}
-	if err := lease.runLogged(func() error { return w.work(ctx, Partition{lease, number}) }); err != nil {
+	if err := lease.runLogged(w.caller, func() error { return w.work(ctx, Partition{lease, number}) }); err != nil {
 		if w.spec.OnError == StopOnError {
 			w.fail(err) // Before the release, so that the worker starts no further partitions.
 		}

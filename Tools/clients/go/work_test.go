@@ -150,3 +150,15 @@ func TestReleaseWaitsForATransferInFlight(t *testing.T) {
 		expect(t, "time of the release", f.received("release")[0].at, time.Millisecond)
 	})
 }
+
+func TestWorkThatUsesTheContextOfItsCallerDoesNotFailAtItsEnd(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("assignments", assigned)
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		expectError(t, c.RunPartitions(ctx, "x", 1, Options{OnError: StopOnError}, func(context.Context, Partition) error {
+			cancel()
+			return ctx.Err()
+		}), nil)
+	})
+}

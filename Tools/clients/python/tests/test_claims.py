@@ -208,12 +208,11 @@ class WaiterTests(WorldTest):
         self.assertIsNone(self.finish(waiter, 1).error)
 
     def test_wait_ends_on_time_and_tells_why(self):
-        for node, words in ((self.world.healthy, "wait longer"), (self.world.silent, "did not answer")):
+        for node, code in ((self.world.healthy, "held"), (self.world.silent, "unreachable")):
             waiter, began = self.start(wait=7), self.world.now
             self.world.run(1)
             self.world.set_all(node)
-            self.assertEqual((self.finish(waiter).error.code, waiter.time), ("held", began + 7))
-            self.assertIn(words, waiter.error.message)
+            self.assertEqual((self.finish(waiter).error.code, waiter.time), (code, began + 7))
 
     def test_wait_covers_an_outage_at_its_start(self):
         self.world.set_all(self.world.refusing)

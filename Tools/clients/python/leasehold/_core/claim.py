@@ -120,8 +120,6 @@ class Claim:
     failures: int = 0
     #: Whether the cluster has ever accepted an acquire of this use.
     was_accepted: bool = False
-    #: Whether the last status of this claim was a place in the queue.
-    is_queued: bool = False
     #: Whether the cluster has refused a renewal that named this claim and others.
     renews_alone: bool = False
     #: Updates, saves and reads of the record. The first one is in flight.

@@ -299,7 +299,7 @@ class ClaimTable:
             if self._requests.cluster.rollback:
                 return self._handle_rollback(claim, self._requests.cluster.rollback, now)
         is_new = claim.phase is Phase.ACQUIRING
-        claim.phase, claim.last_error, claim.is_queued = Phase.WAITING, None, status.token is None
+        claim.phase, claim.last_error = Phase.WAITING, None
         valid_until = validity_end(claim, status, started_at)
         if status.token is None and self._waits_for_itself(claim):
             message = f"this caller already holds {options.name}, and would wait for itself; pass the lease on instead"
@@ -388,20 +388,18 @@ class ClaimTable:
 
     def _queue_again(self, claim: Claim, error: LeaseholdError, now: float) -> None:
         self._withdraw(claim, now)
-        claim.phase, claim.id, claim.tenure, claim.is_queued = Phase.ACQUIRING, None, None, False
+        claim.phase, claim.id, claim.tenure = Phase.ACQUIRING, None, None
         self._schedule(claim, now + self._record_failure(claim, error), now)
 
     def _timeout_error(self, claim: Claim) -> LeaseholdError:
-        error = (claim.request and claim.request.last_error) or claim.last_error
-        return error if error and not claim.is_queued else self._held_error(claim, error)
+        return (claim.request and claim.request.last_error) or claim.last_error or self._held_error(claim)
 
     @staticmethod
-    def _held_error(claim: Claim, last_error: LeaseholdError | None = None) -> LeaseholdError:
+    def _held_error(claim: Claim) -> LeaseholdError:
         name = claim.options.name
-        advice = f"the last attempt has failed: {last_error}" if last_error else "try again later, or wait longer"
         return HeldError(
             "held",
-            f"{name} was not granted within {claim.options.wait:g} s; {advice}",
+            f"{name} was not granted within {claim.options.wait:g} s; try again later, or wait longer",
             {"name": name, "holder": None, "token": None, "remaining_ms": None},
         )
 

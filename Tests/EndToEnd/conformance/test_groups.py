@@ -4,6 +4,7 @@ import time
 
 import pytest
 
+from harness import processes
 from harness.driver import HANG_MS, TIMEOUT
 from harness.timing import wait_for
 
@@ -41,6 +42,18 @@ def test_rule17_member_works_through_outages_and_returns_with_its_latest_value(l
     proxy.heal()
     wait_for_members(lab, reader, ["latest"], "the return of the member with its latest value")
     call.finish()
+
+
+def test_rule17_lost_member_counts_against_a_budget(lab, binary):
+    survivor, victim = lab.start(), lab.start()
+    survivor.send("register", name=lab.name, ttl_ms=600_000, value="survivor")
+    wait_for_members(lab, survivor, ["survivor"])
+    victim.send("register", name=lab.name, ttl_ms=2000, value="victim")
+    wait_for_members(lab, survivor, ["survivor", "victim"])
+    victim.kill()
+    wait_for_members(lab, survivor, ["survivor"])
+    drain = [binary, "acquire", f"{lab.name}-drain", "--budget-of", lab.name, "--max-unavailable", "1"]
+    assert "budget_exceeded" in processes.run([*drain, "--endpoints", lab.cluster.endpoints], 20)[2]
 
 
 def test_rule17_invalid_registration_ends_the_call(lab):

@@ -25,9 +25,10 @@ const (
 )
 
 const (
-	defaultTTL       = 15 * time.Second
-	defaultGrace     = 10 * time.Second
-	defaultLossDelay = 10 * time.Second
+	defaultTTL         = 15 * time.Second
+	defaultGrace       = 10 * time.Second
+	defaultLossDelay   = 10 * time.Second
+	defaultMemberDelay = 10 * time.Minute
 )
 
 // Options describe a claim on a lease, and its work. A zero field has its default. A call fails with [ErrUsage] if a

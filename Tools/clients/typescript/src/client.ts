@@ -46,10 +46,10 @@ import type {
   Partition,
   PartitionOptions,
   PutRecordOptions,
+  RegisterOptions,
   Registration,
   RetryOptions,
   TokenStatus,
-  ValueOptions,
   WatchEvent,
   WatchOptions,
   WorkArguments,
@@ -197,12 +197,13 @@ export class ClusterClient {
    */
   async register<T>(
     service: string,
-    ...rest: WorkArguments<ValueOptions, (registration: Registration) => T>
+    ...rest: WorkArguments<RegisterOptions, (registration: Registration) => T>
   ): Promise<Awaited<T> | undefined> {
     const [options, work] = splitArguments(rest);
-    checkOptions(options, VALUE_KEYS);
+    checkOptions(options, [...VALUE_KEYS, "replacementTimeoutMs"]);
+    const lockDelayMs = checkNumber("replacementTimeoutMs", options.replacementTimeoutMs ?? 600_000, 0, DAY_MS);
     return await this.#call(options, (signal) =>
-      register(this.#session, checkName(service), holdOptions(options), signal, work),
+      register(this.#session, checkName(service), holdOptions({ ...options, lockDelayMs }), signal, work),
     );
   }
 

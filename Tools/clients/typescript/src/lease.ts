@@ -110,7 +110,7 @@ export class HeldLease implements Lease {
     return toJSON.call(this);
   }
 
-  /** A save retries for one TTL (rule 15). Each attempt counts as progress: an outage is no fault of the work. */
+  /** A save retries for one TTL (rule 15). Its start and its end count as progress (rule 29). */
   async #inTurn<T>(
     kind: "save" | "other",
     options: CallOptions | undefined,
@@ -120,8 +120,9 @@ export class HeldLease implements Lease {
     const { clock, timeoutMs } = this.#requests;
     const { cluster, ttlMs } = this.#tenure.claim;
     const [deadline, signal] = [clock.now() + (kind === "save" ? ttlMs : timeoutMs), options?.signal];
-    const beforeAttempt = kind === "save" ? this.check : () => this.#tenure.check();
+    const beforeAttempt = () => this.#tenure.check();
     const request = { deadline, signal, cluster, ttlMs, silenceMs: silenceFor(ttlMs), beforeAttempt };
+    if (kind === "save") this.#scope.recordProgress();
     beforeAttempt();
     this.#turns ??= new Lane(clock, 1);
     await this.#turns.enter(deadline, signal);
@@ -133,6 +134,7 @@ export class HeldLease implements Lease {
       if (codeOf(error) !== "outcome_unknown") this.#tenure.check();
       throw error;
     } finally {
+      if (kind === "save") this.#scope.recordProgress();
       this.#turns.leave();
     }
   }

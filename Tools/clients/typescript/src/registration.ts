@@ -17,7 +17,7 @@ const MAX_PAUSE_MS = 2000;
 export async function stayRegistered(
   session: Session,
   name: string,
-  options: Pick<ClaimOptions, "ttlMs" | "value" | "worker">,
+  options: Pick<ClaimOptions, "ttlMs" | "lockDelayMs" | "value" | "worker">,
   signal: AbortSignal,
   whileRegistered: (lease: Lease) => Promise<void>,
 ): Promise<void> {
@@ -108,7 +108,7 @@ export async function register<T>(
   // A member that drains its requests should get no new ones, so a cancellation deregisters at once.
   const deregister = new ChildController(signal);
   let refusal: unknown;
-  const member = { ttlMs: options.ttlMs, value: () => value.takeLatest() };
+  const member = { ttlMs: options.ttlMs, lockDelayMs: options.lockDelayMs ?? 0, value: () => value.takeLatest() };
   const registered = stayRegistered(session, name, member, deregister.signal, (lease) => value.publish(lease)).catch(
     (error) => {
       refusal = error;

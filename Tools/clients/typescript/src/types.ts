@@ -56,10 +56,16 @@ export interface HolderOptions extends CallOptions {
   ttlMs?: number | undefined;
 }
 
-/** The options of `register`. */
+/** The options of a claim with a value. */
 export interface ValueOptions extends HolderOptions {
   /** Data that others can read, such as an address: at most 4 KiB. */
   value?: Data | undefined;
+}
+
+/** The options of `register`. */
+export interface RegisterOptions extends ValueOptions {
+  /** How long a disruption budget counts a lost member as unavailable: at most 24 hours. Default: 600,000. */
+  replacementTimeoutMs?: number | undefined;
 }
 
 /** The options of `acquire`. Its signal cancels only the wait. */

@@ -69,8 +69,8 @@ test("hanging work is neither renewed nor released, and the loss policy acts onc
   assert.deepEqual([outcome.error.reason, count(sent, "release")], ["hung", 1]);
 });
 
-test("a save retries for one TTL, and is no hang", async () => {
-  const { clock, lease } = await startWork({ ttlMs: 15_000, progressTimeoutMs: 2000 }, (attempt) => {
+test("a save retries for one TTL", async () => {
+  const { clock, lease } = await startWork({ ttlMs: 15_000 }, (attempt) => {
     if (attempt.path.startsWith("records")) return refusal(503, "unreachable");
     return { ...healthy(attempt), valid_ms_from_request: 15_000 };
   });

@@ -9,6 +9,9 @@ extension StateMachine {
     /// The work of the last applied entry.
     package var workOfLastEntry: Int { claimStore.work + requestStore.work }
 
+    /// How many waiters the last applied entry has ended instead of granting them. Their acquires have paid for that.
+    package var waitersRefusedByLastEntry: Int { Int(entryState.waitersRefused) }
+
     /// Estimates the work of a command, without its bytes and without the expirations of other leases.
     /// - Parameters:
     ///   - time: The log time of its entry.

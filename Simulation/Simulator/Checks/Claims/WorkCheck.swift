@@ -29,12 +29,11 @@ struct WorkCheck {
     /// Returns the estimate with the work that earlier entries have paid for, if the entry has exceeded it.
     func exceededBound(after machine: borrowing StateMachine, _ output: borrowing ApplyOutput) -> Int? {
         // Each of these happens once to what an earlier entry has created: an inactive client is forgotten, and a waiter
-        // is granted or leaves its queue without a right. That may change a service with a budget in every claim.
+        // is granted or refused, or a claim loses its right. That may change a service with a budget in every claim.
         var paid = max(0, storedCount + 2 - machine.requestCount - machine.instanceCount) * 4 * Work.visit
-        let waiterChanges = output.events.count {
-            $0.kind == .ended(.revoked) || $0.kind == .granted && $0.token.rawValue != $0.claimID.rawValue
-        }
-        paid += waiterChanges * (2 * Work.claimChange + machine.claimCount * 12 * Work.visit)
+        let granted = output.events.count { $0.kind == .granted && $0.token.rawValue != $0.claimID.rawValue }
+        let refused = max(machine.waitersRefusedByLastEntry, output.events.count { $0.kind == .ended(.revoked) })
+        paid += (granted + refused) * (2 * Work.claimChange + machine.claimCount * 12 * Work.visit)
         // Limits for each entry bound the queue positions that its renewals count, and the claims that they examine.
         let examined = output.statuses.count * (waiterCount + machine.claimCount + 16)
         let bound = estimate + paid + examined * Work.visit

@@ -183,20 +183,23 @@ int32_t leasehold_processes(leasehold_process *list, int32_t capacity) {
     return count;
 }
 
-// Appends the children of all threads of a process. Returns the new count.
+// Appends the children of all threads of a process. Returns the new count, or -EAGAIN if one may be missing: the kernel
+// can skip a child only if one that it has listed before is gone.
 static int32_t append_children(int32_t parent, leasehold_process *list, int32_t count, int32_t capacity) {
     char path[64], id[16];
     snprintf(path, sizeof path, "/proc/%d/task", parent);
     DIR *threads = opendir(path);
-    if (threads == NULL) return count;
+    if (threads == NULL) return -EAGAIN;
     struct dirent *thread;
-    while ((thread = readdir(threads)) != NULL) {
+    while (count > 0 && (thread = readdir(threads)) != NULL) {
         if (thread->d_name[0] == '.') continue;
         snprintf(path, sizeof path, "/proc/%d/task/%.20s/children", parent, thread->d_name);
         FILE *children = fopen(path, "re");
-        if (children == NULL) continue;
-        while (count < capacity && fscanf(children, "%15s", id) == 1) count += read_process(id, &list[count]);
-        fclose(children);
+        if (children == NULL) count = -EAGAIN;
+        while (count > 0 && count < capacity && fscanf(children, "%15s", id) == 1) {
+            count = read_process(id, &list[count]) ? count + 1 : -EAGAIN;
+        }
+        if (children != NULL) fclose(children);
     }
     closedir(threads);
     return count;

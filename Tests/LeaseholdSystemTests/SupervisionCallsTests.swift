@@ -25,6 +25,7 @@ struct SupervisionCallsTests {
         #expect(ProcessTable.current().isComplete && !ProcessTable([]).isComplete)
         let found = ProcessTable.current().entries.first { $0.id == child.id }
         #expect(found == Self.entry(child.id, CurrentProcess.id, ProcessGroup.current.id))
+        #expect(ProcessTable.ownTree().entries.first { $0.id == child.id } == found)
         try child.send(.kill)
         _ = try child.wait()
     }

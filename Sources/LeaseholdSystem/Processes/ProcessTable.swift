@@ -28,10 +28,16 @@ package struct ProcessTable: Hashable, Sendable {
     /// Reads only this process and its descendants, where the kernel lists children. The time does not grow with the
     /// other processes of the machine, which matters when hundreds of guardians stop together.
     ///
-    /// The kernel may omit a process whose sibling is being reaped (proc(5)), so this proves no absence.
+    /// A walk misses the children of a process or thread that ends meanwhile: they move to a parent that it has passed.
+    /// So two walks in a row must agree. If the tree keeps changing, all processes are read.
     package static func ownTree() -> ProcessTable {
-        let tree = read(isOwnTree: true)
-        return tree.entries.count > 1 ? tree : current()
+        var previous = read(isOwnTree: true)
+        for _ in 0..<3 {
+            let tree = read(isOwnTree: true)
+            if tree == previous, tree.isComplete { return tree }
+            previous = tree
+        }
+        return current()
     }
 
     private static func read(isOwnTree: Bool) -> ProcessTable {

@@ -26,6 +26,27 @@ struct RecordTests {
         await two.close()
     }
 
+    @Test func lastOfOverlappingSavesWins() async throws {
+        actor Counter {
+            var count: UInt8 = 0
+
+            func saveNext(to lease: Lease) async throws {
+                count += 1
+                try await lease.save([count])
+            }
+        }
+        let (client, counter) = (cluster.client(), Counter())
+        let lease = try await client.acquire("imports/orders", ttl: .seconds(3_600))
+        try await withThrowingDiscardingTaskGroup { group in
+            for number in 0..<50 {
+                group.addTask(priority: number < 25 ? .low : .high) { try await counter.saveNext(to: lease) }
+            }
+        }
+        #expect(try await client.getRecord("imports/orders")?.content == [50])
+        #expect(lease.record?.content == [50])
+        await client.close()
+    }
+
     @Test func revokedHolderCannotSave() async throws {
         let client = cluster.client()
         let lease = try await client.acquire("imports/orders", ttl: .seconds(15))

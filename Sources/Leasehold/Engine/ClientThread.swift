@@ -65,8 +65,11 @@ final class ClientThread: Sendable {
     }
 
     /// Makes a call that the caller has created, so that it can refer to it in other commands.
-    func perform<Request: CallRequest>(_ call: TypedCall<Request>) async throws(LeaseholdError) -> Request.Answer {
-        try await wait(onCancel: .abandon(call)) { .submit(call, $0) }
+    /// - Parameter isCancellable: If false, the caller handles the cancellation of its task.
+    func perform<Request: CallRequest>(
+        _ call: TypedCall<Request>, isCancellable: Bool = true
+    ) async throws(LeaseholdError) -> Request.Answer {
+        try await wait(onCancel: isCancellable ? .abandon(call) : nil) { .submit(call, $0) }
         return try call.answer.get()
     }
 

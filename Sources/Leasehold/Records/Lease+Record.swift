@@ -14,7 +14,7 @@ extension Lease {
     /// longer held, so a former holder never overwrites the progress of its successor.
     ///
     /// The call retries through an outage while the lease is held. It also works while a body stops, although its task
-    /// is cancelled. It counts as progress of the work.
+    /// is cancelled. It counts as progress of the work. Of calls that overlap, the later one wins.
     ///
     /// ```swift
     /// try await client.withLease("imports/orders", ttl: .seconds(15)) { lease in
@@ -58,7 +58,13 @@ extension Lease {
         let written: UInt64
         if let thread {
             defer { _ = recordProgress() }
-            written = try await writeUntilLost(write, through: thread, timeout: timeout ?? Duration(tenure.details.ttl))
+            let timeout = timeout ?? Duration(tenure.details.ttl)
+            do {
+                written = try await writeUntilLost(write, through: thread, timeout: timeout)
+            } catch LeaseholdError.refused(.versionMismatch(let current)) where version == nil && ttl == nil {
+                // A later write of this lease has overtaken this one, which counts as replaced at once.
+                return current
+            }
         } else {
             written = try nextFakeVersion(for: write)
         }
@@ -72,22 +78,20 @@ extension Lease {
         -> UInt64
     {
         let call = TypedCall(CoreRequest.write(write), timeout: timeout)
-        let writing = Task { [tenure] in
-            do throws(LeaseholdError) { return try await thread.perform(call) } catch {
+        let watching = Task { [tenure] in
+            if await tenure.waitForEnd(isInBackground: true) != nil { thread.enqueue(.abandon(call)) }
+        }
+        defer { watching.cancel() }
+        return try await withTaskCancellationHandler {
+            // In the caller's task, so that writes get their numbers in the order of the calls.
+            do throws(LeaseholdError) { return try await thread.perform(call, isCancellable: false) } catch {
                 if error.forCaller is CancellationError, let reason = tenure.endReason {
                     throw tenure.lostError(reason)
                 }
                 throw error.forCaller
             }
-        }
-        let watching = Task { [tenure] in
-            if await tenure.waitForEnd(isInBackground: true) != nil { writing.cancel() }
-        }
-        defer { watching.cancel() }
-        return try await withTaskCancellationHandler {
-            try await writing.value
         } onCancel: {
-            guard tenure.use.hasBody, tenure.isStopping else { return writing.cancel() }
+            guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
             // The last save of an interrupted body must not delay a shutdown during an outage.
             if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
         }

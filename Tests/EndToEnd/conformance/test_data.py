@@ -111,6 +111,22 @@ def test_rule15_delayed_save_does_not_undo_a_later_one(lab):
     assert lab.record() == "later"
 
 
+def test_rule15_overlapping_saves_succeed_and_the_later_one_wins(lab):
+    driver, proxy = lab.start_behind_proxy(timeout=2)
+    call = driver.hold(lab.name, ttl=60)
+    call.started()
+    proxy.drop_retries("earlier", DROP)
+    earlier = call.send("save", content="earlier")
+    wait_for(lambda: any(request.mentions("earlier") for request in proxy.requests), TIMEOUT, "the first save")
+    later = call.send("save", content="newest")
+    time.sleep(1)
+    proxy.heal()
+    proxy.reset()
+    earlier.result()
+    later.result()
+    assert lab.record() == "newest"
+
+
 def test_rule15_holder_saves_after_a_save_with_an_unknown_outcome(lab):
     driver, proxy = lab.start_behind_proxy(timeout=2)
     call = driver.hold(lab.name, ttl=8)

@@ -28,6 +28,17 @@ struct FakeLeaseTests {
         #expect(fake.record == nil && fake.lease.isStopping && fake.lease.validFor == .zero)
     }
 
+    @Test func cancellationOfTheCallerAsksTheWorkToStop() async throws {
+        let call = Task {
+            try await FakeLease().run { lease in
+                try? await lease.waitUntilStopping()
+                return lease.isStopping && lease.isHeld
+            }
+        }
+        call.cancel()
+        #expect(try await call.value)
+    }
+
     @Test(arguments: [false, true]) func signalsCancelWorkAsThoseOfARealLease(observesStop: Bool) async {
         let fake = FakeLease()
         await #expect(throws: LeaseLostError.self) {

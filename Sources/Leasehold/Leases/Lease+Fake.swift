@@ -20,7 +20,11 @@ extension Lease {
     /// Runs a body in a task that the signals can cancel. Throws the loss, or else the body's error.
     package func runFake<Result>(_ body: nonisolated(nonsending) () async throws -> Result) async throws -> Result {
         let task = BodyTask()
-        let work = SharedTenure.Work(cancel: { task.cancel() }, policy: .waitForBody)
+        let interrupt: @Sendable () -> Void = { [tenure] in
+            _ = tenure.stop()
+            task.cancel()
+        }
+        let work = SharedTenure.Work(cancel: interrupt, policy: .waitForBody)
         if tenure.beginWork(work) { task.cancel() }
         let result: Result
         do {

@@ -136,8 +136,13 @@ struct PartitionRunner: ~Copyable {
         case .ended(let status):
             let pause = worker.handleFailure(of: command.partition, now: SystemClocks.monotonic)
             Self.warn("the command of \(lease.name) has ended: \(status); pausing for \(pause.milliseconds) ms")
-        case .stopped(let status):
-            guard status != .exited(0), plan.acquire.wantsRecord else { break }
+        case .stopped(.exited(0)): break
+        case .stopped(let status) where !plan.acquire.wantsRecord:
+            // An end by TERM itself is no failure. A shell reports it with 128 more.
+            let terminate = Signal.terminate.number
+            guard status != .killed(signal: terminate), status != .exited(128 + terminate) else { break }
+            Self.warn("the command of \(lease.name) has failed after TERM: \(status)")
+        case .stopped:
             Self.warn(
                 "the record file of \(lease.name) is not saved, because its command did not exit with 0 after TERM")
         case .leaseLost(let reason): Self.warn(Runner.lost(lease, reason, command.state).message)

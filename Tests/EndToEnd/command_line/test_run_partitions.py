@@ -349,6 +349,17 @@ def test_worker_with_256_partitions_stops_within_its_grace(stage, line):
     assert took < 5 and (group.directory / "run.log").read_text() == "" and group.owners() == {}
 
 
+def test_failure_of_a_command_that_stops_is_a_warning(stage, line):
+    script = """[ $LEASE_PARTITION = 0 ] && trap 'exit 3' TERM
+        echo "start $LEASE_PARTITION $LEASE_TOKEN $$ 0" >> events
+        while :; do sleep 0.1; done"""
+    group = Group(stage, line, 2, "--ttl 10m --grace 1m", ["sh", "-c", script])
+    group.grow(1)
+    group.stop()
+    log = (group.directory / "run.log").read_text()
+    assert f"{group.name}/0 has failed after TERM: exited with code 3" in log and f"{group.name}/1" not in log
+
+
 def test_worker_stops_in_an_outage_without_waiting_for_its_timeout(stage, cluster, line):
     group = Group(stage, line, 2, "--ttl 10m --timeout 5m", ["sh", "-c", SLEEPING])
     group.grow(1)

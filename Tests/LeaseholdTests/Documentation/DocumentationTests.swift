@@ -52,7 +52,8 @@ struct DocumentationTests {
             + Self.files(below: "Sources/Leasehold", ".swift")
             + Self.files(below: "Sources/LeaseholdTesting", ".swift")
         var count = 0
-        for file in printing {
+        // An end-to-end test builds and runs the consumer as it is printed.
+        for file in printing where file != "Tools/manual/use/consumers.md" {
             let text = try String(contentsOf: Self.root.appending(path: file), encoding: .utf8)
             // An example with an ellipsis is incomplete, and cannot be compiled.
             for example in Self.examples(in: text, areInComments: file.hasSuffix(".swift"))

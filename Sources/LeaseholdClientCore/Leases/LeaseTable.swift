@@ -23,7 +23,8 @@ struct LeaseTable: Sendable {
     private var renewalItems: [Renewal] = []
 
     subscript(index: Int) -> ManagedLease {
-        _read { yield leases[index] }
+        // Not `_read`: debug builds of Swift 6.3 can copy a field of a large value after they have freed it.
+        get { leases[index] }
         _modify { yield &leases[index] }
     }
 

@@ -343,11 +343,8 @@ extension ClientCore {
 
     /// Completes a request without an answer. The result depends on whether an attempt may still take effect (trap 25).
     mutating func completeUnanswered(_ index: Int, _ reason: NotDone) {
-        // Without this function, a debug build of Swift 6.3 copies the deferred result after `_read` has freed it.
-        func result(of request: inout PendingRequest) -> RequestResult {
-            request.deferredResult ?? (request.areAttemptsResolved ? .notDone(reason) : .unknown)
-        }
-        complete(index, with: result(of: &requests[index]))
+        let result = requests[index].areAttemptsResolved ? RequestResult.notDone(reason) : .unknown
+        complete(index, with: requests[index].deferredResult ?? result)
     }
 
     /// Completes a request. If the outcome of an acquire is unknown, the client sends a cancel (trap 66).

@@ -32,7 +32,8 @@ struct RequestTable: Sendable {
     }
 
     subscript(index: Int) -> PendingRequest {
-        _read { yield slots[index] }
+        // Not `_read`: debug builds of Swift 6.3 can copy a field of a large value after they have freed it.
+        get { slots[index] }
         _modify { yield &slots[index] }
     }
 

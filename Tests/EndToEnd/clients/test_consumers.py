@@ -143,12 +143,22 @@ class Group:
 
 
 def meet_poison(group):
-    def failing():
-        view = json.loads(succeed(["leasehold", "partitions", "payments", "-o", "json"], env=group.variables))
-        return [number for number, partition in enumerate(view["partitions"]) if partition["state"] == "failing"]
+    def view():
+        return json.loads(succeed(["leasehold", "partitions", "payments", "-o", "json"], env=group.variables))
 
-    group.run(POISON_POSITION + 15)
-    assert not any(group.run(20)), "healthy partitions that paused beside the poisoned one"
+    def failing():
+        return [number for number, partition in enumerate(view()["partitions"]) if partition["state"] == "failing"]
+
+    def is_balanced():
+        workers = view()["workers"]
+        return len(workers) == len(group.commands) and all(partition["state"] == "owned" for partition in view()["partitions"])
+
+    wait_for(is_balanced, 60, "even shares", 1)
+    group.run(POISON_POSITION - 3)
+    tokens = f"SELECT token FROM totals WHERE partition <> {POISONED} ORDER BY partition"
+    before = group.query(tokens)
+    group.run(40)
+    assert group.query(tokens) == before, "tokens of the healthy partitions"
     wait_for(lambda: failing() == [POISONED], 60, "one failing partition", 1)
     assert group.recent("consumer", 80) == set(group.commands), "consumers that work"
 

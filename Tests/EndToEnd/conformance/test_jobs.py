@@ -43,7 +43,8 @@ def test_rule31_success_skips_only_its_own_occurrence(lab):
     driver = lab.start()
     first = job(lab, driver)
     first.started()
-    same, other = job(lab, driver), job(lab, driver, once_for="2027-Q1")
+    # A native waiter learns of its end from its next renewal.
+    same, other = job(lab, driver, ttl_ms=9000), job(lab, driver, once_for="2027-Q1")
     lab.wait_for_claims(1, 2)
     assert check_runs(first) == "2026-Q4"
     check_skipped(same, first)
@@ -56,7 +57,7 @@ def test_rule31_attempts_can_be_limited(lab):
     job(lab, driver, max_attempts=2, fail_names=[lab.name]).error("work_failed")
     second = job(lab, driver, max_attempts=2)
     second.started()
-    waiter = job(lab, driver, max_attempts=2)
+    waiter = job(lab, driver, ttl_ms=9000, max_attempts=2)
     lab.wait_for_claims(1, 1)
     second.send("fail")
     waiter.error("attempts_exhausted")

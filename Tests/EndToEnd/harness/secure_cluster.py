@@ -14,6 +14,8 @@ class SecureCluster(Cluster):
         self.stage, self.certs = stage, f"{stage.directory}/certs"
         if not os.path.exists(self.certs):
             create(stage, "certs")
+            for number in range(4, nodes + 1):
+                add(stage, self.certs, "node", f"127.0.0.{number}")
         super().__init__(stage, name, nodes, identity=f"{self.certs}/admin-ana", tls=f"{self.certs}/node-{{host}}", **options)
         self.admin = self.line(self.identity)
 

@@ -134,20 +134,20 @@ let impure: [Target] = [
             "Leasehold", "LeaseholdGateway",
         ], swiftSettings: strict, linkerSettings: withoutOrigin),
     .executableTarget(
-        name: "LeaseholdExamples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker", "server"],
+        name: "leasehold-examples", dependencies: ["Leasehold"], path: "Tools/examples", exclude: ["worker", "server"],
         swiftSettings: relaxed),
     .executableTarget(
-        name: "LeaseholdWorker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: relaxed),
+        name: "leasehold-worker", dependencies: ["Leasehold"], path: "Tools/examples/worker", swiftSettings: relaxed),
     .executableTarget(
-        name: "LeaseholdInstructions",
+        name: "leasehold-instructions",
         dependencies: [
             "LeaseholdBase", "LeaseModel", "LeaseholdWire", "LeaseholdJournal", "LeaseholdReplica", "LeaseholdTesting",
         ], path: "Tools/benchmarks/instructions/nodes", swiftSettings: relaxed),
     .executableTarget(
-        name: "LeaseholdDriver", dependencies: ["Leasehold"], path: "Tests/EndToEnd/conformance/drivers/swift",
+        name: "leasehold-driver", dependencies: ["Leasehold"], path: "Tests/EndToEnd/conformance/drivers/swift",
         swiftSettings: relaxed),
     .executableTarget(
-        name: "LeaseholdLoad", dependencies: ["Leasehold"], path: "Tools/benchmarks/load", swiftSettings: relaxed),
+        name: "leasehold-load", dependencies: ["Leasehold"], path: "Tools/benchmarks/load", swiftSettings: relaxed),
 ]
 
 let everyPureTarget: [Target.Dependency] = [
@@ -242,17 +242,11 @@ let package = Package(
     name: "leasehold",
     // `Array.span` and `InlineArray` need macOS 26. All other features work from macOS 15 on.
     platforms: [.macOS(.v26)],
+    // The other executable targets are not exported. In a clone, `swift run` finds them by their names.
     products: [
         .library(name: "Leasehold", targets: ["Leasehold"]),
         .library(name: "LeaseholdTesting", targets: ["LeaseholdTesting"]),
-        .library(name: "Raft", targets: ["Raft"]),
         .executable(name: "leasehold", targets: ["LeaseholdCommand"]),
-        .executable(name: "leasehold-examples", targets: ["LeaseholdExamples"]),
-        .executable(name: "leasehold-worker", targets: ["LeaseholdWorker"]),
-        .executable(name: "leasehold-driver", targets: ["LeaseholdDriver"]),
-        .executable(name: "leasehold-load", targets: ["LeaseholdLoad"]),
-        .executable(name: "leasehold-instructions", targets: ["LeaseholdInstructions"]),
-        .executable(name: "simulate", targets: ["simulate"]),
     ],
     targets: instructions + page + pure + impure + simulation + tests)
 

@@ -6,7 +6,7 @@ package import LeaseholdBase
 /// a truncation of the log lowers it.
 ///
 ///     | process u64 | recovered batch u64 | synced batch u64 |
-@frozen package struct DirectoryProgress: Hashable, Sendable {
+package struct DirectoryProgress: Hashable, Sendable {
     package static let byteCount = 24
 
     /// Random for each start of the node.

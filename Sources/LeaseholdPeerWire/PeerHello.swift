@@ -75,7 +75,7 @@ package struct PeerHello: Hashable, Sendable {
 ///
 /// It contains both incarnations. A message from or for an earlier data directory of a node is detected and dropped
 /// (trap 36).
-@frozen package struct PeerEnvelope: Hashable, Sendable {
+package struct PeerEnvelope: Hashable, Sendable {
     package static let byteCount = 32 + DirectoryProgress.byteCount
     package var sender: NodeIdentity
     package var receiver: NodeIdentity

@@ -5,9 +5,9 @@ internal import LeaseholdWire
 ///
 ///     request   | correlation u64 | requests disk space u8 |
 ///     response  | correlation u64 | requests disk space u8 | clock u64 | applied u64 | disk is low u8 |
-@frozen package struct PeerPing: Hashable, Sendable {
+package struct PeerPing: Hashable, Sendable {
     /// The status of a node when it answers a ping.
-    @frozen package struct Report: Hashable, Sendable {
+    package struct Report: Hashable, Sendable {
         /// A reading of the node's monotonic clock.
         package var clock: MonotonicTime
         /// The last entry that the node has applied, or knows as committed and is about to apply.

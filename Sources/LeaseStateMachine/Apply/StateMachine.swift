@@ -2,7 +2,7 @@ package import LeaseModel
 package import LeaseholdBase
 
 /// The position and time of a log entry.
-@frozen package struct EntryStamp: Hashable, Sendable {
+package struct EntryStamp: Hashable, Sendable {
     /// The index of the entry. It is also the ID of the claim that the entry creates, and the token of the claim that
     /// it grants.
     package var index: LogIndex

@@ -3,7 +3,7 @@ package import LeaseholdBase
 
 /// Identifies a tenure that the client manages. Each tenure has its own handle, so that a late message about an older
 /// one cannot affect a newer one (trap 59).
-@frozen package struct LeaseHandle: Hashable, Sendable {
+package struct LeaseHandle: Hashable, Sendable {
     /// The slot in the table of leases. It is reused, so that tables indexed by slot stay small.
     package let slot: UInt32
     let generation: UInt32

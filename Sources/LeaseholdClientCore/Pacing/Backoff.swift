@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// Random delays with a limit that doubles with each failure (full jitter), so that clients which failed together do
 /// not return together (trap 57).
-@frozen package struct Backoff: Hashable, Sendable {
+package struct Backoff: Hashable, Sendable {
     /// The limit after the first failure.
     package var shortest: Nanoseconds
     /// The limit after many failures.

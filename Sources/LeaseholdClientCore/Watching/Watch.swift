@@ -3,7 +3,7 @@ import LeaseholdBase
 package import LeaseholdWire
 
 /// Identifies a watch of one client.
-@frozen package struct WatchHandle: Hashable, Sendable {
+package struct WatchHandle: Hashable, Sendable {
     /// The slot in the table of watches. It is reused, so that tables indexed by slot stay small.
     package let slot: UInt32
     let generation: UInt32

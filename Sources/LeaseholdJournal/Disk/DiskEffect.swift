@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
 /// Identifies an open file of the journal. Never reused within one run of the process.
-@frozen package struct FileID: TypedUInt64 {
+package struct FileID: TypedUInt64 {
     /// The raw value.
     package let rawValue: UInt64
     /// Creates an instance from its raw value.
@@ -9,7 +9,7 @@ internal import LeaseholdBase
 }
 
 /// The sequence number of a disk effect, starting at 1.
-@frozen package struct DiskEffectNumber: TypedUInt64 {
+package struct DiskEffectNumber: TypedUInt64 {
     /// The raw value.
     package let rawValue: UInt64
     /// Creates an instance from its raw value.
@@ -21,9 +21,9 @@ internal import LeaseholdBase
 /// Effects of the same ``Queue`` must be performed and reported in order. Effects of different queues may be reordered:
 /// where order matters, the journal waits for the completion. If an effect fails, the driver
 /// may perform or fail the following effects on the same file. Names have the same form as for ``Disk``.
-@frozen package struct DiskEffect: Hashable, Sendable {
+package struct DiskEffect: Hashable, Sendable {
     /// The operation.
-    @frozen package enum Operation: Hashable, Sendable {
+    package enum Operation: Hashable, Sendable {
         /// Opens an existing file for reading and writing.
         case open(FileID, name: String)
         /// Creates an empty file or truncates an existing one, and opens it.
@@ -63,7 +63,7 @@ internal import LeaseholdBase
         }
     }
     /// Effects of one queue must not wait for those of another.
-    @frozen package enum Queue: Int, CaseIterable, Sendable {
+    package enum Queue: Int, CaseIterable, Sendable {
         /// The current segment, for which clients wait.
         case batches
         /// Reads for followers and backups.
@@ -87,9 +87,9 @@ internal import LeaseholdBase
 }
 
 /// The result of a ``DiskEffect``.
-@frozen package struct DiskCompletion: Hashable, Sendable {
+package struct DiskCompletion: Hashable, Sendable {
     /// The outcome of an operation.
-    @frozen package enum Result: Hashable, Sendable {
+    package enum Result: Hashable, Sendable {
         /// The operation succeeded completely.
         case success
         /// The operation failed, or its outcome is unknown. Contains the error number of the system.
@@ -101,7 +101,7 @@ internal import LeaseholdBase
         case replaced(ReplacedItem)
     }
     /// What was deleted or replaced while the node was running.
-    @frozen package enum ReplacedItem: Hashable, Sendable {
+    package enum ReplacedItem: Hashable, Sendable {
         /// The data directory. Its path leads to another directory or to nothing.
         case directory
         /// The lock, which another process holds now.

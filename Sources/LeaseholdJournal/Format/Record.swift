@@ -2,7 +2,7 @@ package import LeaseholdBase
 package import Raft
 
 /// The kind of a record in a batch.
-@frozen package enum RecordKind: UInt8, Sendable {
+package enum RecordKind: UInt8, Sendable {
     /// Padding after the last record. It has neither a length nor a body.
     case padding = 0
     /// The current term and the vote in it (0 for none), eight bytes each.

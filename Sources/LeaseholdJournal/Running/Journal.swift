@@ -147,9 +147,6 @@ package struct Journal: Sendable {
     /// The last index, durable or not.
     package var lastIndex: LogIndex { terms.lastIndex }
 
-    /// The size of the records for the next batch, in bytes.
-    package var pendingBytes: Int { pending.bytes.count - BatchBuffer.payloadStart }
-
     /// The capacity of both batch buffers, in bytes.
     package var bufferCapacity: Int { pending.bytes.capacity + inFlight.bytes.capacity }
 

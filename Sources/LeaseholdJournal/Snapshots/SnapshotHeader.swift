@@ -63,7 +63,7 @@ package struct SnapshotHeader: Hashable, Sendable {
 }
 
 /// Identifies the contents of a snapshot file: files with the same ID are identical.
-@frozen package struct SnapshotID: Hashable, Sendable, CustomStringConvertible {
+package struct SnapshotID: Hashable, Sendable, CustomStringConvertible {
     /// The last entry that the snapshot covers.
     package var lastIndex: LogIndex
     /// The term of that entry.

@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-@frozen package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
+package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     /// Proposes a command. The body is what the log will contain.
     case command = 1
     /// Reads a lease: ``GetRequest``.
@@ -64,7 +64,7 @@ package import LeaseholdBase
 /// The header of every request.
 ///
 ///     | correlation u64 | timeout ms u32 | operation u8 | body …
-@frozen package struct ClientRequestHeader: Hashable, Sendable {
+package struct ClientRequestHeader: Hashable, Sendable {
     /// Identifies this attempt. The response has the same correlation ID. A client instance never reuses one (trap 21).
     package var correlation: CorrelationID
     /// How much longer the client waits. Whole milliseconds, rounded up.

@@ -2,7 +2,7 @@ package import LeaseModel
 package import LeaseholdBase
 
 /// The contents of a response.
-@frozen package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
+package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
     /// The command's outcome, as the state machine encoded it. The command was applied. Each `GrantedRecord` follows.
     case outcome = 1
     /// A ``LeaseResponse``.
@@ -61,7 +61,7 @@ package import LeaseholdBase
 /// The header of every response.
 ///
 ///     | correlation u64 | log time u64 | renewal interval ms u32 | kind u8 | body …
-@frozen package struct ResponseHeader: Hashable, Sendable {
+package struct ResponseHeader: Hashable, Sendable {
     package static let byteCount = 21
 
     /// The correlation ID of the request.

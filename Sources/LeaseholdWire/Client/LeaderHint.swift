@@ -55,7 +55,7 @@ package struct LeaderNotice: Hashable, Sendable {
 }
 
 /// Checks the connection to a node, and asks for the leader.
-@frozen package struct Ping: Hashable, Sendable {
+package struct Ping: Hashable, Sendable {
     /// Connects the pong with the ping. Never reused on a connection.
     package var correlation: CorrelationID
 

@@ -4,7 +4,7 @@ package import LeaseholdBase
 /// The state that a read was served from. Starts the body of every read response.
 ///
 ///     | index u64 | staleness u64 | the state machine's bytes …
-@frozen package struct ReadMetadata: Hashable, Sendable {
+package struct ReadMetadata: Hashable, Sendable {
     /// The last entry that was applied to the state.
     package var index: LogIndex
     /// For how long the state may have been out of date. Zero for a linearizable read.

@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
 /// The limits of the cluster, as announced in the handshake. The state machine enforces the current ones.
-@frozen package struct AdvertisedLimits: Hashable, Sendable {
+package struct AdvertisedLimits: Hashable, Sendable {
     /// The maximum length of a lease name, in bytes.
     package var nameBytes: UInt16
     /// The maximum length of a holder label, in bytes.
@@ -28,7 +28,7 @@ package import LeaseholdBase
 }
 
 /// How long a client may rely on a lease, given clock drift and a safety margin.
-@frozen package struct ValidityRule: Hashable, Sendable {
+package struct ValidityRule: Hashable, Sendable {
     /// The maximum drift ρ of each clock, in parts per million. 10,000 is 1 %.
     package var driftPartsPerMillion: UInt32
     /// The safety margin, subtracted from the result.

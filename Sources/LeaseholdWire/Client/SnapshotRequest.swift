@@ -26,7 +26,7 @@ package struct SnapshotReference: Hashable, Sendable {
 ///
 /// The response is a ``SnapshotResponse``, or a refusal with ``RefusalCode/snapshotInProgress`` or
 /// ``RefusalCode/snapshotGone``.
-@frozen package enum SnapshotRequest: Hashable, Sendable {
+package enum SnapshotRequest: Hashable, Sendable {
     /// Requests the newest snapshot. If its index is too low, the node creates a new one. Retries are safe.
     case begin(atLeast: LogIndex)
     /// Requests up to `count` bytes of the snapshot from an offset on.

@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
 /// Asks the leader to transfer leadership. The response comes when another node leads, or when the transfer has failed.
-@frozen package struct TransferRequest: Hashable, Sendable {
+package struct TransferRequest: Hashable, Sendable {
     /// The voter that should lead. Nil for the one with the most complete log.
     package var target: NodeID?
     /// Without a target: the node that should not lead, so that a repeated request does not depose its successor too.

@@ -59,7 +59,7 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
 /// All fields are little-endian. The length is that of the whole frame. The checksum is CRC-32C over the length and
 /// everything after the checksum. So a damaged length is detected too, after at most 1 MiB of data (trap 44). The group
 /// is reserved for clusters with several logs. This build supports group 0.
-@frozen package struct FrameHeader: Hashable, Sendable {
+package struct FrameHeader: Hashable, Sendable {
     package static let byteCount = 16
     package static let format: UInt8 = 1
 

@@ -1,7 +1,7 @@
 import LeaseholdBase
 
 /// The result of parsing received bytes.
-@frozen package enum ParsedFrame: Hashable, Sendable {
+package enum ParsedFrame: Hashable, Sendable {
     /// The first frame is incomplete. At least `total` bytes are needed.
     case incomplete(total: Int)
     /// A complete frame with a valid checksum. The next frame starts at `consumed`.

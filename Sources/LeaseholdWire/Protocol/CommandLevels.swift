@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
 /// The versions of the state machine's commands that a node supports, and that its cluster uses.
-@frozen package struct CommandLevels: Hashable, Sendable {
+package struct CommandLevels: Hashable, Sendable {
     /// The greatest level that the node's program supports.
     package var supported: UInt64
     /// The level that the cluster uses, as of the entries that the node has applied.

@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
 /// Identifies a node and its data directory (trap 36).
-@frozen package struct NodeIdentity: Hashable, Sendable {
+package struct NodeIdentity: Hashable, Sendable {
     package var node: NodeID
     /// The data directory's incarnation. Unknown if the sender has not learned it yet.
     package var incarnation: Incarnation

@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
 /// A range of protocol versions that one side supports.
-@frozen package struct ProtocolRange: Hashable, Sendable {
+package struct ProtocolRange: Hashable, Sendable {
     package var oldest: UInt16
     /// The newest supported version. At least ``oldest``.
     package var newest: UInt16

@@ -4,7 +4,7 @@ package import LeaseholdBase
 ///
 /// The events of a log entry are numbered from 0. The text form is `INDEX.ORDINAL`, or `INDEX` for the position after
 /// all events of an entry. So the index of a read is a position, too.
-@frozen package struct EventPosition: Hashable, Comparable, BitwiseCopyable, Sendable {
+package struct EventPosition: Hashable, Comparable, BitwiseCopyable, Sendable {
     package var index: LogIndex
     /// The number of the event within the entry.
     package var ordinal: UInt32

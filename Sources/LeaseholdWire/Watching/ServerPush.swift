@@ -106,7 +106,7 @@ package struct WatchedEvents: ~Escapable {
 }
 
 /// How far a node's watches have progressed.
-@frozen package struct WatchProgress: Hashable, Sendable {
+package struct WatchProgress: Hashable, Sendable {
     /// All watches on the connection have received the events up to here.
     package var through: EventPosition
     /// The last entry that the node has applied.
@@ -157,7 +157,7 @@ extension ServerPush {
 /// Tells a node how many pushed bytes a client has processed, so that the node detects slow readers.
 ///
 ///     | size of all event frames and ends of watches on this connection so far u64 |
-@frozen package struct PushAcknowledgement: Hashable, Sendable {
+package struct PushAcknowledgement: Hashable, Sendable {
     /// The total size of the processed frames in bytes, including their headers.
     package var bytes: UInt64
 

@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
 /// The leases whose claims or records a watch covers.
-@frozen package enum WatchScope: Hashable, Sendable {
+package enum WatchScope: Hashable, Sendable {
     /// The lease with this name.
     case name(String)
     /// All leases whose names start with this prefix. Empty for all leases.
@@ -92,7 +92,7 @@ package struct WatchRequest: ~Escapable {
 /// Cancels a watch on the same connection. There is no response. Has no effect if the watch does not exist.
 ///
 ///     | correlation ID of the watch's request u64 | optional …
-@frozen package struct CancelWatchRequest: Hashable, Sendable {
+package struct CancelWatchRequest: Hashable, Sendable {
     /// The correlation ID of the watch's request.
     package var watch: CorrelationID
 
@@ -114,7 +114,7 @@ package struct WatchRequest: ~Escapable {
 /// The response to a ``WatchRequest``.
 ///
 ///     | topic u64 | index u64 | ordinal u32 | optional …
-@frozen package struct WatchStartedResponse: Hashable, Sendable {
+package struct WatchStartedResponse: Hashable, Sendable {
     /// The node's number for the watched leases, which its ``ServerPush`` frames contain. All watches of the same name
     /// or prefix share a topic, so that the node encodes each frame once.
     package var topic: UInt64

@@ -1,5 +1,5 @@
 /// What `lead` and `runPartitions` do if their body throws an error, or hangs.
-public enum ErrorPolicy: Hashable, Sendable {
+@nonexhaustive public enum ErrorPolicy: Hashable, Sendable {
     /// Reports the failure, releases the lease so that another client can continue, and acquires it again after a delay.
     ///
     /// The delay is random. Its limit doubles with each failure, from 200 ms to 30 s. It starts again after a body that

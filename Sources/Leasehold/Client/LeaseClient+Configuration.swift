@@ -88,7 +88,7 @@ extension LeaseClient {
     }
 
     /// Why a configuration is invalid.
-    public enum ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
+    @nonexhaustive public enum ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
         /// There is no endpoint.
         case noEndpoint
         /// There are more endpoints than the limit, which is the associated value.

@@ -44,7 +44,7 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
 }
 
 /// Why a tenure ended. A tenure is the time from the grant of a lease to its end.
-public enum TenureEndReason: Hashable, Sendable {
+@nonexhaustive public enum TenureEndReason: Hashable, Sendable {
     /// No renewal was confirmed in time. The cluster may count the lease as held for a little longer.
     case expiredLocally
     /// The lease expired while the process was paused, for about this time.

@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 extension LeaseholdError {
     /// What to do after an error. Decide by the class instead of the code: a later version can add codes.
-    public enum Class: String, Hashable, Sendable {
+    @nonexhaustive public enum Class: String, Hashable, Sendable {
         /// No retry helps.
         case final
         /// The identity or the settings of the client are refused.

@@ -23,7 +23,7 @@ internal import LeaseholdBase
 /// ```swift
 /// extension LeaseholdError: @retroactive LocalizedError { public var errorDescription: String? { description } }
 /// ```
-public enum LeaseholdError: Error, Hashable, Sendable {
+@nonexhaustive public enum LeaseholdError: Error, Hashable, Sendable {
     /// The cluster refused the request, or the client found it invalid. Nothing was changed.
     case refused(Refusal)
     /// Nothing was done, and nothing is in flight. The call can be repeated.
@@ -33,7 +33,7 @@ public enum LeaseholdError: Error, Hashable, Sendable {
     case unknown(OutcomeUnknownReason)
 
     /// Why a request was refused.
-    public enum Refusal: Hashable, Sendable {
+    @nonexhaustive public enum Refusal: Hashable, Sendable {
         /// Another client holds the lease: its label and token, and how long the lease lasts unless it is renewed.
         case held(by: String, token: Lease.Token, remaining: Duration)
         /// The name is empty, longer than 255 bytes, or contains control characters.
@@ -87,7 +87,7 @@ public enum LeaseholdError: Error, Hashable, Sendable {
     }
 
     /// Why nothing was done.
-    public enum NotDoneReason: Hashable, Sendable {
+    @nonexhaustive public enum NotDoneReason: Hashable, Sendable {
         /// No suitable node was reached in time. The text is the last error of a node, of TLS or of a name lookup.
         case unreachable(String?)
         /// A node is overloaded, or a limit is reached. The delay is the one that the node asked for, if it did.
@@ -136,7 +136,7 @@ public enum LeaseholdError: Error, Hashable, Sendable {
     }
 
     /// Why the outcome of a call is unknown.
-    public enum OutcomeUnknownReason: Hashable, Sendable {
+    @nonexhaustive public enum OutcomeUnknownReason: Hashable, Sendable {
         /// No answer arrived in time.
         case timedOut
         /// The calling task was cancelled. Only events report this: the call throws `CancellationError`.

@@ -25,7 +25,7 @@ extension LeaseClient {
     /// An event of a client: of its leases, its requests and its connections.
     ///
     /// Besides its case, each event has a ``name``, a ``level``, ``metadata``, and a ``description`` for people.
-    public enum Event: Hashable, Sendable {
+    @nonexhaustive public enum Event: Hashable, Sendable {
         /// A tenure has begun.
         case acquired(name: String, token: Lease.Token)
         /// `register` has registered its member, for the first time or after a loss. Follows `acquired`.
@@ -73,7 +73,7 @@ extension LeaseClient {
         public static let maxQueuedEvents = 10_000
 
         /// How important an event is. The raw values are those of the levels in swift-log.
-        public enum Level: String, Hashable, Sendable, CaseIterable {
+        @nonexhaustive public enum Level: String, Hashable, Sendable, CaseIterable {
             /// Normal, and frequent: renewals and requests.
             case trace
             /// Normal, and of interest when something is analysed.

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 
 /// Whether a call has run a scheduled job, or skipped it.
-public enum JobResult<Value> {
+@nonexhaustive public enum JobResult<Value> {
     /// The body has run, and returned this value.
     case ran(Value, occurrence: String)
     /// The body has not run, because this run had completed the occurrence.

@@ -28,7 +28,7 @@ internal import LeaseholdBase
 /// may be unavailable, and six are 75 % that must be available.
 public struct DisruptionBudget: Hashable, Sendable {
     /// A number of members.
-    public enum Amount: Hashable, Sendable {
+    @nonexhaustive public enum Amount: Hashable, Sendable {
         /// An absolute number, at least 1.
         case count(Int)
         /// A percentage of the expected members, at least 1.

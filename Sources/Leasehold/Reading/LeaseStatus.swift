@@ -3,7 +3,7 @@ internal import LeaseholdBase
 internal import LeaseholdWire
 
 /// How current the answer to a read must be.
-public enum ReadConsistency: Hashable, Sendable {
+@nonexhaustive public enum ReadConsistency: Hashable, Sendable {
     /// The answer includes every change that was acknowledged before the call.
     case linearizable
     /// Any node answers from its own state, also without a leader. ``ReadPoint/staleness`` tells how old that may be.

@@ -4,7 +4,7 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 /// Whether a token belongs to a current holder.
-public enum TokenStatus: Hashable, Sendable {
+@nonexhaustive public enum TokenStatus: Hashable, Sendable {
     /// The tenure holds the lease, for at least the remaining time unless it ends earlier. With capacity 1 it is the
     /// only holder. Refuse writes of holders with another capacity, such as ``Lease/shared``.
     case current(remaining: Duration, capacity: Int)

@@ -4,7 +4,7 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 /// An element of a watch.
-public enum WatchEvent: Hashable, Sendable {
+@nonexhaustive public enum WatchEvent: Hashable, Sendable {
     /// A lease has changed.
     case changed(LeaseChange)
     /// The cluster has discarded older events that the watch needed: the reader was disconnected, or did not read, for
@@ -15,7 +15,7 @@ public enum WatchEvent: Hashable, Sendable {
 /// A change of a lease.
 public struct LeaseChange: Hashable, Sendable {
     /// What has changed.
-    public enum Kind: Hashable, Sendable {
+    @nonexhaustive public enum Kind: Hashable, Sendable {
         /// A claim has joined the queue.
         case queued
         /// A claim has got the lease.

@@ -25,6 +25,7 @@ extension LeaseClient {
     ///     switch event {
     ///     case .changed(let change): print(change.name, change.kind, change.holder)
     ///     case .resyncRequired: known = try await client.list(prefix: "services/").leases
+    ///     @unknown default: break
     ///     }
     /// }
     /// ```

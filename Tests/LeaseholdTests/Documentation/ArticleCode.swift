@@ -73,6 +73,7 @@ enum ArticleCode {
             switch event {
             case .changed(let change): print(change.kind, change.holder, change.valueString ?? "")
             case .resyncRequired: members = try await client.members(of: "services/web")
+            @unknown default: break
             }
         }
         print(addresses, members)
@@ -103,7 +104,7 @@ enum ArticleCode {
         func refuse(_ request: String) {}
         switch try await client.check("ledger/writer", token: token) {
         case .current(let remaining, capacity: 1): forward(request, within: remaining)
-        case .current, .notCurrent: refuse(request)
+        default: refuse(request)
         }
     }
 

@@ -185,6 +185,7 @@ enum CommentCode {
             switch event {
             case .changed(let change): print(change.name, change.kind, change.holder)
             case .resyncRequired: known = try await client.list(prefix: "services/").leases
+            @unknown default: break
             }
         }
         for try await change in client.observe("services/scheduler") {

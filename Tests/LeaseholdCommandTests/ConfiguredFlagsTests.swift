@@ -20,20 +20,22 @@ struct ConfiguredFlagsTests {
     @Test func commandLineBeatsEnvironmentWhichBeatsFile() throws {
         let found = try configured(
             "data = file\nlisten-peer = file\ncluster = file",
-            environment: ["LEASE_DATA": "variable", "LEASE_LISTEN_PEER": "variable"],
+            environment: ["LEASEHOLD_SERVE_DATA": "variable", "LEASEHOLD_SERVE_LISTEN_PEER": "variable"],
             line: ["--config", "f", "--data", "flag"])
         #expect(found.words == ["--listen-peer=variable", "--cluster=file"])
     }
 
     @Test func variableNamesTheFileUnlessTheFlagDoes() throws {
-        #expect(try configured("data = d", environment: ["LEASE_CONFIG": "f"], line: []).words == ["--data=d"])
-        #expect(try configured("data = d", environment: ["LEASE_CONFIG": "other"]).words == ["--data=d"])
+        #expect(
+            try configured("data = d", environment: ["LEASEHOLD_SERVE_CONFIG": "f"], line: []).words == ["--data=d"])
+        #expect(try configured("data = d", environment: ["LEASEHOLD_SERVE_CONFIG": "other"]).words == ["--data=d"])
         #expect(try configured("data = d", line: []).words.isEmpty)
     }
 
     @Test func emptyValuesCountAsMissing() throws {
         let found = try configured(
-            "cluster =\ndata = \"\"\ndata = d", environment: ["LEASE_DATA": "", "LEASE_INSECURE": ""])
+            "cluster =\ndata = \"\"\ndata = d",
+            environment: ["LEASEHOLD_SERVE_DATA": "", "LEASEHOLD_SERVE_INSECURE": ""])
         #expect(found.words == ["--data=d"])
     }
 
@@ -44,12 +46,15 @@ struct ConfiguredFlagsTests {
 
     @Test func variableCanTurnOffABooleanOfTheFile() throws {
         #expect(try configured("insecure = true").words == ["--insecure"])
-        #expect(try configured("insecure = true", environment: ["LEASE_INSECURE": "false"]).words.isEmpty)
+        #expect(try configured("insecure = true", environment: ["LEASEHOLD_SERVE_INSECURE": "false"]).words.isEmpty)
     }
 
     @Test func repeatableFlagTakesItsValuesFromOneSource() throws {
         #expect(try configured("origin = a\norigin = b").words == ["--origin=a", "--origin=b"])
-        #expect(try configured("origin = a\norigin = b", environment: ["LEASE_ORIGIN": "c"]).words == ["--origin=c"])
+        #expect(
+            try configured("origin = a\norigin = b", environment: ["LEASEHOLD_SERVE_ORIGIN": "c"]).words == [
+                "--origin=c"
+            ])
     }
 
     @Test(arguments: [
@@ -68,10 +73,11 @@ struct ConfiguredFlagsTests {
     }
 
     @Test func usageErrorSaysWhereItsFlagsWereSet() throws {
-        let found = try configured("data = d\ncluster = c", environment: ["LEASE_LISTEN_PEER": "p"])
+        let found = try configured("data = d\ncluster = c", environment: ["LEASEHOLD_SERVE_LISTEN_PEER": "p"])
         let error = found.addingOrigins(to: CommandError(.usage, "--cluster and --listen-peer: see --data-file"))
         #expect(
-            error.message == "--cluster and --listen-peer: see --data-file; --listen-peer is set in LEASE_LISTEN_PEER; "
+            error.message
+                == "--cluster and --listen-peer: see --data-file; --listen-peer is set in LEASEHOLD_SERVE_LISTEN_PEER; "
                 + "--cluster is set in f, line 2")
     }
 

@@ -7,7 +7,7 @@ struct EnvironmentTests {
         try LeaseClient.Configuration(environment: { variables[$0] })
     }
 
-    @Test(arguments: [[:], ["LEASE_ENDPOINTS": "", "LEASE_TLS": "", "LEASE_BEARER_TOKEN_FILE": ""]])
+    @Test(arguments: [[:], ["LEASEHOLD_ENDPOINTS": "", "LEASEHOLD_TLS": "", "LEASEHOLD_CREDENTIAL_FILE": ""]])
     func missingVariablesMeanTheDevelopmentCluster(variables: [String: String]) throws {
         let expected = LeaseClient.Configuration(endpoints: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"])
         #expect(try configuration(variables) == expected)
@@ -15,21 +15,22 @@ struct EnvironmentTests {
 
     @Test func variablesSetEndpointsAndCredentials() throws {
         let found = try configuration([
-            "LEASE_ENDPOINTS": "[::1]:1,2,unix:node", "LEASE_TLS": "certs", "LEASE_BEARER_TOKEN_FILE": "token",
+            "LEASEHOLD_ENDPOINTS": "[::1]:1,2,unix:node", "LEASEHOLD_TLS": "certs",
+            "LEASEHOLD_CREDENTIAL_FILE": "token",
         ])
         #expect(found.endpoints == ["[::1]:1", "[::1]:2", "unix:node"])
         #expect(found.tls == .folder("certs") && found.bearerToken == .file("token"))
     }
 
     @Test func unreadableCredentialsHaveTheCodeOfTheCommandLine() throws {
-        let found = try configuration(["LEASE_BEARER_TOKEN_FILE": "/nonexistent/token"])
+        let found = try configuration(["LEASEHOLD_CREDENTIAL_FILE": "/nonexistent/token"])
         let error = #expect(throws: LeaseClient.ConfigurationError.self) { try LeaseClient(configuration: found) }
         #expect(error?.code == "certificate_invalid")
     }
 
     @Test func invalidListIsReported() {
         #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("a:1,b:")) {
-            try configuration(["LEASE_ENDPOINTS": "a:1,b:"])
+            try configuration(["LEASEHOLD_ENDPOINTS": "a:1,b:"])
         }
     }
 }

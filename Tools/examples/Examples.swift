@@ -15,7 +15,7 @@ import Leasehold
           ledger FILE               writes to a file that rejects writers without a valid lease
           paused-writer FILE        demonstrates that: pauses one writer, lets a second write, and resumes the first
 
-        Set LEASE_ENDPOINTS to use another cluster than that of `leasehold dev`.
+        Set LEASEHOLD_ENDPOINTS to use another cluster than that of `leasehold dev`.
         """
 
     static func main() async {

@@ -15,24 +15,24 @@ x-node: &node
     start_period: 60s
 
 x-settings: &settings
-  LEASE_NODES: a,b,c
-  LEASE_DATA: /data/node
-  LEASE_TLS: /tls
+  LEASEHOLD_SERVE_NODES: a,b,c
+  LEASEHOLD_SERVE_DATA: /data/node
+  LEASEHOLD_TLS: /tls
 
 services:
   a:
     <<: *node
-    environment: {<<: *settings, LEASE_NODE_NAME: a}
+    environment: {<<: *settings, LEASEHOLD_SERVE_NODE_NAME: a}
     ports: ["127.0.0.1:7401:7401", "127.0.0.1:7601:7601"]
     volumes: ["data-a:/data", "./secrets/certs/node-a:/tls:ro"]
   b:
     <<: *node
-    environment: {<<: *settings, LEASE_NODE_NAME: b}
+    environment: {<<: *settings, LEASEHOLD_SERVE_NODE_NAME: b}
     ports: ["127.0.0.1:7402:7401", "127.0.0.1:7602:7601"]
     volumes: ["data-b:/data", "./secrets/certs/node-b:/tls:ro"]
   c:
     <<: *node
-    environment: {<<: *settings, LEASE_NODE_NAME: c}
+    environment: {<<: *settings, LEASEHOLD_SERVE_NODE_NAME: c}
     ports: ["127.0.0.1:7403:7401", "127.0.0.1:7603:7601"]
     volumes: ["data-c:/data", "./secrets/certs/node-c:/tls:ro"]
   # These two run only with `docker compose run`.
@@ -44,7 +44,7 @@ services:
   admin:
     image: *image
     profiles: [tools]
-    environment: {LEASE_ENDPOINTS: "a:7401,b:7401,c:7401", LEASE_TLS: /tls}
+    environment: {LEASEHOLD_ENDPOINTS: "a:7401,b:7401,c:7401", LEASEHOLD_TLS: /tls}
     volumes: ["./secrets/certs/admin-admin:/tls:ro"]
 
 volumes:

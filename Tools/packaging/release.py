@@ -83,5 +83,5 @@ class Release(Checkout):
         self.debian_version = f"{self.version}{snapshot}-{revision}"
 
     def output(self, *arguments):
-        """What the program prints. The caller's LEASE_ variables have no effect on it."""
+        """What the program prints. The caller's LEASEHOLD_ variables have no effect on it."""
         return run(self.program, *arguments, env={})

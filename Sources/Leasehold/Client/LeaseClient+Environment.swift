@@ -27,9 +27,9 @@ extension LeaseClient.Configuration {
     ///
     /// | Variable | Sets | Without it |
     /// |---|---|---|
-    /// | `LEASE_ENDPOINTS` | ``endpoints``, separated by commas. A port alone has the host before it | `127.0.0.1:7401,7402,7403`, the cluster of `leasehold dev` |
-    /// | `LEASE_TLS` | ``tls``: a folder | no TLS |
-    /// | `LEASE_BEARER_TOKEN_FILE` | ``bearerToken``: a file | no bearer token |
+    /// | `LEASEHOLD_ENDPOINTS` | ``endpoints``, separated by commas. A port alone has the host before it | `127.0.0.1:7401,7402,7403`, the cluster of `leasehold dev` |
+    /// | `LEASEHOLD_TLS` | ``tls``: a folder | no TLS |
+    /// | `LEASEHOLD_CREDENTIAL_FILE` | ``bearerToken``: a file | no bearer token |
     ///
     /// - Throws: ``LeaseClient/ConfigurationError/endpointInvalid(_:)`` with the whole list, if it is invalid.
     public static func fromEnvironment() throws(LeaseClient.ConfigurationError) -> Self {

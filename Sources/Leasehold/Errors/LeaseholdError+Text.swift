@@ -170,7 +170,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .unauthenticated(let reason), .credentialEnded(let reason): "the nodes refuse this identity: \(reason)"
         case .tlsRequired(let reason): "the client needs a certificate folder in its setting tls (\(reason))"
         case .tlsNotSpoken:
-            "the nodes do not use TLS: remove the setting tls and LEASE_TLS, or start them with --tls DIR"
+            "the nodes do not use TLS: remove the setting tls and LEASEHOLD_TLS, or start them with --tls DIR"
         case .untrustedNode(let reason): "no node is trusted, so check the endpoints and ca.crt: \(reason)"
         case .cancelled: "the task was cancelled"
         case .stopped: "the client was stopped"

@@ -51,7 +51,7 @@ extension Subcommand {
                 ("\(path)/ca.key", "makes every other identity: keep it off the nodes"),
                 ("\(path)/ca.crt", "public: clients check nodes with it"),
                 (folders, use),
-                ("\(path)/\(admin)/", "LEASE_TLS=\(path)/\(admin) leasehold status"),
+                ("\(path)/\(admin)/", "LEASEHOLD_TLS=\(path)/\(admin) leasehold status"),
             ])
         }
         return 0

@@ -15,7 +15,8 @@ extension CommandError {
         case .notSpoken:
             self.init(
                 .tlsNotSpoken,
-                "the nodes at \(list) do not use TLS: leave out --tls and LEASE_TLS, or start the nodes with --tls DIR")
+                "the nodes at \(list) do not use TLS: leave out --tls and LEASEHOLD_TLS, or start the nodes with --tls DIR"
+            )
         case .untrusted(let reason):
             self.init(.untrustedNode, "a node at \(list) is not trusted, and nothing was sent to it: \(reason)")
         case .required:

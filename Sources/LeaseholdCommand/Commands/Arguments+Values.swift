@@ -33,7 +33,7 @@ extension Arguments {
         return ClaimID(number)
     }
 
-    /// The cluster's client endpoints: `--endpoints`, `LEASE_ENDPOINTS`, or those of `leasehold dev`.
+    /// The cluster's client endpoints: `--endpoints`, `LEASEHOLD_ENDPOINTS`, or those of `leasehold dev`.
     package func endpoints() throws(CommandError) -> [Endpoint] {
         let (list, source) = namedEndpoints ?? (ClientVariable.defaultEndpoints, "the default")
         guard let endpoints = parseEndpoints(list) else {

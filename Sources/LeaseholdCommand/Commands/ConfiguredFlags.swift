@@ -163,18 +163,18 @@ extension ConfiguredFlags {
 extension Flag {
     /// A command with this flag also takes its other flags from the environment.
     package static let config = Flag.value(
-        "config", "FILE", "read flags from lines such as 'listen-http = 0.0.0.0:7601' (default LEASE_CONFIG)")
+        "config", "FILE", "read flags from lines such as 'listen-http = 0.0.0.0:7601' (default LEASEHOLD_SERVE_CONFIG)")
 
     /// For commands that read the file of a node.
     static let nodeConfig = Flag.value(
-        "config", "FILE", "on a node: take nodes and tls from its file (default LEASE_CONFIG)")
+        "config", "FILE", "on a node: take nodes and tls from its file (default LEASEHOLD_SERVE_CONFIG)")
     /// Only the command line can set it.
     static let check = Flag.boolean("check", "test the settings and the certificates, and exit")
 
-    /// The environment variable of a server's flag: `LEASE_LISTEN_PEER` for `--listen-peer`.
+    /// The environment variable of a server's flag: `LEASEHOLD_SERVE_LISTEN_PEER` for `--listen-peer`.
     package var variable: String {
         let letters = UInt8(ascii: "a")...UInt8(ascii: "z")
         let bytes = name.replacingEach("-", with: "_").utf8.map { letters.contains($0) ? $0 - 32 : $0 }
-        return "LEASE_" + String(decoding: bytes, as: UTF8.self)
+        return "LEASEHOLD_SERVE_" + String(decoding: bytes, as: UTF8.self)
     }
 }

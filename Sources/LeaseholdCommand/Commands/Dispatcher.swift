@@ -69,7 +69,7 @@ package struct Dispatcher: Sendable {
             guard error.code == .unreachable, command.flags.contains(where: { $0.name == "endpoints" }),
                 arguments.namedEndpoints == nil, arguments.text(Flag.nodes.name) == nil
             else { throw error }
-            let advice = "if you do not use leasehold dev, name your nodes with --endpoints or LEASE_ENDPOINTS"
+            let advice = "if you do not use leasehold dev, name your nodes with --endpoints or LEASEHOLD_ENDPOINTS"
             throw CommandError(error.code, "\(error.message); \(advice)", details: error.details)
         }
     }

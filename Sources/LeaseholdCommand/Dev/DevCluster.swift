@@ -169,11 +169,11 @@ struct DevCluster: ~Copyable {
         let program = displayPath(executable)
         // These are the defaults of the client commands.
         let flags = plan.basePort == 7400 ? "" : " --endpoints \(plan.endpoints)"
-        let identity = DialCredentials.folder.map { "\n  export LEASE_TLS=\(shellQuoted($0))" } ?? ""
+        let identity = DialCredentials.folder.map { "\n  export LEASEHOLD_TLS=\(shellQuoted($0))" } ?? ""
         let curl =
             plan.certificates == nil
             ? "curl "
-            : #"curl --cacert "$LEASE_TLS/ca.crt" --cert "$LEASE_TLS/tls.crt" --key "$LEASE_TLS/tls.key" https://"#
+            : #"curl --cacert "$LEASEHOLD_TLS/ca.crt" --cert "$LEASEHOLD_TLS/tls.crt" --key "$LEASEHOLD_TLS/tls.key" https://"#
         let api = "\n  \(curl)\(plan.httpEndpoint(1))/leasehold/v1/"
         let http = api + #"acquire -d '{"name": "jobs/http", "ttl": "60s"}'"# + api + "leases/jobs/http"
         return """

@@ -58,6 +58,7 @@ extension Subcommand {
         if port == 0 { reservation = try plan.reserveFreePorts() }
         // The nodes must inherit neither the identity of the person who runs this, nor the settings of a real node.
         for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
+        CurrentProcess.setEnvironment(DialCredentials.variable, "")
         CurrentProcess.setEnvironment(Declaration.foundsAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         plan.hasAuditLogs = arguments.has("audited")

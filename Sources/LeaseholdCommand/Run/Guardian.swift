@@ -175,7 +175,7 @@ struct Guardian: ~Copyable {
     /// Releases the leases. The runner was killed and the command has ended, so nobody needs to wait for the deadline
     /// (trap 63).
     private borrowing func releaseClaims() {
-        let list = plan.environment.first { $0.name == "LEASE_ENDPOINTS" }?.value ?? ""
+        let list = plan.environment.first { $0.name == "LEASEHOLD_ENDPOINTS" }?.value ?? ""
         guard let endpoints = parseEndpoints(list), var session = try? ClientSession(endpoints, .seconds(5))
         else { return }
         _ = session.release(plan.claims, timeout: session.remaining)

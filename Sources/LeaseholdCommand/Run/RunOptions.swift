@@ -122,7 +122,7 @@ struct RunOptions {
         list += [
             ("LEASE_COUNT", "\(leases.count)"), ("LEASE_HOLDER", acquire.holder),
             ("LEASE_TTL_MS", "\(acquire.ttl.milliseconds)"),
-            ("LEASE_ENDPOINTS", endpoints.map(\.description).joined(separator: ",")),
+            ("LEASEHOLD_ENDPOINTS", endpoints.map(\.description).joined(separator: ",")),
             (OuterLease.variable, OuterLease.text(of: outerLeases + held)),
         ]
         if let job = acquire.job { list.append(("LEASE_OCCURRENCE", job.occurrence)) }

@@ -20,7 +20,7 @@ extension Subcommand {
             cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
             In a cluster with TLS, callers of the API need bearer tokens: it accepts no client certificates.
 
-            Every flag can also come from the file in --config, or from the environment: --listen-http is LEASE_LISTEN_HTTP.
+            Every flag can also come from the file in --config, or from the environment: --listen-http is LEASEHOLD_SERVE_LISTEN_HTTP.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold gateway --endpoints 127.0.0.1:7401,7402,7403 --listen-http 127.0.0.1:7700"

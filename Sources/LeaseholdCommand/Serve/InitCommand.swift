@@ -8,7 +8,7 @@ extension Subcommand {
     static let initialize = Subcommand(
         name: "init",
         flags: [
-            .value("endpoints", "A,B,C", "client addresses of the nodes (default: --nodes, or LEASE_ENDPOINTS)"),
+            .value("endpoints", "A,B,C", "client addresses of the nodes (default: --nodes, or LEASEHOLD_ENDPOINTS)"),
             .nodeConfig,
             .value("nodes", "A,B,C", "the names of the nodes, as for leasehold serve"),
             .value("timeout", "TIME", "give up after this long (default 30s)"), .tls,

@@ -83,7 +83,7 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
 
 extension Declaration {
     /// Set to 1 by `leasehold dev` and by tests, whose new nodes no other cluster declares.
-    static var foundsAtOnceVariable: String { "LEASE_FOUND_AT_ONCE_FOR_TESTS" }
+    static var foundsAtOnceVariable: String { "LEASEHOLD_SERVE_FOUND_AT_ONCE_FOR_TESTS" }
 }
 
 extension Flag {

@@ -19,7 +19,7 @@ extension Subcommand {
             .httpHost, .httpCORS,
             .httpDirect, .httpTLS,
             .boolean("small-tokens", "for tests: a new cluster counts from 1, and reuses the tokens of earlier ones"),
-            .value("tls", "DIR", "the folder with the node's certificate (default LEASE_TLS; without one: no TLS)"),
+            .value("tls", "DIR", "the folder with the node's certificate (default LEASEHOLD_TLS; without one: no TLS)"),
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
             .value(
                 "plaintext", "accept", "with --tls: also accept connections without TLS, during a migration",
@@ -44,7 +44,7 @@ extension Subcommand {
 
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
 
-            Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASE_LISTEN_PEER.
+            Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASEHOLD_SERVE_LISTEN_PEER.
             The command line takes precedence over the environment, and the environment over the file.
 
             At its start, a node waits until the machine has its name and its addresses, and its certificate is valid by the

@@ -3,12 +3,12 @@ internal import LeaseholdSystem
 
 /// How the commands of this program prove who they are.
 ///
-/// `--tls DIR` sets the variable `LEASE_TLS` of this process. So its child processes use the same identity, and no function
+/// `--tls DIR` sets the variable `LEASEHOLD_TLS` of this process. So its child processes use the same identity, and no function
 /// on the way to a connection can forget to pass it on.
 extension DialCredentials {
     static var variable: String { ClientVariable.tls.rawValue }
 
-    /// The folder that `--tls` or `LEASE_TLS` names. Nil: none.
+    /// The folder that `--tls` or `LEASEHOLD_TLS` names. Nil: none.
     static var folder: String? { ClientVariable.tls.value() }
 
     /// The credentials in ``folder``. Nil: connect without TLS.
@@ -28,7 +28,7 @@ extension DialCredentials {
 extension BearerTokenFile {
     static var variable: String { ClientVariable.bearerTokenFile.rawValue }
 
-    /// The file that `--bearer-token-file` or `LEASE_BEARER_TOKEN_FILE` names. Nil: none.
+    /// The file that `--bearer-token-file` or `LEASEHOLD_CREDENTIAL_FILE` names. Nil: none.
     static var path: String? { ClientVariable.bearerTokenFile.value() }
 
     /// The token in the file at ``path``. Nil: use a certificate, or nothing.

@@ -13,7 +13,8 @@ extension Subcommand {
         name: "snapshot restore",
         parameters: [.required("FILE")],
         flags: [
-            .value("config", "FILE", "the configuration file of the node (default LEASE_CONFIG)"), .nodes, .nodeName,
+            .value("config", "FILE", "the configuration file of the node (default LEASEHOLD_SERVE_CONFIG)"), .nodes,
+            .nodeName,
             .boolean("force", "restore although a declared node has a leader"),
             .value("data", "DIR", "the node's data directory (default /var/lib/leasehold)"),
             .value(
@@ -23,7 +24,7 @@ extension Subcommand {
             .repeated("block", "WHO", "also block this principal, such as client/worker; can be given several times"),
             .boolean("drop-rights", "leave out the rules of the backup; with TLS, clients then have no rights"),
             .boolean("drop-tokens", "leave out the bearer tokens of the backup"),
-            .value("tls", "DIR", "the certificate folder of the new node (default LEASE_TLS; without one: no TLS)"),
+            .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_TLS; without one: no TLS)"),
         ],
         summary: "Start a new cluster from a backup or a volume snapshot.",
         details: """

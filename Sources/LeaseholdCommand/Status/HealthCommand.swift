@@ -14,7 +14,7 @@ extension Subcommand {
         ],
         summary: "Exit with 0 if a node is alive; with --ready, if it serves.",
         details: """
-            Asks only the node whose clients connect at ADDRESS (default 127.0.0.1:7401) and ignores LEASE_ENDPOINTS. It
+            Asks only the node whose clients connect at ADDRESS (default 127.0.0.1:7401) and ignores LEASEHOLD_ENDPOINTS. It
             answers within a second, whatever state the rest of the cluster is in.
 
             A node is ready if it is a voter that has caught up, and has completed a round trip with the leader within 2s.

@@ -90,7 +90,7 @@ extension ErrorReport {
             self.init(
                 .unauthenticated, "the nodes at \(list) refuse this identity: \(message ?? "credentials are missing")")
         case .tlsRequired:
-            self.init(.tlsRequired, "the nodes at \(list) accept only TLS: use --tls DIR, or set LEASE_TLS")
+            self.init(.tlsRequired, "the nodes at \(list) accept only TLS: use --tls DIR, or set LEASEHOLD_TLS")
         case .tlsUnavailable:
             self.init(.tlsUnavailable, "the nodes at \(list) cannot check bearer tokens: \(message ?? "TLS is off")")
         case .notReady:

@@ -3,11 +3,11 @@ internal import LeaseholdBase
 /// The environment variables in which the command line and the SDK find the cluster and their credentials.
 package enum ClientVariable: String, Sendable {
     /// A list for ``parseEndpoints(_:)``.
-    case endpoints = "LEASE_ENDPOINTS"
+    case endpoints = "LEASEHOLD_ENDPOINTS"
     /// The folder with the certificates.
-    case tls = "LEASE_TLS"
+    case tls = "LEASEHOLD_TLS"
     /// The file with the bearer token.
-    case bearerTokenFile = "LEASE_BEARER_TOKEN_FILE"
+    case bearerTokenFile = "LEASEHOLD_CREDENTIAL_FILE"
 
     /// The endpoints of `leasehold dev`, which apply without the variable.
     package static var defaultEndpoints: String { "127.0.0.1:7401,7402,7403" }

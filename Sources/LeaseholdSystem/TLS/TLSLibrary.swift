@@ -2,13 +2,13 @@ internal import CLeaseholdTLS
 
 /// The system's OpenSSL. It is loaded when TLS is used for the first time.
 package enum TLSLibrary {
-    /// Loads the library, unless it is loaded. The variable `LEASE_OPENSSL` can name its directory.
+    /// Loads the library, unless it is loaded. The variable `LEASEHOLD_OPENSSL` can name its directory.
     /// - Returns: The name and version of the library.
     @discardableResult
     package static func load() throws(TLSError) -> String {
         var reason = [CChar](repeating: 0, count: Int(leasehold_tls_reason_max))
         let result =
-            if let directory = CurrentProcess.environment("LEASE_OPENSSL") {
+            if let directory = CurrentProcess.environment("LEASEHOLD_OPENSSL") {
                 unsafe leasehold_tls_load(directory, &reason, reason.count)
             } else {
                 unsafe leasehold_tls_load(nil, &reason, reason.count)

@@ -228,7 +228,7 @@ class Site:
         self.first_memory = [peak_memory(node) for node in self.nodes]
 
     def start_holders(self, binary, identity):
-        variables = environment(LEASE_ENDPOINTS=self.cluster.endpoints, LEASE_TLS=identity)
+        variables = environment(LEASEHOLD_ENDPOINTS=self.cluster.endpoints, LEASEHOLD_TLS=identity)
         urls = ",".join(f"https://{node.http_address}" for node in self.nodes)
         programs = {
             "victim/native": [binary, "run", "victim/native", "--ttl", f"{TTL}s", "--", "sleep", "86400"],

@@ -95,7 +95,7 @@ class Group:
         self.variables = environment(
             packages.install("psycopg", postgres.DRIVER),
             PATH=f"{os.path.dirname(stage.binary)}:{postgres.program_folder()}:{os.environ['PATH']}",
-            LEASE_ENDPOINTS=self.cluster.endpoints,
+            LEASEHOLD_ENDPOINTS=self.cluster.endpoints,
             PGHOST="127.0.0.1",
             PGPORT=str(self.port),
             PGUSER="postgres",

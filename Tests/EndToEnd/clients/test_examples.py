@@ -31,7 +31,7 @@ class Program:
             [*before, binary, *words],
             stdout=open(self.path, "wb"),
             stderr=open(f"{self.path}.log", "wb"),
-            env=dict(os.environ, LEASE_ENDPOINTS=cluster.endpoints),
+            env=dict(os.environ, LEASEHOLD_ENDPOINTS=cluster.endpoints),
         )
 
     @property

@@ -85,7 +85,7 @@ class Program:
     def __init__(self, command, cluster, output):
         self.output = output
         with open(output, "wb") as file:
-            environment = dict(os.environ, LEASE_ENDPOINTS=cluster.endpoints)
+            environment = dict(os.environ, LEASEHOLD_ENDPOINTS=cluster.endpoints)
             self.process = processes.start(command, stdout=file, stderr=file, env=environment)
 
     def wait_for(self, pattern):
@@ -213,7 +213,9 @@ def test_tests_in_go_pass_with_the_fake_and_the_real_server(commands):
 def test_example_functions_of_go_print_their_output(stage):
     cluster = Cluster(stage, "examples", nodes=1, http=True)
     cluster.start()
-    output = run_tool(["go", "test", "-v", "-count=1", "-run", "Example"], LIBRARIES / "go", LEASE_ENDPOINTS=cluster.endpoints)
+    output = run_tool(
+        ["go", "test", "-v", "-count=1", "-run", "Example"], LIBRARIES / "go", LEASEHOLD_ENDPOINTS=cluster.endpoints
+    )
     assert output.count("--- PASS: Example") == (LIBRARIES / "go/example_test.go").read_text().count("func Example")
 
 

@@ -86,7 +86,7 @@ class Project:
         self.folder = folder / "worker"
         self.folder.mkdir()
         self.environment = libraries.tool_environment() | {
-            "LEASE_ENDPOINTS": cluster.endpoints,
+            "LEASEHOLD_ENDPOINTS": cluster.endpoints,
             "PYTHONPATH": "",
             "PIP_NO_INDEX": "1",
             "GOPROXY": "off",

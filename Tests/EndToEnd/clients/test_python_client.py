@@ -168,7 +168,7 @@ def test_standby_leaves_the_queue_when_its_process_exits(endpoint, caller, threa
 
 def test_client_connects_with_tls_and_names_each_mistake(stage, endpoint):
     cluster, folder, secure_endpoint = start_tls_node(stage)
-    admin = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=cluster.identity)
+    admin = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity)
     set_rules(stage, admin, "client/worker hold python/\n")
     token = pathlib.Path(stage.directory, "token")
     token.write_text(new_token(admin)[1])

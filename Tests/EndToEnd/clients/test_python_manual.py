@@ -70,7 +70,9 @@ def test_tests_of_the_manual_pass_with_the_fixture_and_leave_no_files(stage):
     (folder / "temporary").mkdir()
     plugin = tomllib.loads((PYTHON_CLIENT / "pyproject.toml").read_text())["project"]["entry-points"]["pytest11"]["leasehold"]
     # The settings of another cluster must not reach the server or its clients.
-    variables = environment(os.environ["PYTHONPATH"], PATH=str(folder), TMPDIR=str(folder / "temporary"), LEASE_TLS="/missing")
+    variables = environment(
+        os.environ["PYTHONPATH"], PATH=str(folder), TMPDIR=str(folder / "temporary"), LEASEHOLD_TLS="/missing"
+    )
     command = [sys.executable, "-B", "-m", "pytest", "-q", "-W", "error", "-p", plugin, "test_consumer.py"]
     status, output, error = processes.run(command, 90, cwd=folder, env=variables)
     assert status == 0 and "3 passed" in output, output + error

@@ -26,7 +26,7 @@ class Instance:
         self.address = f"127.0.0.1:{port}"
         self.port = port
         self.log = f"{cluster.directory}/{binary.name}-{time.monotonic_ns()}.log"
-        environment = dict(os.environ, LEASE_ENDPOINTS=cluster.endpoints, PORT=str(port))
+        environment = dict(os.environ, LEASEHOLD_ENDPOINTS=cluster.endpoints, PORT=str(port))
         with open(self.log, "wb") as log:
             self.process = processes.start([binary, *words], stdout=log, stderr=log, env=environment)
 

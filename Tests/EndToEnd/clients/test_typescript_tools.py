@@ -40,7 +40,9 @@ def node(*arguments, **variables):
 
 def test_node_runs_tests_with_the_real_server(binary):
     # The flag gives `require` its behaviour before Node.js 20.19. The variable of a real cluster must have no effect.
-    output = node("--no-experimental-require-module", "--test-reporter=tap", USER_TESTS, LEASEHOLD=binary, LEASE_TLS="/missing")
+    output = node(
+        "--no-experimental-require-module", "--test-reporter=tap", USER_TESTS, LEASEHOLD=binary, LEASEHOLD_TLS="/missing"
+    )
     assert f"# pass {TEST_COUNT}\n" in output
 
 

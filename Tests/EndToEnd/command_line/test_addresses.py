@@ -20,7 +20,7 @@ def test_default_flags_serve_both_families(stage, lan, network):
     prefixes = ["fd00::"] if network == "ipv6" else ["fd00::", "10.0.0."]
     names = Names(stage.directory, *(f"{prefix}{number} n{number}.example" for prefix in prefixes for number in machines))
     certificates = create(stage, "certs", "--nodes", NODES)
-    environment = os.environ | {"LEASE_TLS": f"{certificates}/admin-ana", "LEASE_ENDPOINTS": NODES}
+    environment = os.environ | {"LEASEHOLD_TLS": f"{certificates}/admin-ana", "LEASEHOLD_ENDPOINTS": NODES}
     lan.local.configure("ip", "address", "add", "fd00::254/64", "dev", "lan", "nodad")
     for number, machine in machines.items():
         machine.configure("ip", "address", "add", f"fd00::{number}/64", "dev", "lan", "nodad")

@@ -25,7 +25,11 @@ def test_nodes_share_a_file_and_get_the_rest_from_variables_and_flags(stage):
         stage, nodes=cluster.endpoints, node_name="x", heartbeat="70ms", election_timeout="900ms", small_tokens="true"
     )
     for node in cluster.nodes.values():
-        variables = {"LEASE_CONFIG": path, "LEASE_NODE_NAME": node.client_address, "LEASE_HEARTBEAT": "80ms"}
+        variables = {
+            "LEASEHOLD_SERVE_CONFIG": path,
+            "LEASEHOLD_SERVE_NODE_NAME": node.client_address,
+            "LEASEHOLD_SERVE_HEARTBEAT": "80ms",
+        }
         flags = ["--data", node.data, "--heartbeat", "90ms"]
         with open(node.log, "wb") as log:
             node.process = processes.start([stage.binary, "serve", *flags], env=os.environ | variables, stderr=log)
@@ -65,9 +69,9 @@ def test_unusable_file_is_refused(binary, path):
 
 
 def test_variable_with_invalid_bytes_is_refused(binary):
-    error = CommandLine(binary, "", LEASE_DATA=os.fsdecode(b"/srv/\xff")).failure(64, "usage", "serve")
-    assert error["message"].startswith("LEASE_DATA: ") and "not valid UTF-8" in error["message"]
+    error = CommandLine(binary, "", LEASEHOLD_SERVE_DATA=os.fsdecode(b"/srv/\xff")).failure(64, "usage", "serve")
+    assert error["message"].startswith("LEASEHOLD_SERVE_DATA: ") and "not valid UTF-8" in error["message"]
 
 
 def test_other_commands_ignore_the_variables_of_servers(binary):
-    assert CommandLine(binary, "", LEASE_CONFIG="/nowhere", LEASE_INSECURE="maybe").run("version")[0] == 0
+    assert CommandLine(binary, "", LEASEHOLD_SERVE_CONFIG="/nowhere", LEASEHOLD_SERVE_INSECURE="maybe").run("version")[0] == 0

@@ -108,8 +108,8 @@ def test_journal_inspect_finds_no_damage_after_a_clean_stop(stage, dev):
 
 
 def test_nodes_do_not_inherit_the_settings_of_a_real_node(stage, monkeypatch):
-    monkeypatch.setenv("LEASE_CONFIG", "/nowhere")
-    monkeypatch.setenv("LEASE_LISTEN_PEER", "127.0.0.1:1")
+    monkeypatch.setenv("LEASEHOLD_SERVE_CONFIG", "/nowhere")
+    monkeypatch.setenv("LEASEHOLD_SERVE_LISTEN_PEER", "127.0.0.1:1")
     base = free_base()
     Dev(stage.binary, 1, base, stage.directory, "--nodes", "1", "--port", str(base + 1)).stop()
 

@@ -39,7 +39,7 @@ def start_cluster(stage, **options):
 def start_prometheus(cluster):
     """Starts Prometheus with the configuration of the documentation. Returns a function that runs a query."""
     folder = pathlib.Path(cluster.identity).parent
-    secret = new_token(CommandLine(cluster.binary, cluster.endpoints, LEASE_TLS=cluster.identity), "client/prometheus")[1]
+    secret = new_token(CommandLine(cluster.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity), "client/prometheus")[1]
     configuration = re.search(r"```yaml\n(.*?)```", PAGE.read_text(), re.S)[1]
     for node in cluster.running:
         configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)

@@ -61,7 +61,7 @@ def test_manual_explains_each_code(cluster):
 
 def test_status_with_the_file_of_a_node_names_a_mistake_in_that_file(secured):
     node = secured.nodes[3]
-    path, own = pathlib.Path(node.config), CommandLine(secured.binary, "", LEASE_CONFIG=node.config)
+    path, own = pathlib.Path(node.config), CommandLine(secured.binary, "", LEASEHOLD_SERVE_CONFIG=node.config)
     good = path.read_text()
     for mistake, words in (("backupdir = x", "backupdir"), ("heartbeat = 5h", "--heartbeat")):
         path.write_text(f"{good}{mistake}\n")

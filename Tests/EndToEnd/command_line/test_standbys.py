@@ -65,7 +65,7 @@ def test_standby_that_was_queued_waits_until_its_right_is_back(stage, command):
     standby = processes.start(
         [stage.binary, command[0], "a", "--wait", "forever", "--ttl", "4s", *command[1:]],
         stderr=far,
-        env=admin.environment | {"LEASE_TLS": cluster.trust, "LEASE_BEARER_TOKEN_FILE": str(token)},
+        env=admin.environment | {"LEASEHOLD_TLS": cluster.trust, "LEASEHOLD_CREDENTIAL_FILE": str(token)},
     )
     shown = bytearray()
 

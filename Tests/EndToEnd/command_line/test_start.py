@@ -19,7 +19,7 @@ def test_check_finds_mistakes_and_changes_nothing(stage):
     check = ["serve", "--check", "--config", node.config]
     assert line.run(*check)[0] == 0 and not os.path.exists(node.data)
     # The variable must not turn a start into a check.
-    cluster.start(before=["env", "LEASE_CHECK=true"])
+    cluster.start(before=["env", "LEASEHOLD_SERVE_CHECK=true"])
     assert line.run(*check)[0] == 0, "beside the running node"
     line.failure(64, "usage", *check, "--backup-keep", "3")
     line.failure(74, "io_error", *check, "--audit", f"{stage.directory}/missing/audit")

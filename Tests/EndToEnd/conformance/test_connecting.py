@@ -50,22 +50,26 @@ def token_file(lab, secret):
 def test_rule19_endpoints_of_the_command_line_are_enough(lab):
     host, ports = "127.0.0.1", [address.split(":")[1] for address in lab.cluster.addresses]
     # Nothing listens at port 9.
-    lab.start([], LEASE_ENDPOINTS=f"{host}:9,{','.join(ports)}", LEASE_HTTP_ENDPOINTS="", LEASE_TLS="").hold(lab.name).started()
+    lab.start([], LEASEHOLD_ENDPOINTS=f"{host}:9,{','.join(ports)}", LEASE_HTTP_ENDPOINTS="", LEASEHOLD_TLS="").hold(
+        lab.name
+    ).started()
 
 
 @speaks_http
 def test_rule19_http_endpoints_take_precedence(lab):
-    lab.start([f"http://{address}/" for address in lab.addresses()], LEASE_ENDPOINTS="127.0.0.1:9").hold(lab.name).started()
+    lab.start([f"http://{address}/" for address in lab.addresses()], LEASEHOLD_ENDPOINTS="127.0.0.1:9").hold(lab.name).started()
 
 
 @pytest.mark.short
 @pytest.mark.for_run
 def test_rule20_certificate_and_bearer_token_identify_a_client(lab, secure):
     identity = add(lab.stage, secure.certificates, "client", lab.name)
-    first = lab.start(LEASE_TLS=identity).hold(lab.name)
+    first = lab.start(LEASEHOLD_TLS=identity).hold(lab.name)
     first.started()
     first.finish()
-    second = lab.start(LEASE_TLS=secure.trust, LEASE_BEARER_TOKEN_FILE=token_file(lab, new_token(secure.admin)[1])).hold(lab.name)
+    second = lab.start(LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, new_token(secure.admin)[1])).hold(
+        lab.name
+    )
     second.started()
     second.finish()
     assert [tenure["principal"] for tenure in secure.admin.value(None, "history", lab.name)] == [
@@ -77,7 +81,7 @@ def test_rule20_certificate_and_bearer_token_identify_a_client(lab, secure):
 @pytest.mark.for_run
 def test_rule20_holder_keeps_its_lease_when_its_token_is_replaced(lab, secure):
     old, secret = new_token(secure.admin)
-    driver = lab.start(LEASE_TLS=secure.trust, LEASE_BEARER_TOKEN_FILE=token_file(lab, secret))
+    driver = lab.start(LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, secret))
     tenure = driver.hold(lab.name, ttl=4).started()
     token_file(lab, new_token(secure.admin)[1])
     secure.admin.value(None, "token", "revoke", old)
@@ -86,7 +90,7 @@ def test_rule20_holder_keeps_its_lease_when_its_token_is_replaced(lab, secure):
 
 def test_rule20_new_connection_uses_the_replaced_certificate(lab, secure):
     old, new = (add(lab.stage, secure.certificates, "client", f"{lab.name}-{age}") for age in ("old", "new"))
-    driver = lab.start(LEASE_TLS=old)
+    driver = lab.start(LEASEHOLD_TLS=old)
     driver.send("get", name=lab.name).result()
     for file in ("tls.key", "tls.crt"):
         replace_file(f"{old}/{file}", pathlib.Path(new, file).read_text())
@@ -109,23 +113,25 @@ def test_rule20_missing_tls_setting_is_reported_at_once(lab, secure):
 
 
 def test_rule20_node_of_another_authority_is_refused_at_once(lab, secure):
-    driver = lab.start(timeout=30, LEASE_TLS=f"{create(lab.stage, 'foreign')}/admin-ana")
+    driver = lab.start(timeout=30, LEASEHOLD_TLS=f"{create(lab.stage, 'foreign')}/admin-ana")
     check_refused_at_once(lab, driver, "untrusted_node")
 
 
 def test_rule20_wrong_token_is_reported_at_once(lab, secure):
-    driver = lab.start(timeout=30, LEASE_TLS=secure.trust, LEASE_BEARER_TOKEN_FILE=token_file(lab, WRONG))
+    driver = lab.start(timeout=30, LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, WRONG))
     check_refused_at_once(lab, driver, "unauthenticated")
 
 
 def test_rule20_cluster_without_tls_is_reported_at_once(lab):
-    check_refused_at_once(lab, lab.start(timeout=30, LEASE_TLS=f"{create(lab.stage, 'certs')}/admin-ana"), "tls_not_spoken")
+    check_refused_at_once(lab, lab.start(timeout=30, LEASEHOLD_TLS=f"{create(lab.stage, 'certs')}/admin-ana"), "tls_not_spoken")
 
 
 @speaks_http
 def test_rule20_tls_folder_excludes_an_endpoint_without_tls(lab):
     proxy = lab.proxy()
-    driver = lab.start([f"http://{address}" for address in proxy.addresses], LEASE_TLS=f"{create(lab.stage, 'certs')}/admin-ana")
+    driver = lab.start(
+        [f"http://{address}" for address in proxy.addresses], LEASEHOLD_TLS=f"{create(lab.stage, 'certs')}/admin-ana"
+    )
     driver.send("get", name=lab.name).error("usage")
     assert not proxy.requests, "the client has sent plain text"
 
@@ -133,7 +139,7 @@ def test_rule20_tls_folder_excludes_an_endpoint_without_tls(lab):
 def test_rule20_token_is_not_sent_to_another_machine_without_tls(lab, namespace):
     lab.cluster = start_http(lab.stage)
     proxy = lab.proxy(network.ADDRESS)
-    driver = lab.start(proxy.addresses, timeout=3, LEASE_BEARER_TOKEN_FILE=token_file(lab, WRONG))
+    driver = lab.start(proxy.addresses, timeout=3, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, WRONG))
     error = driver.send("get", name=lab.name).ended().get("error")
     assert not any(request.mentions(WRONG) for request in proxy.requests), "the token was sent without TLS"
     assert error and error["code"] in ("tls_required", "usage"), error
@@ -146,7 +152,7 @@ def test_rule20_client_works_behind_the_nginx_of_the_manual(lab, secure):
         shutil.copy(folder / f"tls.{extension}", folder / f"proxy.{extension}")
     gateway, _ = start_gateway(lab.stage, secure, "--tls", folder, tls=secure.trust)
     nginx = Proxy(lab.stage, "nginx", free_base() + 1, str(folder), changes={"127.0.0.1:7700": gateway})
-    variables = {"LEASE_TLS": secure.trust, "LEASE_BEARER_TOKEN_FILE": token_file(lab, new_token(secure.admin)[1])}
+    variables = {"LEASEHOLD_TLS": secure.trust, "LEASEHOLD_CREDENTIAL_FILE": token_file(lab, new_token(secure.admin)[1])}
     first, second = (lab.start([f"https://{nginx.address}{PREFIX}"], **variables) for _ in range(2))
     name = f"{lab.name}//a/../b"
     watch = second.send("watch", prefix=lab.name)
@@ -220,7 +226,7 @@ def test_rule22_abandoned_handshakes_are_closed(lab, secure):
     with contextlib.ExitStack() as stack:
         listeners = [stack.enter_context(socket.create_server(("127.0.0.1", 0))) for _ in range(3)]
         addresses = [f"127.0.0.1:{listener.getsockname()[1]}" for listener in listeners]
-        driver = lab.start(addresses, timeout=1, LEASE_TLS=secure.trust)
+        driver = lab.start(addresses, timeout=1, LEASEHOLD_TLS=secure.trust)
         driver.send("get", name=lab.name).error("unreachable")
         assert any(map(is_readable, listeners)), "the client has not connected"
         wait_for(lambda: not any(is_connected(driver.process, address) for address in addresses), 5, "the end of the handshakes")

@@ -68,7 +68,7 @@ def test_rule24_loss_names_unreachable_nodes(lab, fault):
 @pytest.mark.for_run
 def test_rule24_loss_names_a_cluster_without_a_leader(lab, uses_tls):
     lab.cluster = SecureCluster(lab.stage, nodes=3) if uses_tls else start_http(lab.stage, nodes=3)
-    call = lab.start(LEASE_TLS=lab.cluster.identity or "").hold(lab.name, ttl=6)
+    call = lab.start(LEASEHOLD_TLS=lab.cluster.identity or "").hold(lab.name, ttl=6)
     call.started()
     for node in followers(lab.cluster):
         node.kill()

@@ -388,7 +388,7 @@ WRONG_CLIENTS = [
             (
                 "_settings.py",
                 'variables.get("LEASE_HTTP_ENDPOINTS")',
-                '"LEASE_ENDPOINTS" not in variables and variables.get("LEASE_HTTP_ENDPOINTS")',
+                '"LEASEHOLD_ENDPOINTS" not in variables and variables.get("LEASE_HTTP_ENDPOINTS")',
             )
         ],
     ),

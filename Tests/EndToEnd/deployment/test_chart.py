@@ -121,4 +121,4 @@ def test_each_node_has_its_own_audit_log(render):
     pod = render("audit.volume.persistentVolumeClaim.claimName=logs")["StatefulSet/leasehold"]["spec"]["template"]["spec"]
     assert {"name": "audit", "persistentVolumeClaim": {"claimName": "logs"}} in pod["volumes"]
     assert {"name": "audit", "mountPath": "/audit"} in pod["containers"][0]["volumeMounts"]
-    assert {"name": "LEASE_AUDIT", "value": "/audit/$(POD).jsonl"} in pod["containers"][0]["env"]
+    assert {"name": "LEASEHOLD_SERVE_AUDIT", "value": "/audit/$(POD).jsonl"} in pod["containers"][0]["env"]

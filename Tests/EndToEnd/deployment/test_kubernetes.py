@@ -100,7 +100,7 @@ def test_install_and_init_are_the_only_commands(prepared):
     assert len({pod["spec"]["nodeName"] for pod in prepared.pods().values()}) == 3
     assert [node["protection"] for node in prepared.wait_until_settled(3)["nodes"]] == ["tls"] * 3
     with prepared.administrator():
-        prepared.follow("export LEASE_")
+        prepared.follow("export LEASEHOLD_")
         assert "\nleasehold_voters 3\n" in prepared.follow("cert client certs prometheus")
     assert not re.findall("key_readable|certificate_lacks_host", prepared.shell("kubectl logs leasehold-0"))
 

@@ -36,7 +36,7 @@ def other_address(shared_cluster, address):
 @pytest.fixture(scope="module")
 def admin(shared_cluster):
     """The command line of an administrator of the shared cluster."""
-    return CommandLine(shared_cluster.binary, shared_cluster.endpoints, LEASE_TLS=shared_cluster.identity or "")
+    return CommandLine(shared_cluster.binary, shared_cluster.endpoints, LEASEHOLD_TLS=shared_cluster.identity or "")
 
 
 @pytest.fixture

@@ -193,7 +193,7 @@ def test_port_does_not_send_the_root_certificate(address):
 def test_flood_of_wrong_tokens_affects_neither_other_clients_nor_the_leader(stage):
     cluster = start_with_rules(stage, nodes=3)
     identity, leader = bearer(cluster), cluster.ready()
-    client = CommandLine(cluster.binary, leader.client_address, LEASE_TLS=cluster.identity)
+    client = CommandLine(cluster.binary, leader.client_address, LEASEHOLD_TLS=cluster.identity)
     guessers = [Caller(leader.http_address, tls=cluster.trust) for _ in range(GUESSERS)]
     for guesser in guessers:
         guesser.get("/livez")
@@ -299,7 +299,7 @@ def test_lagging_follower_accepts_a_new_token_and_refuses_a_revoked_one(stage):
     cluster = start_with_rules(stage, nodes=3)
     follower = followers(cluster)[0]
     others = ",".join(node.client_address for node in cluster.running if node is not follower)
-    admin = CommandLine(stage.binary, others, LEASE_TLS=cluster.identity)
+    admin = CommandLine(stage.binary, others, LEASEHOLD_TLS=cluster.identity)
     identifier, secret = new_token(admin)
     old, new = (Caller(follower.http_address, tls=cluster.trust, token=token) for token in (secret, None))
     old.get(API + "leases/jobs/a")

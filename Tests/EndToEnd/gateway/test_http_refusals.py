@@ -104,7 +104,7 @@ def test_tls_at_a_plaintext_port_gets_the_alert_of_the_native_ports(address, sec
 
 
 def test_node_without_openssl_serves_http_and_names_the_library_for_tokens(stage, secure):
-    address = Cluster(stage, "plain", nodes=1, http=True).start(before=["env", "LEASE_OPENSSL=/nowhere"]).http_address
+    address = Cluster(stage, "plain", nodes=1, http=True).start(before=["env", "LEASEHOLD_OPENSSL=/nowhere"]).http_address
     Caller(address).post("acquire", name="a")
     refused(Caller(address, token="a"), "GET", API + "leases", 503, "tls_unavailable", "libssl3")
     assert handshake_error(address, tls_context(secure.identity, None)) == "TLSV1_ALERT_INSUFFICIENT_SECURITY"
@@ -262,7 +262,7 @@ def test_token_in_plaintext_is_accepted_only_from_the_same_machine(stage, namesp
     cluster = Cluster(stage, "open", nodes=1, http=True)
     port = cluster.nodes[1].http_address.split(":")[1]
     node = cluster.start(listen_http=f"0.0.0.0:{port}", insecure=True)
-    _, secret = new_token(CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=""))
+    _, secret = new_token(CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=""))
     remote, body = Caller(f"{network.ADDRESS}:{port}"), {"name": "remote"}
     for fields in ({"Authorization": f"Bearer {secret}"}, {"X_Consul_Token": secret}):
         refused(remote, "POST", API + "acquire", 400, "tls_required", "revoke", body, **fields)

@@ -134,7 +134,7 @@ class Cluster:
     """
 
     #: Added to the environment of the nodes. This saves three seconds for each cluster.
-    variables = {"LEASE_FOUND_AT_ONCE_FOR_TESTS": "1"}
+    variables = {"LEASEHOLD_SERVE_FOUND_AT_ONCE_FOR_TESTS": "1"}
 
     def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, rule="client/* hold", **options):
         self.identity, self.http, self.lan, self.rule = identity, http, lan, rule
@@ -159,7 +159,7 @@ class Cluster:
         """Runs `leasehold init`, and returns its result."""
         self.is_founded = True
         endpoints = ",".join(node.client_address for node in self.declared)
-        line = CommandLine(self.binary, endpoints, LEASE_TLS=str(self.identity or ""))
+        line = CommandLine(self.binary, endpoints, LEASEHOLD_TLS=str(self.identity or ""))
         result = line.value(None, "init", seconds=60)
         if self.identity and self.rule and result["founded"]:
             line.value(None, "rights", "grant", *self.rule.split(), "--timeout", "50s", seconds=60)

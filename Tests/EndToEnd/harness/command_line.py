@@ -83,7 +83,7 @@ class CommandLine:
 
     def __init__(self, binary, endpoints, **environment):
         self.binary = binary
-        self.environment = dict(os.environ, LEASE_ENDPOINTS=endpoints, **environment)
+        self.environment = dict(os.environ, LEASEHOLD_ENDPOINTS=endpoints, **environment)
 
     def run(self, *words, seconds=30):
         """Runs a command. Returns its exit status, standard output and standard error."""

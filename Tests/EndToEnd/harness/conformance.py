@@ -41,7 +41,7 @@ class Lab:
         """Starts a driver. `timeout` is the request timeout in seconds. Empty `addresses` set no variable."""
         library = library or self.library
         if addresses := self.addresses(library=library) if addresses is None else addresses:
-            variables["LEASE_ENDPOINTS" if library.is_native else "LEASE_HTTP_ENDPOINTS"] = ",".join(addresses)
+            variables["LEASEHOLD_ENDPOINTS" if library.is_native else "LEASE_HTTP_ENDPOINTS"] = ",".join(addresses)
         variables["TMPDIR"] = str(self.stage.directory)
         if timeout:
             variables["DRIVER_TIMEOUT_MS"] = str(round(timeout * 1000))

@@ -22,7 +22,7 @@ class DeclaredCluster(Cluster):
         """Gives all machines this list, and points `line` at it."""
         super().declare(*numbers)
         endpoints = ",".join(node.client_address for node in self.declared)
-        self.line = CommandLine(self.binary, endpoints, LEASE_TLS=self.identity)
+        self.line = CommandLine(self.binary, endpoints, LEASEHOLD_TLS=self.identity)
 
     def start(self, **other):
         """Starts the declared nodes that are stopped, founds the cluster once, and waits until they are the voters."""

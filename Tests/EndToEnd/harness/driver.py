@@ -136,7 +136,7 @@ class Call:
 
 
 class Driver:
-    """A running driver. `variables` replace all variables of this process that begin with LEASE_."""
+    """A running driver. `variables` replace all variables of this process that begin with LEASEHOLD_."""
 
     def __init__(self, library, log, variables, prefix=()):
         self.library = library
@@ -144,7 +144,7 @@ class Driver:
         self.calls = [Call(self, {"op": "create"})]
         self.messages = []
         self._is_ready = False
-        inherited = {name: value for name, value in os.environ.items() if not name.startswith("LEASE_")}
+        inherited = {name: value for name, value in os.environ.items() if not name.startswith("LEASEHOLD_")}
         with open(log, "ab") as errors:
             self.process = processes.start(
                 [*prefix, *library.command],

@@ -153,7 +153,7 @@ class SecureCluster(Cluster):
         super().__init__(stage, "https", nodes=nodes, identity=identity, http=True, tls=tls, **options)
         create(stage, "certs", "--nodes", self.endpoints, *(["--host", hosts] if hosts else []))
         shutil.copy(f"{self.certificates}/ca.crt", self.trust)
-        self.admin = CommandLine(self.binary, self.endpoints, LEASE_TLS=identity)
+        self.admin = CommandLine(self.binary, self.endpoints, LEASEHOLD_TLS=identity)
         self.start()
 
 

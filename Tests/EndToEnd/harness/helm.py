@@ -123,7 +123,7 @@ class Release:
         try:
             assert forwarder.stdout.readline().startswith("Forwarding")
             self._replacements |= {f"127.0.0.1:{port}": f"127.0.0.1:{own}" for port, own in local.items()}
-            self._variables |= dict(re.findall(r"(LEASE_\w+)=(\S+)", self.text("export LEASE_")))
+            self._variables |= dict(re.findall(r"(LEASEHOLD_\w+)=(\S+)", self.text("export LEASEHOLD_")))
             yield
         finally:
             self._variables, self._replacements = earlier

@@ -7,7 +7,7 @@ from harness.timing import Timeout, wait_for
 
 def await_status(cluster, accepts, what, line=None):
     """Returns the first status that a function accepts. `line` replaces the command line of an administrator."""
-    line, seen = line or CommandLine(cluster.binary, cluster.endpoints, LEASE_TLS=cluster.identity or ""), []
+    line, seen = line or CommandLine(cluster.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity or ""), []
 
     def find():
         seen[:] = [line.value(None, "status")]

@@ -26,7 +26,7 @@ class SecureCluster(Cluster):
 
     def line(self, identity, endpoints=None, **environment):
         """The command line with the identity in a certificate folder."""
-        return CommandLine(self.binary, endpoints or self.endpoints, LEASE_TLS=identity, **environment)
+        return CommandLine(self.binary, endpoints or self.endpoints, LEASEHOLD_TLS=identity, **environment)
 
 
 class NamedCluster(Cluster):
@@ -35,4 +35,4 @@ class NamedCluster(Cluster):
     def __init__(self, stage, name="named", **options):
         self.certs = f"{stage.directory}/certs"
         super().__init__(stage, name, identity=f"{self.certs}/admin-ana", http=True, **options)
-        self.admin = CommandLine(self.binary, self.endpoints, LEASE_TLS=self.identity)
+        self.admin = CommandLine(self.binary, self.endpoints, LEASEHOLD_TLS=self.identity)

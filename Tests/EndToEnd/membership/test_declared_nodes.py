@@ -165,7 +165,7 @@ def test_restore_on_the_running_survivor(declared):
     _, token, old = save_and_lose_two_disks(declared)
     survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
     declared.line.value(None, "snapshot", "save", backup, "--data", survivor.data, "--running", "--uncommitted")
-    del declared.line.environment["LEASE_TLS"]
+    del declared.line.environment["LEASEHOLD_TLS"]
     restored = restore(declared, survivor, backup, "--force")
     declared.declare(1, 2, 3)
     assert declared.settle()["cluster"] == restored["cluster"] != old
@@ -196,7 +196,7 @@ def test_restore_by_mistake_does_not_end_a_working_cluster(declared):
     node.kill()
     refusal = declared.line.failure(64, "usage", "snapshot", "restore", backup, "--config", node.config)
     assert "has a leader" in refusal["message"]
-    declared.line.environment["LEASE_ENDPOINTS"] = ",".join(declared.addresses[:2])
+    declared.line.environment["LEASEHOLD_ENDPOINTS"] = ",".join(declared.addresses[:2])
     holder = declared.hold("db/writer")
     restore(declared, node, backup, "--force")
     node.start()

@@ -75,7 +75,7 @@ def test_connections_are_replaced_one_by_one_after_a_renewal(stage):
     for principal in ["client/worker", *(f"node/{node.host}" for node in cluster.nodes.values())]:
         expire_at(end, cluster.certs, principal)
     leader = cluster.start()
-    variables = environment(LEASE_ENDPOINTS=cluster.endpoints, LEASE_TLS=worker)
+    variables = environment(LEASEHOLD_ENDPOINTS=cluster.endpoints, LEASEHOLD_TLS=worker)
     commands = [[stage.binary, "run", f"native/{number}", "--ttl", "5s", "--", "sleep", "600"] for number in range(4)]
     commands.append([sys.executable, "-B", SOURCES / "lease.py", f"https://{cluster.nodes[1].http_address}", "python", "5"])
     holders = [processes.start(command, env=variables) for command in commands]

@@ -43,7 +43,7 @@ def test_ca_and_all_certificates_are_replaced_without_a_failed_request(stage):
     # With a long timeout, no election fails a request on a busy machine.
     cluster = Cluster(stage, "renewed", identity=identity, tls=f"{copies}/node-{{host}}", election_timeout="2s")
     leader = cluster.start()
-    line = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=identity)
+    line = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=identity)
     tenure = line.value(None, "acquire", "kept", "--ttl", "1h")
     established = [Connection(address, tls=identity, timeout=10) for address in cluster.addresses]
     serials = {serial(address, identity) for address in cluster.addresses}

@@ -61,7 +61,7 @@ class Site:
         self.admin = company.identity(f"{name}-admin", [company.issuing], uris(b"leasehold:admin/ana"))
         self.cluster = Cluster(company.stage, name, nodes=1, identity=self.admin, http=True, tls=self.folder, **options)
         self.node = self.cluster.nodes[1]
-        self.line = CommandLine(company.stage.binary, self.cluster.endpoints, LEASE_TLS=self.admin)
+        self.line = CommandLine(company.stage.binary, self.cluster.endpoints, LEASEHOLD_TLS=self.admin)
 
 
 def trust(folder, *authorities):
@@ -130,7 +130,7 @@ def test_typescript_trusts_the_intermediate_alone(company, without_root):
         program = (
             "new (require('leasehold').Client)().get('a').then(() => console.log('read'), (error) => console.log(error.code))"
         )
-        return libraries.run_node("-e", program, LEASE_HTTP_ENDPOINTS=address, LEASE_TLS=without_root.admin)
+        return libraries.run_node("-e", program, LEASE_HTTP_ENDPOINTS=address, LEASEHOLD_TLS=without_root.admin)
 
     assert read(without_root.node.http_address) == (0, "read\n")
     with Impostor(company.poser) as impostor:
@@ -139,7 +139,7 @@ def test_typescript_trusts_the_intermediate_alone(company, without_root):
 
 def test_client_sends_nothing_to_a_node_of_the_sibling(binary, company, site):
     with Impostor(company.poser) as impostor:
-        CommandLine(binary, impostor.address, LEASE_TLS=site.admin).failure(78, "untrusted_node", "get", "a")
+        CommandLine(binary, impostor.address, LEASEHOLD_TLS=site.admin).failure(78, "untrusted_node", "get", "a")
     assert impostor.received == b"", "what a client has sent to a node of the sibling"
 
 
@@ -148,7 +148,9 @@ def test_administrator_of_the_sibling_is_refused_without_the_root(company, witho
 
 
 def test_administrator_of_the_sibling_is_an_ordinary_client_with_the_root(binary, company, with_root):
-    denial = CommandLine(binary, with_root.node.client_address, LEASE_TLS=company.forger).failure(77, "denied", "rights", "show")
+    denial = CommandLine(binary, with_root.node.client_address, LEASEHOLD_TLS=company.forger).failure(
+        77, "denied", "rights", "show"
+    )
     assert "leasehold:admin/eve" in denial["message"], f"the sibling's client has another name: {denial}"
 
 

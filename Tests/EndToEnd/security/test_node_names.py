@@ -41,7 +41,7 @@ def check_service(cluster, folder):
     trust.mkdir()
     shutil.copy(f"{cluster.identity}/ca.crt", trust)
     for node in cluster.running:
-        own = CommandLine(cluster.binary, node.client_address, LEASE_TLS=folder(node))
+        own = CommandLine(cluster.binary, node.client_address, LEASEHOLD_TLS=folder(node))
         wait_for(
             lambda own=own, node=node: own.run("health", node.client_address)[0] == 0,
             30,

@@ -40,7 +40,7 @@ def test_node_refuses_to_listen_beyond_loopback_without_tls(node, port, address)
 
 @pytest.mark.parametrize("address", EXPOSED)
 def test_gateway_refuses_to_listen_beyond_loopback_without_tls(binary, node, address):
-    gateway = CommandLine(binary, node.client_address, LEASE_TLS="")
+    gateway = CommandLine(binary, node.client_address, LEASEHOLD_TLS="")
     message = gateway.failure(78, "tls_required", "gateway", "--listen-http", address)["message"]
     assert "--tls" in message and "--insecure" in message, f"the gateway does not name both flags: {message}"
 
@@ -83,7 +83,7 @@ def test_plaintext_flag_needs_tls(node):
 
 def test_node_with_tls_names_the_missing_library(node, certs):
     check_refusal(
-        node, 69, ["(tls_unavailable)", "libssl3"], tls=f"{certs}/node-127.0.0.1", before=["env", "LEASE_OPENSSL=/nowhere"]
+        node, 69, ["(tls_unavailable)", "libssl3"], tls=f"{certs}/node-127.0.0.1", before=["env", "LEASEHOLD_OPENSSL=/nowhere"]
     )
 
 

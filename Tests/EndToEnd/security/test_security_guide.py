@@ -28,7 +28,7 @@ def installed_program(stage):
 
 def shell(stage, script, **variables):
     """Runs commands in the directory of the test. All must succeed. Returns their output."""
-    environment = os.environ | {"PATH": f"{stage.directory}/bin:{os.environ['PATH']}", "LEASE_TLS": ""} | variables
+    environment = os.environ | {"PATH": f"{stage.directory}/bin:{os.environ['PATH']}", "LEASEHOLD_TLS": ""} | variables
     status, output, error = processes.run(["bash", "-ec", script], 30, env=environment, cwd=stage.directory)
     assert status == 0, f"exit status of {script!r} ({error.strip()})"
     return output
@@ -58,9 +58,9 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
         node.start(tls=machine + found[1])
     shell(stage, init.replace(",".join(hosts), cluster.endpoints))
     cluster.ready()
-    script = "".join(block(command) for command in ("export LEASE_TLS", "rights set", "token create", "--bearer-token-file"))
-    shell(stage, script, LEASE_ENDPOINTS=cluster.endpoints)
-    worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=f"{stage.directory}/certs/client-worker")
+    script = "".join(block(command) for command in ("export LEASEHOLD_TLS", "rights set", "token create", "--bearer-token-file"))
+    shell(stage, script, LEASEHOLD_ENDPOINTS=cluster.endpoints)
+    worker = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=f"{stage.directory}/certs/client-worker")
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]
     assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release by its owner"
     worker.failure(77, "denied", "acquire", "services/a")
@@ -99,12 +99,12 @@ def test_dev_with_tls_prints_commands_that_work(stage):
     dev = Dev(stage.binary, 3, base, stage.directory, "--port", str(base + 1), "--tls", f"{stage.directory}/dev-certs")
     wait_for(lambda: dev.find("^Ctrl-C"), 20, "the commands that dev prints")
     commands = [line.strip() for line in dev.lines if line.startswith("  ")]
-    assert commands[0].startswith("export LEASE_TLS="), f"dev does not print the variable: {dev.lines}"
+    assert commands[0].startswith("export LEASEHOLD_TLS="), f"dev does not print the variable: {dev.lines}"
     # The path of the program is relative to the directory in which dev was started.
     shell(stage, "\n".join([f"cd {shlex.quote(os.getcwd())}", *commands]))
-    output = shell(stage, f"{commands[0]}\nleasehold list", LEASE_ENDPOINTS=dev.endpoints)
+    output = shell(stage, f"{commands[0]}\nleasehold list", LEASEHOLD_ENDPOINTS=dev.endpoints)
     assert "jobs/nightly" in output and "jobs/http" in output, f"the commands have acquired only {output}"
     script = "leasehold cert client dev-certs worker; leasehold acquire a --tls dev-certs/client-worker"
-    shell(stage, script, LEASE_ENDPOINTS=dev.endpoints)
-    CommandLine(stage.binary, dev.endpoints, LEASE_TLS="").failure(78, "tls_required", "list")
+    shell(stage, script, LEASEHOLD_ENDPOINTS=dev.endpoints)
+    CommandLine(stage.binary, dev.endpoints, LEASEHOLD_TLS="").failure(78, "tls_required", "list")
     dev.stop()

@@ -57,7 +57,7 @@ def unacceptable(module_stage, cluster, identity):
 @pytest.fixture(scope="module")
 def plain(module_stage):
     """A node without TLS, which cannot find OpenSSL."""
-    return Cluster(module_stage, "plain", nodes=1).start(before=["env", "LEASE_OPENSSL=/nowhere"])
+    return Cluster(module_stage, "plain", nodes=1).start(before=["env", "LEASEHOLD_OPENSSL=/nowhere"])
 
 
 def test_client_with_a_certificate_holds_a_lease(cluster, identity):
@@ -167,13 +167,13 @@ def test_port_for_nodes_refuses_the_certificate_of_a_client(cluster, identity):
 
 
 def test_client_with_tls_learns_that_a_node_has_none(binary, plain, identity):
-    error = CommandLine(binary, plain.client_address, LEASE_TLS=identity).failure(78, "tls_not_spoken", "get", "a")
+    error = CommandLine(binary, plain.client_address, LEASEHOLD_TLS=identity).failure(78, "tls_not_spoken", "get", "a")
     assert "--tls" in error["message"], f"the message does not name the flag: {error['message']}"
 
 
 def test_only_tls_needs_openssl(binary, plain, identity):
     without, with_tls = (
-        CommandLine(binary, plain.client_address, LEASE_TLS=tls, LEASE_OPENSSL="/nowhere") for tls in ("", identity)
+        CommandLine(binary, plain.client_address, LEASEHOLD_TLS=tls, LEASEHOLD_OPENSSL="/nowhere") for tls in ("", identity)
     )
     without.value(None, "acquire", "a", "--ttl", "1h")
     with_tls.failure(69, "tls_unavailable", "get", "a")

@@ -18,7 +18,7 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
     identity = f"{folder}/admin-ana"
     cluster = Cluster(stage, "migrated")
     cluster.start()
-    plain, line = (CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=tls) for tls in ("", identity))
+    plain, line = (CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=tls) for tls in ("", identity))
 
     def start_writers(label, **options):
         started = [history.Writer(cluster, f"{label}-{number}", **options) for number in range(2)]
@@ -70,7 +70,7 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
     plain.value(None, "renew", "old", "--claim", claim)
     Caller(gateway).post("renew", name="http", claim=http_claim)
     gateway_process.terminate()
-    worker = CommandLine(stage.binary, cluster.endpoints, LEASE_TLS=add(stage, folder, "client", "worker"))
+    worker = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=add(stage, folder, "client", "worker"))
     claim = worker.value(None, "acquire", "jobs/new", "--ttl", "1h")["claim"]
 
     finish(old)

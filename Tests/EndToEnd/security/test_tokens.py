@@ -57,7 +57,7 @@ def token_file(stage, text):
 
 def client(cluster, secret, endpoints=None):
     """A command line that uses a token and no certificate."""
-    return cluster.line(trust_of(cluster), endpoints, LEASE_BEARER_TOKEN_FILE=token_file(cluster.stage, secret))
+    return cluster.line(trust_of(cluster), endpoints, LEASEHOLD_CREDENTIAL_FILE=token_file(cluster.stage, secret))
 
 
 def decided(ask):
@@ -126,7 +126,7 @@ def test_holder_and_watch_continue_with_a_replaced_token_when_the_old_one_expire
     worker = client(cluster, cluster.admin.value(None, "token", "create", "client/worker", "--ttl", "8s")["secret"])
     holder = processes.start([worker.binary, "run", "jobs/rotated", "--ttl", "5s", "--", "sleep", "16"], env=worker.environment)
     watching = watch(worker, "jobs/rotated")
-    os.replace(token_file(cluster.stage, secret), worker.environment["LEASE_BEARER_TOKEN_FILE"])
+    os.replace(token_file(cluster.stage, secret), worker.environment["LEASEHOLD_CREDENTIAL_FILE"])
     assert holder.wait(40) == 0, "exit status of the holder"
     assert '"released"' in watching.stdout.readline(), "next event of the watch"
 
@@ -350,7 +350,7 @@ def test_without_tls_a_token_works_only_over_loopback(namespace, stage):
     node = cluster.start(listen_client=f"0.0.0.0:{port}", insecure=True)
     assert " warning unprotected " in node.said(), "the node does not warn that it is unprotected"
     _, secret = new_token(CommandLine(stage.binary, node.client_address))
-    worker = CommandLine(stage.binary, node.client_address, LEASE_TLS="", LEASE_BEARER_TOKEN_FILE=token_file(stage, secret))
+    worker = CommandLine(stage.binary, node.client_address, LEASEHOLD_TLS="", LEASEHOLD_CREDENTIAL_FILE=token_file(stage, secret))
     worker.value(None, "acquire", "jobs/local")
     address = f"{network.ADDRESS}:{port}"
     assert refusal(address, token=secret.encode()) == "tls_required", "refusal of a token in plaintext"

@@ -37,7 +37,7 @@ def cluster(stage, disks):
 def check_holders(stage, cluster, line):
     """Holds a lease with `leasehold run` and with each library. Returns a function that fails if one was lost."""
     endpoints = {
-        "LEASE_ENDPOINTS": cluster.endpoints,
+        "LEASEHOLD_ENDPOINTS": cluster.endpoints,
         "LEASE_HTTP_ENDPOINTS": ",".join(node.http_address for node in cluster.nodes.values()),
     }
     drivers = {name: Driver(libraries.library(name), f"{stage.directory}/{name}.log", endpoints) for name in libraries.NAMES}

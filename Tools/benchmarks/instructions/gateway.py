@@ -106,7 +106,7 @@ def _control(process, command):
 
 @contextlib.contextmanager
 def _running(command, log):
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("LEASE_")}
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("LEASEHOLD_")}
     with log.open("w") as output, subprocess.Popen(command, stdout=output, stderr=output, env=environment) as process:
         try:
             yield process

@@ -26,14 +26,14 @@ type Config struct {
 	// Endpoints are up to 32 URLs of nodes, gateways or proxies. A URL can have a path. An address without a scheme
 	// uses https if there is a TLS folder. With a folder, http is refused.
 	//
-	// The default is LEASE_HTTP_ENDPOINTS, or else LEASE_ENDPOINTS with 200 added to each port, or else the
+	// The default is LEASE_HTTP_ENDPOINTS, or else LEASEHOLD_ENDPOINTS with 200 added to each port, or else the
 	// addresses of "leasehold dev".
 	Endpoints []string
 	// TLSFolder contains ca.crt, and optionally tls.crt and tls.key. They are read for each connection. The default
-	// is LEASE_TLS. Without a folder, https uses the authorities of the system.
+	// is LEASEHOLD_TLS. Without a folder, https uses the authorities of the system.
 	TLSFolder string
 	// BearerTokenFile contains a bearer token. It is read for each request, and sent only over TLS or to this
-	// machine. The default is LEASE_BEARER_TOKEN_FILE.
+	// machine. The default is LEASEHOLD_CREDENTIAL_FILE.
 	BearerTokenFile string
 	// Holder is the label under which others see this client. The default is "host:pid".
 	Holder string
@@ -50,8 +50,8 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	if c.IgnoreEnvironment {
 		getenv = func(string) string { return "" }
 	}
-	c.TLSFolder = cmp.Or(c.TLSFolder, getenv("LEASE_TLS"))
-	c.BearerTokenFile = cmp.Or(c.BearerTokenFile, getenv("LEASE_BEARER_TOKEN_FILE"))
+	c.TLSFolder = cmp.Or(c.TLSFolder, getenv("LEASEHOLD_TLS"))
+	c.BearerTokenFile = cmp.Or(c.BearerTokenFile, getenv("LEASEHOLD_CREDENTIAL_FILE"))
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, defaultTimeout)
 	if c.Holder == "" {
 		host, _ := os.Hostname()
@@ -62,7 +62,7 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	}
 	if len(c.Endpoints) == 0 {
 		var err error
-		if c.Endpoints, err = httpAddresses(splitList(getenv("LEASE_ENDPOINTS"))); err != nil {
+		if c.Endpoints, err = httpAddresses(splitList(getenv("LEASEHOLD_ENDPOINTS"))); err != nil {
 			return c, err
 		}
 	}
@@ -99,7 +99,7 @@ func httpAddresses(clientAddresses []string) ([]string, error) {
 		}
 		port, err := strconv.Atoi(portText)
 		if err != nil || port < 1 || port > 65535-httpPortOffset {
-			return nil, newError(ErrUsage, "%q in LEASE_ENDPOINTS is not an address such as 10.0.0.1:7401", address)
+			return nil, newError(ErrUsage, "%q in LEASEHOLD_ENDPOINTS is not an address such as 10.0.0.1:7401", address)
 		}
 		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(port+httpPortOffset)))
 	}
@@ -124,7 +124,7 @@ func parseEndpoint(address string, hasTLSFolder bool) (*url.URL, error) {
 	}
 	if hasTLSFolder && u.Scheme == "http" {
 		return nil, newError(ErrUsage, "the endpoint %s would send plain text, although there is a TLS folder; "+
-			"use https://, or set neither LEASE_TLS nor Config.TLSFolder", u)
+			"use https://, or set neither LEASEHOLD_TLS nor Config.TLSFolder", u)
 	}
 	return u, nil
 }

@@ -15,11 +15,11 @@ func TestEndpointsComeFromTheEnvironment(t *testing.T) {
 		want      string
 	}{
 		{nil, "http://127.0.0.1:7601 http://127.0.0.1:7602 http://127.0.0.1:7603"},
-		{map[string]string{"LEASE_ENDPOINTS": "a:7401,7402, [::1]:1"}, "http://a:7601 http://a:7602 http://[::1]:201"},
-		{map[string]string{"LEASE_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "https://b/path/"}, "https://b/path"},
-		{map[string]string{"LEASE_HTTP_ENDPOINTS": "a:1,http://b", "LEASE_TLS": "folder"}, "https://a:1 usage"},
-		{map[string]string{"LEASE_ENDPOINTS": "a,[::1]"}, "http://a:7601 http://[::1]:7601"},
-		{map[string]string{"LEASE_ENDPOINTS": "a:65400"}, "usage"},
+		{map[string]string{"LEASEHOLD_ENDPOINTS": "a:7401,7402, [::1]:1"}, "http://a:7601 http://a:7602 http://[::1]:201"},
+		{map[string]string{"LEASEHOLD_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "https://b/path/"}, "https://b/path"},
+		{map[string]string{"LEASE_HTTP_ENDPOINTS": "a:1,http://b", "LEASEHOLD_TLS": "folder"}, "https://a:1 usage"},
+		{map[string]string{"LEASEHOLD_ENDPOINTS": "a,[::1]"}, "http://a:7601 http://[::1]:7601"},
+		{map[string]string{"LEASEHOLD_ENDPOINTS": "a:65400"}, "usage"},
 		{map[string]string{"LEASE_HTTP_ENDPOINTS": "ftp://a"}, "usage"},
 		{map[string]string{"LEASE_HTTP_ENDPOINTS": "http://user:secret@a"}, "usage"},
 	} {

@@ -194,7 +194,7 @@ func (e *endpoint) describe(err error) *Error {
 	case errors.As(err, &own) && own.Code == ErrCertificateInvalid:
 		return own
 	case errors.As(err, &verification):
-		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; check LEASE_TLS", e.url, verification.Err)
+		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; check LEASEHOLD_TLS", e.url, verification.Err)
 	case errors.As(err, new(*net.DNSError)):
 		return newError(ErrUnreachable, "the name of %s does not resolve: %v", e.url, err)
 	// A node without TLS answers a handshake with this alert.

@@ -2,7 +2,7 @@
 
     lease.py ENDPOINTS NAME TTL
 
-LEASE_TLS can name a certificate folder.
+LEASEHOLD_TLS can name a certificate folder.
 """
 
 import os
@@ -20,7 +20,9 @@ def report(event):
 endpoints, name, ttl = sys.argv[1:]
 signal.signal(signal.SIGTERM, lambda *_: sys.exit())
 report("ready")
-with leasehold.Client(endpoints, tls=os.environ.get("LEASE_TLS")).lease(name, ttl=float(ttl), wait=leasehold.FOREVER) as lease:
+with leasehold.Client(endpoints, tls=os.environ.get("LEASEHOLD_TLS")).lease(
+    name, ttl=float(ttl), wait=leasehold.FOREVER
+) as lease:
     try:
         report("started")
         lease.lost.wait()

@@ -105,6 +105,6 @@ func (s *Server) signal(signal syscall.Signal) {
 // command leaves out the variables that describe a real cluster.
 func (s *Server) command(ctx context.Context, arguments ...string) *exec.Cmd {
 	command := exec.CommandContext(ctx, s.program, arguments...)
-	command.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "LEASE_") })
+	command.Env = slices.DeleteFunc(os.Environ(), func(entry string) bool { return strings.HasPrefix(entry, "LEASEHOLD_") })
 	return command
 }

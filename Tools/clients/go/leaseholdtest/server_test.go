@@ -16,7 +16,7 @@ import (
 )
 
 func TestRealLeaseFollowsTheRules(t *testing.T) {
-	t.Setenv("LEASE_TLS", "/of/another/cluster")
+	t.Setenv("LEASEHOLD_TLS", "/of/another/cluster")
 	for name, rule := range rules {
 		t.Run(name, func(t *testing.T) {
 			server, options, hasRun := Start(t), leasehold.Options{TTL: 6 * time.Second}, false

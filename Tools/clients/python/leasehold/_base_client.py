@@ -53,11 +53,11 @@ class BaseClient:
         """Creates a client. It connects at the first request.
 
         endpoints: HTTP addresses such as `https://10.0.0.1:7601` or `https://example.com/locks`, as a list or
-            separated by commas. The default is `LEASE_HTTP_ENDPOINTS`, then `LEASE_ENDPOINTS`, then `leasehold dev`.
+            separated by commas. The default is `LEASE_HTTP_ENDPOINTS`, then `LEASEHOLD_ENDPOINTS`, then `leasehold dev`.
         tls: A folder with `ca.crt`, and `tls.crt` and `tls.key` if this client has a certificate. The default is
-            `LEASE_TLS`.
+            `LEASEHOLD_TLS`.
         bearer_token_file: A file with the secret from `leasehold token create`. The default is
-            `LEASE_BEARER_TOKEN_FILE`.
+            `LEASEHOLD_CREDENTIAL_FILE`.
         holder: The label that others see as the holder. The default is the name of the machine and the process ID.
         timeout: Seconds for each request with all its retries, without the time in the queue.
         """

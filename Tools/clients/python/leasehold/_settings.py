@@ -21,7 +21,7 @@ def find_credentials(
     tls: str | os.PathLike[str] | None, bearer_token_file: str | os.PathLike[str] | None, variables: Mapping[str, str]
 ) -> Credentials:
     """Returns absolute paths: the files are read later, possibly after a change of the working directory."""
-    paths = tls or variables.get("LEASE_TLS"), bearer_token_file or variables.get("LEASE_BEARER_TOKEN_FILE")
+    paths = tls or variables.get("LEASEHOLD_TLS"), bearer_token_file or variables.get("LEASEHOLD_CREDENTIAL_FILE")
     # An error about that file would reveal the secret in logs.
     if re.fullmatch(r"leasehold_[\w-]{43}", str(paths[1]).strip()):
         raise ValueError("a bearer token was given as a path; save it in a file, and name that file")
@@ -35,7 +35,7 @@ def find_endpoints(
     if endpoints is None:
         endpoints = (
             variables.get("LEASE_HTTP_ENDPOINTS")
-            or _http_addresses(variables.get("LEASE_ENDPOINTS", ""))
+            or _http_addresses(variables.get("LEASEHOLD_ENDPOINTS", ""))
             or _LOCAL_ENDPOINTS
         )
     words = endpoints.split(",") if isinstance(endpoints, str) else endpoints
@@ -48,7 +48,9 @@ def find_endpoints(
     found = [Endpoint(url) for url in urls]
     for endpoint in found:
         if has_tls and not endpoint.is_encrypted:
-            raise ValueError(f"{endpoint} is not encrypted, although `tls` or LEASE_TLS names a folder; use https://")
+            raise ValueError(
+                f"{endpoint} is not encrypted, although `tls` or LEASEHOLD_TLS names a folder; use https://"
+            )
     return found
 
 
@@ -57,7 +59,7 @@ def _http_addresses(client_addresses: str) -> list[str]:
     for word in filter(None, map(str.strip, client_addresses.split(","))):
         match = re.fullmatch(r"(?:([^/@]+):)?([0-9]{1,5})", word) or re.fullmatch(r"([\w.-]+|\[.+\])()", word)
         if not match:
-            raise ValueError("LEASE_ENDPOINTS must list addresses such as a.example,10.0.0.2:7401")
+            raise ValueError("LEASEHOLD_ENDPOINTS must list addresses such as a.example,10.0.0.2:7401")
         host = match[1] or host
         addresses.append(f"{host}:{int(match[2] or _DEFAULT_CLIENT_PORT) + _HTTP_PORT_OFFSET}")
     return addresses

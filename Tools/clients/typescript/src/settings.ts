@@ -16,15 +16,15 @@ export interface Settings {
 }
 
 export function resolveSettings(options: ClientOptions, environment: Record<string, string | undefined>): Settings {
-  const tls = options.tls || environment.LEASE_TLS || undefined;
-  const bearerTokenFile = options.bearerTokenFile || environment.LEASE_BEARER_TOKEN_FILE || undefined;
+  const tls = options.tls || environment.LEASEHOLD_TLS || undefined;
+  const bearerTokenFile = options.bearerTokenFile || environment.LEASEHOLD_CREDENTIAL_FILE || undefined;
   // An error about that file would reveal the secret in logs.
   if (/^\s*leasehold_[\w-]{43}\s*$/.test(bearerTokenFile ?? "")) {
     throw new TypeError("a bearer token was given as a path; save it in a file, and name that file");
   }
   const given = options.endpoints ?? (environment.LEASE_HTTP_ENDPOINTS || undefined);
   const addresses =
-    given === undefined ? httpAddresses(environment.LEASE_ENDPOINTS || "127.0.0.1:7401,7402,7403") : split(given);
+    given === undefined ? httpAddresses(environment.LEASEHOLD_ENDPOINTS || "127.0.0.1:7401,7402,7403") : split(given);
   if (addresses.length < 1 || addresses.length > MAX_ENDPOINTS) {
     throw new RangeError(`a client needs 1 to ${MAX_ENDPOINTS} endpoints, not ${addresses.length}`);
   }
@@ -48,7 +48,7 @@ function httpAddresses(list: string): string[] {
   return split(list).map((address) => {
     const match = /^(?:(.+):)?(\d+)$/.exec(address) ?? /^([\w.-]+|\[.+\])$/.exec(address);
     host = match?.[1] ?? host;
-    if (!match || !host) throw new TypeError(`LEASE_ENDPOINTS takes addresses such as host:7401, not '${address}'`);
+    if (!match || !host) throw new TypeError(`LEASEHOLD_ENDPOINTS takes addresses such as host:7401, not '${address}'`);
     return `${host}:${Number(match[2] ?? DEFAULT_CLIENT_PORT) + HTTP_PORT_OFFSET}`;
   });
 }

@@ -14,12 +14,12 @@ export type WorkArguments<Options, Work> = [work: Work] | [options: Options, wor
 export interface ClientOptions {
   /**
    * The HTTP addresses of up to 32 nodes, gateways or proxies. A string separates them by commas. Default:
-   * `LEASE_HTTP_ENDPOINTS`, or `LEASE_ENDPOINTS` with 200 added to each port, or the cluster of `leasehold dev`.
+   * `LEASE_HTTP_ENDPOINTS`, or `LEASEHOLD_ENDPOINTS` with 200 added to each port, or the cluster of `leasehold dev`.
    */
   endpoints?: string | readonly string[] | undefined;
-  /** A folder with `ca.crt`, and optionally `tls.crt` and `tls.key`, read for each connection. Default: `LEASE_TLS`. */
+  /** A folder with `ca.crt`, and optionally `tls.crt` and `tls.key`, read for each connection. Default: `LEASEHOLD_TLS`. */
   tls?: string | undefined;
-  /** A file with a bearer token, read for each request. Default: `LEASE_BEARER_TOKEN_FILE`. */
+  /** A file with a bearer token, read for each request. Default: `LEASEHOLD_CREDENTIAL_FILE`. */
   bearerTokenFile?: string | undefined;
   /** The time for one request with all its retries. Default: 10,000. */
   timeoutMs?: number | undefined;

@@ -27,9 +27,9 @@ test("events survive any split of the stream", () => {
 test("endpoints come from the options, then from the environment", () => {
   for (const [options, environment, expected] of [
     [{}, { LEASE_HTTP_ENDPOINTS: "" }, "http://127.0.0.1:7601/,http://127.0.0.1:7602/,http://127.0.0.1:7603/"],
-    [{}, { LEASE_ENDPOINTS: "[::1]:7401, 7402", LEASE_TLS: "certs" }, "https://[::1]:7601/,https://[::1]:7602/"],
-    [{}, { LEASE_ENDPOINTS: "a,[::1]" }, "http://a:7601/,http://[::1]:7601/"],
-    [{}, { LEASE_ENDPOINTS: "a:1", LEASE_HTTP_ENDPOINTS: "https://b/locks" }, "https://b/locks/"],
+    [{}, { LEASEHOLD_ENDPOINTS: "[::1]:7401, 7402", LEASEHOLD_TLS: "certs" }, "https://[::1]:7601/,https://[::1]:7602/"],
+    [{}, { LEASEHOLD_ENDPOINTS: "a,[::1]" }, "http://a:7601/,http://[::1]:7601/"],
+    [{}, { LEASEHOLD_ENDPOINTS: "a:1", LEASE_HTTP_ENDPOINTS: "https://b/locks" }, "https://b/locks/"],
     [{ endpoints: ["c:1"] }, { LEASE_HTTP_ENDPOINTS: "b:1" }, "http://c:1/"],
   ]) {
     assert.equal(resolveSettings(options, environment).endpoints.join(), expected);
@@ -43,7 +43,7 @@ test("a bearer token never travels unencrypted", () => {
 });
 
 test("a TLS folder is never ignored", () => {
-  assert.throws(() => resolveSettings({ endpoints: "a:1,http://b:1" }, { LEASE_TLS: "certs" }), /use https/);
+  assert.throws(() => resolveSettings({ endpoints: "a:1,http://b:1" }, { LEASEHOLD_TLS: "certs" }), /use https/);
 });
 
 test("results keep all digits and bytes in JSON", () => {
@@ -56,7 +56,7 @@ test("results keep all digits and bytes in JSON", () => {
 test("a secret that is given as a path is not repeated", () => {
   const secret = `leasehold_${"x".repeat(43)}`;
   assert.throws(
-    () => resolveSettings({}, { LEASE_BEARER_TOKEN_FILE: `${secret}\n` }),
+    () => resolveSettings({}, { LEASEHOLD_CREDENTIAL_FILE: `${secret}\n` }),
     (error) => error.message.includes("save it in a file") && !error.stack.includes(secret),
   );
 });

@@ -37,19 +37,19 @@ spec:
           # With variables instead of flags, commands in `kubectl exec` have the node's settings too.
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
-            - {name: LEASE_NODE_NAME, value: "$(POD).{{ include "leasehold.domain" . }}"}
-            - {name: LEASE_CONFIG, value: /config/leasehold.conf}
-            - {name: LEASE_DATA, value: /data/node}
-            - {name: LEASE_TLS, value: /tls}
-            - {name: LEASE_ENDPOINTS, value: "127.0.0.1:7401"}
-            - {name: LEASE_STOP_WAIT, value: {{ .Values.stopWaitSeconds }}s}
+            - {name: LEASEHOLD_SERVE_NODE_NAME, value: "$(POD).{{ include "leasehold.domain" . }}"}
+            - {name: LEASEHOLD_SERVE_CONFIG, value: /config/leasehold.conf}
+            - {name: LEASEHOLD_SERVE_DATA, value: /data/node}
+            - {name: LEASEHOLD_TLS, value: /tls}
+            - {name: LEASEHOLD_ENDPOINTS, value: "127.0.0.1:7401"}
+            - {name: LEASEHOLD_SERVE_STOP_WAIT, value: {{ .Values.stopWaitSeconds }}s}
             {{- if $backups.enabled }}
-            - {name: LEASE_BACKUP_DIR, value: /backups}
-            - {name: LEASE_BACKUP_EVERY, value: {{ $backups.every | quote }}}
-            - {name: LEASE_BACKUP_KEEP, value: {{ $backups.keep | quote }}}
+            - {name: LEASEHOLD_SERVE_BACKUP_DIR, value: /backups}
+            - {name: LEASEHOLD_SERVE_BACKUP_EVERY, value: {{ $backups.every | quote }}}
+            - {name: LEASEHOLD_SERVE_BACKUP_KEEP, value: {{ $backups.keep | quote }}}
             {{- end }}
             {{- if .Values.audit.volume }}
-            - {name: LEASE_AUDIT, value: "/audit/$(POD).jsonl"}
+            - {name: LEASEHOLD_SERVE_AUDIT, value: "/audit/$(POD).jsonl"}
             {{- end }}
           ports:
             - {name: client, containerPort: 7401}

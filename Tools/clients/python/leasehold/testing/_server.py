@@ -32,7 +32,7 @@ class Server:
     def __init__(self, program: str | os.PathLike[str] = "leasehold") -> None:
         """Starts the program, and waits until it is ready. Raises `RuntimeError` if that fails."""
         command = [os.fspath(program), "dev", "--temporary", "--port", "0", "-o", "json"]
-        variables = {name: value for name, value in os.environ.items() if not name.startswith("LEASE_")}
+        variables = {name: value for name, value in os.environ.items() if not name.startswith("LEASEHOLD_")}
         with tempfile.TemporaryFile("a+") as log:
             try:
                 self._process = subprocess.Popen(

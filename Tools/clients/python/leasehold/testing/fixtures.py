@@ -14,7 +14,7 @@ def leasehold_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
     """A new `leasehold.testing.Server`. Clients that the test creates find it in the environment."""
     with Server() as server:
         monkeypatch.setenv("LEASE_HTTP_ENDPOINTS", server.http_endpoints)
-        monkeypatch.setenv("LEASE_ENDPOINTS", server.endpoints)
-        for name in ("LEASE_TLS", "LEASE_BEARER_TOKEN_FILE"):
+        monkeypatch.setenv("LEASEHOLD_ENDPOINTS", server.endpoints)
+        for name in ("LEASEHOLD_TLS", "LEASEHOLD_CREDENTIAL_FILE"):
             monkeypatch.delenv(name, raising=False)
         yield server

@@ -45,7 +45,7 @@ export interface TestServer {
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
   checkOptions(options, ["path", "timeoutMs", "holder", "onWarning"]);
   const { path = "leasehold", ...clientOptions } = options;
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("LEASE_")));
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("LEASEHOLD_")));
   const child = spawn(path, ["dev", "--temporary", "--port", "0", "-o", "json"], { env });
   try {
     const ready = asObject(JSON.parse(await readFirstLine(child)));

@@ -1,4 +1,4 @@
-// Contexts: the credentials and rules of connections.
+// Contexts: the certificates and rules of connections.
 
 #include "Private.h"
 

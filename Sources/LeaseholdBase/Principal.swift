@@ -1,7 +1,7 @@
 /// The verified name of a caller, such as `client/worker`. It is empty if the caller has no identity.
 ///
 /// A principal has up to 255 bytes of UTF-8 without control characters. A node creates one only from a certificate or a
-/// bearer token that it has verified. Nothing that a client writes into a message can become one.
+/// credential that it has verified. Nothing that a client writes into a message can become one.
 public struct Principal: Hashable, Sendable, CustomStringConvertible {
     /// What kind of caller a principal is. The beginning of its name decides that.
     public enum Kind: Hashable, Sendable {
@@ -13,7 +13,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
         case namedNode
         /// Any node of the cluster: `node`.
         case anyNode
-        /// A client of the cluster's own CA, or with a bearer token: `client/worker`.
+        /// A client of the cluster's own CA, or with a credential: `client/worker`.
         case client
         /// An administrator: `admin/ana`.
         case administrator

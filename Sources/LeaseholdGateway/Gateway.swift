@@ -10,12 +10,12 @@ package import LeaseholdSystem
 package struct Gateway: ~Copyable {
     private var core: GatewayCore
     private let driver: SocketDriver
-    private let currentCredentials: (@Sendable () -> HTTPCredentials)?
+    private let currentCertificates: (@Sendable () -> HTTPCertificates)?
     private var nextReload = MonotonicTime.zero
 
     /// The listener's tag.
     private static var tag: Int { 0 }
-    /// How often the credentials are replaced with the current ones.
+    /// How often the certificates are replaced with the current ones.
     private static var reloadInterval: Nanoseconds { .seconds(1) }
     /// The memory for the buffers of connections, in bytes. The core refuses large responses at half of it.
     private static var bufferBudget: Int { 256 << 20 }
@@ -26,17 +26,17 @@ package struct Gateway: ~Copyable {
     package init(_ configuration: GatewayConfiguration) throws(GatewayError) {
         let listener = try Self.openListener(configuration.endpoint)
         var security: ListenerSecurity?
-        var credentials: DialCredentials?
-        if let first = configuration.credentials?() {
+        var certificates: DialCertificates?
+        if let first = configuration.certificates?() {
             security = ListenerSecurity(
                 context: first.accepting, acceptsPlaintext: false, callers: .httpClients, maxHandshakes: 1_024)
-            credentials = DialCredentials(first.dialing)
+            certificates = DialCertificates(first.dialing)
         }
         let settings = configuration.settings
         let client = try Self.makeClient(settings)
-        driver = SocketDriver(try Self.makeLoop(configuration, listener, security), credentials, configuration)
+        driver = SocketDriver(try Self.makeLoop(configuration, listener, security), certificates, configuration)
         core = GatewayCore(settings, client: client, driver: driver)
-        currentCredentials = configuration.credentials
+        currentCertificates = configuration.certificates
     }
 
     private static func openListener(_ endpoint: Endpoint) throws(GatewayError) -> Listener {
@@ -105,7 +105,7 @@ package struct Gateway: ~Copyable {
         case .expiring(let id): core.retire(id, now)
         case .closed(let id, _): core.end(id, now)
         // A listener without TLS recognizes HTTP by the first bytes.
-        case .unexpectedProtocol(let id, _, .http) where currentCredentials == nil: core.receive(id, now)
+        case .unexpectedProtocol(let id, _, .http) where currentCertificates == nil: core.receive(id, now)
         case .unexpectedProtocol(let id, _, let found):
             if found == .tls {
                 driver.send(UnexpectedProtocol.tlsNotSpokenAlert, to: id)
@@ -121,11 +121,11 @@ package struct Gateway: ~Copyable {
         }
     }
 
-    /// Uses the current credentials for new connections.
+    /// Uses the current certificates for new connections.
     private mutating func reloadCertificate(_ now: MonotonicTime) {
-        guard let current = currentCredentials?() else { return nextReload = .never }
+        guard let current = currentCertificates?() else { return nextReload = .never }
         nextReload = now + Self.reloadInterval
         driver.loop.replaceContext(current.accepting, ofListener: Self.tag)
-        driver.credentials = DialCredentials(current.dialing)
+        driver.certificates = DialCertificates(current.dialing)
     }
 }

@@ -22,15 +22,15 @@ package struct GatewayConfiguration: Sendable {
     package var cluster: [Endpoint]
     /// Nil for a gateway in a process of its own.
     package var node: Node?
-    /// Returns the current credentials. The thread of the gateway calls it once a second. Nil: no connection uses TLS.
-    package var credentials: (@Sendable () -> HTTPCredentials)?
+    /// Returns the current certificates. The thread of the gateway calls it once a second. Nil: no connection uses TLS.
+    package var certificates: (@Sendable () -> HTTPCertificates)?
     /// Adds the metrics of a gateway in a process of its own.
     package var writeMetrics: @Sendable (inout MetricsPage) -> Void = { _ in }
     /// Host names of this server, beside IP addresses and `localhost`.
     package var hosts: [String] = []
     /// The version of the program, for metrics.
     package var version: String
-    /// Another origin whose pages may send requests with a bearer token.
+    /// Another origin whose pages may send requests with a credential.
     package var trustedOrigin: String?
     /// Whether no proxy is in front of the gateway, so that each connection belongs to one client.
     package var isDirect = false
@@ -55,7 +55,7 @@ package struct GatewayConfiguration: Sendable {
     /// The part that the core needs.
     var settings: GatewaySettings {
         let policy = HTTPOriginPolicy(
-            isEncrypted: credentials != nil, knownHosts: hosts, trustedOrigin: trustedOrigin)
+            isEncrypted: certificates != nil, knownHosts: hosts, trustedOrigin: trustedOrigin)
         var settings = GatewaySettings(
             endpoints: cluster.map(\.description), policy: policy, version: version, describe: LeaseholdError.describe)
         (settings.isInNode, settings.isDirect, settings.requestTimeout) = (node != nil, isDirect, requestTimeout)

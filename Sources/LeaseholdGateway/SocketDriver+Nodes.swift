@@ -36,7 +36,7 @@ extension SocketDriver {
         switch effect {
         case .dial(let tag, let address, let node, let isShared):
             loop.keepAddresses(of: configuration.settings.endpoints)
-            let security = credentials?.nextConnection(to: node.map { ExpectedNode(id: $0) })
+            let security = certificates?.nextConnection(to: node.map { ExpectedNode(id: $0) })
             guard let endpoint = Endpoint(address),
                 let connection = loop.dial(endpoint, limits: ClientLimits.connection, security: security)
             else { return clients.dialEnded(tag: tag, with: nil, now: now) }
@@ -78,7 +78,7 @@ extension SocketDriver {
             return loop.abort(connection)
         }
         let dial = dials.remove(at: position)
-        // Others on the network could read the bearer tokens.
+        // Others on the network could read the credentials.
         let isExposed = hasSucceeded && dial.isShared && !loop.isPrivate(connection)
         if hasSucceeded { tlsFailure = isExposed ? .required : nil }
         if isExposed { loop.abort(connection) }

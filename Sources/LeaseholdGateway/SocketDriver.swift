@@ -9,7 +9,7 @@ final class SocketDriver: GatewayDriver {
     var loop: ConnectionLoop
     var clients: ClientMultiplexer
     /// How connections to nodes prove who the gateway is. Nil: they do not use TLS.
-    var credentials: DialCredentials?
+    var certificates: DialCertificates?
     /// The events of the last turn on connections of HTTP clients, in order.
     var httpEvents: [LoopEvent] = []
     /// The events of the last wait.
@@ -22,9 +22,9 @@ final class SocketDriver: GatewayDriver {
     private var openFiles = (count: Int?.none, expiresAt: MonotonicTime.zero)
     let configuration: GatewayConfiguration
 
-    init(_ loop: consuming ConnectionLoop, _ credentials: DialCredentials?, _ configuration: GatewayConfiguration) {
+    init(_ loop: consuming ConnectionLoop, _ certificates: DialCertificates?, _ configuration: GatewayConfiguration) {
         self.loop = loop
-        self.credentials = credentials
+        self.certificates = certificates
         self.configuration = configuration
         clients = ClientMultiplexer(endpoints: configuration.settings.endpoints)
     }
@@ -36,8 +36,8 @@ final class SocketDriver: GatewayDriver {
         _modify { yield &clients.cores[client] }
     }
 
-    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) {
-        clients.start(core, at: client, as: credential)
+    func start(_ core: ClientCore, at client: Int, as proof: IdentityProof?) {
+        clients.start(core, at: client, as: proof)
     }
 
     func scheduleTurn(of client: Int) { clients.scheduleTurn(of: client) }
@@ -100,8 +100,8 @@ final class SocketDriver: GatewayDriver {
         }
     }
 
-    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash {
-        do throws(TLSError) { return try unsafe BearerTokenHash(of: secret.span.bytes) } catch {
+    func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
+        do throws(TLSError) { return try unsafe CredentialHash(of: secret.span.bytes) } catch {
             throw HTTPError(.tlsUnavailable, error.description)
         }
     }

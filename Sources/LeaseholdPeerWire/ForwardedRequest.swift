@@ -4,7 +4,7 @@ package import LeaseholdWire
 /// A client's request that a follower forwards to the leader, on its own connection to it.
 ///
 ///     | correlation u64 | timeout ms u32 | operation u8 | principal length u8 | principal |
-///     | bearer token u64 | acting node u64 | optional fields … | body … |
+///     | credential u64 | acting node u64 | optional fields … | body … |
 ///
 /// The leader sends the response that a client would get, with this correlation ID. A request is forwarded only once.
 /// If the receiver does not lead, it answers ``ResponseKind/notLeader``.
@@ -17,8 +17,8 @@ package struct ForwardedRequest: ~Escapable {
     package let operation: RequestOperation?
     /// The client's identity, as authenticated by the follower. Empty without TLS.
     package let principal: RawSpan
-    /// The bearer token with which the client has authenticated, or zero. The leader checks that it still exists.
-    package let bearerToken: BearerTokenID
+    /// The credential with which the client has authenticated, or zero. The leader checks that it still exists.
+    package let credential: CredentialID
     /// The node that acts for the client and has named its principal, or zero. The leader checks that it is a member.
     package let actingNode: NodeID
     /// The body of the request, as the client sent it.
@@ -33,7 +33,7 @@ package struct ForwardedRequest: ~Escapable {
         timeout = try reader.milliseconds()
         operation = RequestOperation(rawValue: try reader.byte())
         principal = try reader.slice(Int(try reader.byte()))
-        bearerToken = BearerTokenID(try reader.uint64())
+        credential = CredentialID(try reader.uint64())
         actingNode = NodeID(try reader.uint64())
         try reader.skipOptionalFields()
         body = try reader.slice(reader.remaining)
@@ -44,7 +44,7 @@ package struct ForwardedRequest: ~Escapable {
     /// - Returns: False if the frame would be longer than 1 MiB. Nothing is appended then.
     package static func encodeFrame(
         _ operation: RequestOperation, body: RawSpan, as principal: RawSpan,
-        bearerToken: BearerTokenID = BearerTokenID(0), actingNode: NodeID = NodeID(0), correlation: CorrelationID,
+        credential: CredentialID = CredentialID(0), actingNode: NodeID = NodeID(0), correlation: CorrelationID,
         timeout: Nanoseconds, into bytes: inout [UInt8]
     ) -> Bool {
         let start = FrameWriter.begin(.forwardedRequest, in: &bytes)
@@ -54,7 +54,7 @@ package struct ForwardedRequest: ~Escapable {
         precondition(principal.byteCount <= Principal.maxBytes, "the principal was verified")
         bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
         bytes.append(bytes: principal)
-        bytes.append(uint64: bearerToken.rawValue)
+        bytes.append(uint64: credential.rawValue)
         bytes.append(uint64: actingNode.rawValue)
         bytes.appendNoOptionalFields()
         bytes.append(bytes: body)

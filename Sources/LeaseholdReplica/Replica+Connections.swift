@@ -35,7 +35,7 @@ extension Replica {
         }
     }
 
-    /// Reports that a client was accepted over TLS and has not proved who it is. Only a bearer token can still identify
+    /// Reports that a client was accepted over TLS and has not proved who it is. Only a credential can still identify
     /// it.
     /// - Parameter problem: Why its certificate does not identify it, or that there is none.
     package mutating func acceptedClient(
@@ -216,9 +216,9 @@ extension Replica {
         if case .discoveryLink = session?.role { automation?.value.handleLoss(of: connection) }
     }
 
-    /// Closes the connections whose handshake, frame or responses have taken too long, or whose bearer token has expired.
+    /// Closes the connections whose handshake, frame or responses have taken too long, or whose credential has expired.
     mutating func closeTimedOutConnections(now: TimeReading) {
-        if sessions.tokenClock.advance(to: now.wall) { enforceCredentials() }
+        if sessions.credentialClock.advance(to: now.wall) { enforceProofs() }
         guard now.monotonic >= sessions.nextCheck else { return }
         var late = sessions.checkTimeouts(now: now.monotonic)
         if let connection = reads.connectionPaused(before: now.monotonic - ReplicaLimits.pausedReadTimeout) {

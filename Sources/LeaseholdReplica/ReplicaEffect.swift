@@ -9,10 +9,10 @@ package enum ReplicaEffect: Sendable {
     case close(ConnectionID)
     /// Let this many bytes be queued on a connection before it is closed, because it carries channels.
     case raiseOutputLimit(ConnectionID, bytes: Int)
-    /// Hash the bearer token in these bytes of ``Replica/outgoing`` with SHA-256, and report the result with
-    /// ``Replica/bearerTokenHashed(_:_:)``. If the network could have read the token, or there is no OpenSSL, report
-    /// ``Replica/bearerTokenRefused(_:_:_:)``. The token has arrived over ``Replica/transport(of:)``.
-    case hashBearerToken(ConnectionID, Range<Int>)
+    /// Hash the credential in these bytes of ``Replica/outgoing`` with SHA-256, and report the result with
+    /// ``Replica/credentialHashed(_:_:)``. If the network could have read the credential, or there is no OpenSSL, report
+    /// ``Replica/credentialRefused(_:_:_:)``. The credential has arrived over ``Replica/transport(of:)``.
+    case hashCredential(ConnectionID, Range<Int>)
     /// Write to the operator's log that a client was refused, with its address. Any client can cause this, so limit the
     /// number of lines.
     case logRefusal(ConnectionID, String)

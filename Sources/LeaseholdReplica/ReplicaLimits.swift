@@ -14,7 +14,7 @@ package enum ReplicaLimits {
     package static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
     package static let peerConnections = 128
-    /// Handshakes with an unknown bearer token or a blocked principal that are being checked, and as many denied
+    /// Handshakes with an unknown credential or a blocked principal that are being checked, and as many denied
     /// watches. Further ones are refused with `not_ready`.
     package static let pendingRefusals = 1_024
     /// Connections beyond the limit on clients that are accepted, so that the node can tell them why it refuses them.
@@ -51,10 +51,10 @@ package enum ReplicaLimits {
     /// Channels within client connections. The connections of one principal get at most three quarters. Further ones
     /// replace those of a principal with more than twice as many, or are refused with `too_many_connections`.
     package static let channels = 100_000
-    /// The channels that one bearer token may identify within one connection. A gateway needs one. Further ones are
+    /// The channels that one credential may identify within one connection. A gateway needs one. Further ones are
     /// refused with `too_many_connections`.
-    package static let channelsPerBearerToken = 4
-    /// Channels that were opened in this turn, or whose bearer token is being checked, shared in the same way. Further
+    package static let channelsPerCredential = 4
+    /// Channels that were opened in this turn, or whose credential is being checked, shared in the same way. Further
     /// ones are refused with `too_many_connections`. They leave half of ``pendingRefusals`` to connections.
     package static let channelHandshakes = pendingRefusals / 2
     /// The bytes of a channel that its client has not acknowledged. Beyond this, its reads are paused, and its stale and

@@ -29,8 +29,8 @@ package struct ServerConfiguration: Sendable {
     package var publishStateBytes: (@Sendable (Int) -> Void)?
     /// Called once a second with the node's metrics, on the node's thread. It must not block.
     package var publishMetrics: (@Sendable (MetricsPage) -> Void)?
-    /// Called with the credentials for the HTTP port after each check of the certificates. It must not block.
-    package var publishHTTPCredentials: (@Sendable (HTTPCredentials) -> Void)?
+    /// Called with the certificates for the HTTP port after each check of the certificates. It must not block.
+    package var publishHTTPCertificates: (@Sendable (HTTPCertificates) -> Void)?
     /// Returns the callers that other threads have refused since the last call. Called like ``publishMetrics``, and
     /// only if that is set.
     package var takeRefusedCallers: (@Sendable () -> RefusedCallers)?

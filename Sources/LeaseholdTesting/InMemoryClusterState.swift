@@ -262,7 +262,7 @@ struct InMemoryClusterState: @unchecked Sendable {
             } else {
                 completions.append((completion, nil))
             }
-        case .raiseOutputLimit, .hashBearerToken, .logRefusal, .recordSeenCluster, .dial, .log, .stop: break
+        case .raiseOutputLimit, .hashCredential, .logRefusal, .recordSeenCluster, .dial, .log, .stop: break
         }
     }
 }

@@ -278,7 +278,7 @@ extension MessageKind {
             try CallerCheckRequest(decoding: $0.span.bytes)
         },
         MessageKind([bytes { metadata.encode(into: &$0) } + tenure]) {
-            _ = try? BearerTokensResponse(decoding: $0.span.bytes)
+            _ = try? CredentialsResponse(decoding: $0.span.bytes)
             _ = try? HistoryResponse(decoding: $0.span.bytes)
             _ = try? QueueResponse(decoding: $0.span.bytes)
             _ = try TokenResponse(decoding: $0.span.bytes)

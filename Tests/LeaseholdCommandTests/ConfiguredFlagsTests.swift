@@ -83,7 +83,7 @@ struct ConfiguredFlagsTests {
 
     /// A node may be started by `leasehold run`, or in a shell with the variables of a client.
     @Test func variablesOfServersHaveNoOtherMeaning() {
-        let others = ["NAME", "TOKEN", "CLAIM", "HOLDER", "RECORD", "TTL_MS", "OPENSSL", "BEARER_TOKEN_FILE"]
+        let others = ["NAME", "TOKEN", "CLAIM", "HOLDER", "RECORD", "TTL_MS", "OPENSSL", "CREDENTIAL_FILE"]
         let servers = CommandGroup.all.flatMap(\.commands).filter { $0.flags.contains { $0.name == "config" } }
         #expect(servers.count == 5)
         for flag in servers.filter({ $0.name != "status" }).flatMap(\.flags) {

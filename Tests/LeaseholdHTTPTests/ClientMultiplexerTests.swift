@@ -30,7 +30,7 @@ struct ClientMultiplexerTests {
                     describe: { $0.code })
                 var core = configuration.makeClient(instance: UInt64(index + 1), seed: 1, now: now)
                 if index > 0 { _ = try core.get(name: "a", now: now) }
-                clients.start(core, at: index, as: index == 0 ? nil : .bearerToken([UInt8(index)]))
+                clients.start(core, at: index, as: index == 0 ? nil : .credential([UInt8(index)]))
             }
             try turn()
         }
@@ -64,7 +64,7 @@ struct ClientMultiplexerTests {
                     continue
                 }
                 if header.kind == .clientHello, let channel {
-                    channels[Int(try ClientHello(decoding: body.span.bytes).credentials[0])] = channel
+                    channels[Int(try ClientHello(decoding: body.span.bytes).proofBytes[0])] = channel
                 }
                 frames.append((channel.take(), header.kind, body))
             }

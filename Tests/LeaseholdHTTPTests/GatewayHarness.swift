@@ -97,7 +97,7 @@ final class GatewayHarness: GatewayDriver {
         _modify { yield &clients[client] }
     }
 
-    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) { clients.append(core) }
+    func start(_ core: ClientCore, at client: Int, as proof: IdentityProof?) { clients.append(core) }
 
     func parse(_ id: ConnectionID, by parser: inout HTTPRequestParser) -> HTTPRequestParser.Progress {
         let input = connections[id.slot].input
@@ -119,9 +119,9 @@ final class GatewayHarness: GatewayDriver {
         return principal
     }
 
-    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash {
+    func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         let bytes = Array((secret + repeatElement(0, count: 32)).prefix(32))
-        guard let hash = BearerTokenHash(bytes.span.bytes) else { throw .unauthenticated("no hash") }
+        guard let hash = CredentialHash(bytes.span.bytes) else { throw .unauthenticated("no hash") }
         return hash
     }
 

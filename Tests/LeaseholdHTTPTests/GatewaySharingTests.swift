@@ -93,7 +93,7 @@ struct GatewaySharingTests {
         #expect(gateway.connections[list].statuses == [400])
     }
 
-    @Test func wrongTokensLeaveChecksForOtherAddresses() {
+    @Test func wrongCredentialsLeaveChecksForOtherAddresses() {
         let gateway = GatewayHarness()
         let request = GatewayHarness.request("GET /leasehold/v1/leases", fields: "Authorization: Bearer a\r\n")
         let flood = (0..<2 * HTTPLimits.checks).map { _ in gateway.connect(nil, sending: request) }

@@ -21,7 +21,7 @@ struct ChannelTests {
     private struct Scene {
         static let administrator = ConnectionID(slot: 3, generation: 1)
         var node: SingleNode
-        var tokens: [BearerTokenID] = []
+        var credentials: [CredentialID] = []
         private var sequence: UInt64 = 0
 
         init(gateway: String = "admin/gateway") throws {
@@ -29,18 +29,18 @@ struct ChannelTests {
             node.allowAllClients()
             try connect(Self.administrator.slot, as: "admin/ana")
             for secret in [1, 2] as [UInt8] {
-                let change = BearerTokenChange.create(try Self.hash([secret]), principal: "client/\(secret)", note: "")
-                administer(.changeBearerTokens(change))
-                if case .bearerToken(.created(let id))? = try node.takeResponses().first?.outcome().0 {
-                    tokens.append(id)
+                let change = CredentialChange.create(try Self.hash([secret]), principal: "client/\(secret)", note: "")
+                administer(.changeCredentials(change))
+                if case .credential(.created(let id))? = try node.takeResponses().first?.outcome().0 {
+                    credentials.append(id)
                 }
             }
             try connect(4, as: gateway)
         }
 
-        static func hash(_ secret: [UInt8]) throws -> BearerTokenHash {
-            let bytes = [UInt8](repeating: secret[0], count: BearerTokenHash.byteCount)
-            let hash = BearerTokenHash(bytes.span.bytes)
+        static func hash(_ secret: [UInt8]) throws -> CredentialHash {
+            let bytes = [UInt8](repeating: secret[0], count: CredentialHash.byteCount)
+            let hash = CredentialHash(bytes.span.bytes)
             return try #require(hash)
         }
 
@@ -74,9 +74,9 @@ struct ChannelTests {
             node.receiveFromClient(bytes + frames)
         }
 
-        mutating func open(_ number: UInt64, _ credential: ClientCredential?) {
+        mutating func open(_ number: UInt64, _ proof: IdentityProof?) {
             var hello: [UInt8] = []
-            ClientHello(instance: ClientInstance(100 + number), credential: credential).encodeFrame(into: &hello)
+            ClientHello(instance: ClientInstance(100 + number), proof: proof).encodeFrame(into: &hello)
             send(.open, number, hello)
         }
 
@@ -85,9 +85,9 @@ struct ChannelTests {
             for number in numbers { open(number, Principal("client/1").map { .verifiedByMember($0) }) }
         }
 
-        /// Opens the channels 1 and 2 with the tokens of these numbers.
+        /// Opens the channels 1 and 2 with the credentials of these numbers.
         mutating func openBoth() throws {
-            for number in [1, 2] as [UInt8] { open(UInt64(number), .bearerToken([number])) }
+            for number in [1, 2] as [UInt8] { open(UInt64(number), .credential([number])) }
             #expect(try turn() == [1: [.identified("client/1")], 2: [.identified("client/2")]])
         }
 
@@ -106,9 +106,9 @@ struct ChannelTests {
 
         /// Runs two turns. Returns what has arrived by channel, and under zero what belongs to none.
         mutating func turn() throws -> [UInt64: [Message]] {
-            for case .hashBearerToken(let id, let range) in node.replica.effects {
+            for case .hashCredential(let id, let range) in node.replica.effects {
                 #expect(node.replica.transport(of: id) == node.client)
-                node.replica.bearerTokenHashed(id, try Self.hash(Array(node.replica.outgoing[range])))
+                node.replica.credentialHashed(id, try Self.hash(Array(node.replica.outgoing[range])))
             }
             for _ in 0..<2 { node.runTurn() }
             let bytes = exchange(&node.received, with: [])
@@ -171,17 +171,17 @@ struct ChannelTests {
         scene.node.client = ConnectionID(slot: 8, generation: 1)
         scene.node.replica.accepted(scene.node.client, on: .client, as: member, now: scene.node.now)
         var hello: [UInt8] = []
-        ClientHello(instance: ClientInstance(3), credential: .verifiedByMember(member)).encodeFrame(into: &hello)
+        ClientHello(instance: ClientInstance(3), proof: .verifiedByMember(member)).encodeFrame(into: &hello)
         scene.node.receiveFromClient(hello)
         scene.open(1, .verifiedByMember(member))
         #expect(try scene.turn() == [0: [.identified("node/1"), .refused(.kind)]])
     }
 
-    @Test func channelHasOnlyTheRightsOfItsToken() throws {
+    @Test func channelHasOnlyTheRightsOfItsCredential() throws {
         var scene = try Scene()
         try scene.openBoth()
         scene.request(.rights, on: 1)
-        scene.open(3, .bearerToken([9]))
+        scene.open(3, .credential([9]))
         #expect(try scene.turn() == [1: [.response(.invalidRequest)], 3: [.refused(.authentication), .closed]])
     }
 
@@ -213,14 +213,14 @@ struct ChannelTests {
             try scene.connect(4, as: "admin/gateway")
             #expect(Principal("client/1").map(scene.node.replica.isBlocked) == true)
         }
-        scene.open(1, .bearerToken([1]))
+        scene.open(1, .credential([1]))
         #expect(try scene.turn()[1] == [.refused(hasLeader ? .authentication : .notReady), .closed])
     }
 
     @Test func revocationEndsOnlyItsChannel() throws {
         var scene = try Scene()
         try scene.openBoth()
-        scene.administer(.changeBearerTokens(.revoke(scene.tokens[0])))
+        scene.administer(.changeCredentials(.revoke(scene.credentials[0])))
         try scene.expectOnlyFirstEnded(with: [.refused(.authentication)])
     }
 
@@ -268,26 +268,26 @@ struct ChannelTests {
         scene.openAsMember(1...UInt64(share) + 1)
         #expect(try scene.turn()[UInt64(share) + 1] == [.refused(.tooManyConnections), .closed])
         #expect(scene.node.replica.channelCount == share && scene.node.replica.clientConnectionCount == connections)
-        scene.open(5_000, .bearerToken([1]))
+        scene.open(5_000, .credential([1]))
         #expect(try scene.turn() == [5_000: [.identified("client/1")]])
         scene.node.replica.closed(scene.node.client, now: scene.node.now)
         #expect(scene.node.replica.channelCount == 0)
     }
 
-    @Test func bearerTokenHasFewChannelsOnEachConnection() throws {
+    @Test func credentialHasFewChannelsOnEachConnection() throws {
         var scene = try Scene()
-        let extra = UInt64(ReplicaLimits.channelsPerBearerToken) + 1
+        let extra = UInt64(ReplicaLimits.channelsPerCredential) + 1
         for slot in [5, 6] {
             try scene.connect(slot, as: "admin/gateway")
-            for number in 1...extra { scene.open(number, .bearerToken([1])) }
+            for number in 1...extra { scene.open(number, .credential([1])) }
             let refused = try scene.turn().filter { $0.value != [.identified("client/1")] }
             #expect(refused == [extra: [.refused(.tooManyConnections), .closed]])
         }
         scene.send(.close, 1)
-        scene.open(extra, .bearerToken([1]))
+        scene.open(extra, .credential([1]))
         #expect(try scene.turn() == [extra: [.identified("client/1")]])
         scene.node.replica.closed(scene.node.client, now: scene.node.now)
-        #expect(scene.node.replica.channelCount == ReplicaLimits.channelsPerBearerToken)
+        #expect(scene.node.replica.channelCount == ReplicaLimits.channelsPerCredential)
     }
 
     @Test func idleChannelsDoNotLockOthersOut() throws {
@@ -296,7 +296,7 @@ struct ChannelTests {
         var admitted: [Int] = []
         for slot in 5...7 {
             try scene.connect(slot, as: "client/gateway-\(slot)")
-            for number in 1...8 as ClosedRange<UInt8> { scene.open(UInt64(number), .bearerToken([1 + number % 2])) }
+            for number in 1...8 as ClosedRange<UInt8> { scene.open(UInt64(number), .credential([1 + number % 2])) }
             admitted.append(try scene.turn().count { $0.value.count == 1 })
         }
         #expect(admitted[0] == 8 && admitted[2] >= 3 && scene.node.replica.channelCount <= 16)
@@ -306,18 +306,18 @@ struct ChannelTests {
         var scene = try Scene(gateway: "node/1")
         scene.openAsMember(1...100)
         let before = scene.node.replica.turn.applyWork
-        scene.node.replica.enforceCredentials()
+        scene.node.replica.enforceProofs()
         scene.node.replica.enforceRights()
         #expect(scene.node.replica.turn.applyWork - before >= 200 * ReplicaLimits.recheckWork)
     }
 
     enum Exit: CaseIterable { case closeCarrier, closeChannel, violateProtocol }
 
-    @Test(arguments: Exit.allCases) func leavingDuringTheCheckOfATokenIsLogged(exit: Exit) throws {
+    @Test(arguments: Exit.allCases) func leavingDuringTheCheckOfACredentialIsLogged(exit: Exit) throws {
         var scene = try Scene()
-        scene.open(1, .bearerToken([9]))
-        for case .hashBearerToken(let id, _) in scene.node.replica.effects {
-            scene.node.replica.bearerTokenHashed(id, try Scene.hash([9]))
+        scene.open(1, .credential([9]))
+        for case .hashCredential(let id, _) in scene.node.replica.effects {
+            scene.node.replica.credentialHashed(id, try Scene.hash([9]))
         }
         let carrier = scene.node.client
         switch exit {

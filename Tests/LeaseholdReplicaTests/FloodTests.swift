@@ -261,21 +261,21 @@ struct FloodTests {
         #expect(try ReadMetadata(decoding: response.body.span.bytes).index == before + 100)
     }
 
-    @Test func bearerTokenIsNotAcceptedWhileItsRevocationWaitsForATurn() throws {
+    @Test func credentialIsNotAcceptedWhileItsRevocationWaitsForATurn() throws {
         var scene = try Scene { $0.applyWorkPerTurn = 1 }
-        let secret = [UInt8](repeating: 1, count: BearerTokenHash.byteCount)
-        let decoded = BearerTokenHash(secret.span.bytes)
+        let secret = [UInt8](repeating: 1, count: CredentialHash.byteCount)
+        let decoded = CredentialHash(secret.span.bytes)
         let hash = try #require(decoded)
         scene.send(as: "admin/ana") {
-            Command($0, .changeBearerTokens(.create(hash, principal: "client/victim", note: "")))
+            Command($0, .changeCredentials(.create(hash, principal: "client/victim", note: "")))
         }
         _ = try scene.responses(to: "admin/ana")
-        let token = BearerTokenID(scene.node.replica.appliedIndex.rawValue)
-        #expect(scene.node.replica.refusal(ofBearerToken: token) == nil)
+        let credential = CredentialID(scene.node.replica.appliedIndex.rawValue)
+        #expect(scene.node.replica.refusal(ofCredential: credential) == nil)
         for number in 0..<20 { scene.acquire("tenant/\(number)", as: "client/tenant") }
-        scene.send(as: "admin/ana") { Command($0, .changeBearerTokens(.revoke(token))) }
+        scene.send(as: "admin/ana") { Command($0, .changeCredentials(.revoke(credential))) }
         scene.node.runTurn()
-        #expect(scene.node.replica.refusal(ofBearerToken: token)?.code == .notReady)
+        #expect(scene.node.replica.refusal(ofCredential: credential)?.code == .notReady)
     }
 
     @Test func commandsAreChargedForAMassExpiration() throws {

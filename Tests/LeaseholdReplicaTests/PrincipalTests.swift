@@ -190,7 +190,7 @@ struct PrincipalTests {
 
     /// A leader with a second member, and the response to a request that a node forwards to it.
     private func respond(
-        toForwarded command: String, as principal: String, bearerToken: UInt64 = 0, from node: UInt64,
+        toForwarded command: String, as principal: String, credential: UInt64 = 0, from node: UInt64,
         verifiedAs peer: Principal
     ) throws -> SingleNode.Response {
         var leader = try SingleNode()
@@ -207,7 +207,7 @@ struct PrincipalTests {
         acquire(leader, as: command).encode(into: &body)
         _ = ForwardedRequest.encodeFrame(
             .command, body: body.span.bytes, as: Array(principal.utf8).span.bytes,
-            bearerToken: BearerTokenID(bearerToken), correlation: CorrelationID(9), timeout: .seconds(5), into: &frame)
+            credential: CredentialID(credential), correlation: CorrelationID(9), timeout: .seconds(5), into: &frame)
         leader.allowAllClients()
         _ = leader.replica.received(connection, frame.span.bytes, now: leader.now)
         leader.client = connection
@@ -228,9 +228,9 @@ struct PrincipalTests {
     }
 
     /// The follower may not have applied the revocation.
-    @Test func leaderRefusesRevokedBearerTokens() throws {
+    @Test func leaderRefusesRevokedCredentials() throws {
         let response = try respond(
-            toForwarded: "client/worker", as: "client/worker", bearerToken: 3, from: 2,
+            toForwarded: "client/worker", as: "client/worker", credential: 3, from: 2,
             verifiedAs: try #require(Principal("node/2")))
         #expect(try response.refusal().code == .unauthenticated)
     }

@@ -244,20 +244,20 @@ struct RightsTests {
         #expect(try follower.node.takeResponses().map(\.header.kind) == [.refused])
     }
 
-    @Test func deniedWatchesLeaveRoomForNewBearerTokens() throws {
+    @Test func deniedWatchesLeaveRoomForNewCredentials() throws {
         var scene = try followerWithDeniedWatch()
         for _ in 0..<ReplicaLimits.pendingRefusals * 3 / 4 { scene.ask(.watch, watch("jobs/"), isForwardable: false) }
         #expect(try scene.take().responses.map(\.kind) == [.refused])
         let client = ConnectionID(slot: 30, generation: 1)
         scene.follower.node.replica.accepted(client, on: .client, as: .anonymous, now: scene.follower.node.now)
         scene.give(client) {
-            ClientHello(instance: ClientInstance(3), credential: .bearerToken([1])).encodeFrame(into: &$0)
+            ClientHello(instance: ClientInstance(3), proof: .credential([1])).encodeFrame(into: &$0)
         }
-        let bytes = [UInt8](repeating: 1, count: BearerTokenHash.byteCount)
-        let hash = BearerTokenHash(bytes.span.bytes)
-        scene.follower.node.replica.bearerTokenHashed(client, try #require(hash))
+        let bytes = [UInt8](repeating: 1, count: CredentialHash.byteCount)
+        let hash = CredentialHash(bytes.span.bytes)
+        scene.follower.node.replica.credentialHashed(client, try #require(hash))
         scene.turn()
-        #expect(!scene.sent.contains { $0.connection == client }, "the token waits for its check")
+        #expect(!scene.sent.contains { $0.connection == client }, "the credential waits for its check")
     }
 
     @Test func pausedReadNeedsItsRightUntilItIsAnswered() throws {

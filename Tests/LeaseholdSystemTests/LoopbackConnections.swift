@@ -20,7 +20,7 @@ final class LoopbackConnections {
     /// For each connection, whether reading was last reported as paused.
     private(set) var isReadingPaused: [ConnectionID: Bool] = [:]
 
-    /// The credentials of dialed connections.
+    /// The certificates of dialed connections.
     var dialSecurity: DialSecurity?
 
     init(

@@ -16,14 +16,14 @@ struct EnvironmentTests {
     @Test func variablesSetEndpointsAndCredentials() throws {
         let found = try configuration([
             "LEASEHOLD_ENDPOINTS": "[::1]:1,2,unix:node", "LEASEHOLD_TLS": "certs",
-            "LEASEHOLD_CREDENTIAL_FILE": "token",
+            "LEASEHOLD_CREDENTIAL_FILE": "credential",
         ])
         #expect(found.endpoints == ["[::1]:1", "[::1]:2", "unix:node"])
-        #expect(found.tls == .folder("certs") && found.bearerToken == .file("token"))
+        #expect(found.tls == .folder("certs") && found.credential == .file("credential"))
     }
 
     @Test func unreadableCredentialsHaveTheCodeOfTheCommandLine() throws {
-        let found = try configuration(["LEASEHOLD_CREDENTIAL_FILE": "/nonexistent/token"])
+        let found = try configuration(["LEASEHOLD_CREDENTIAL_FILE": "/nonexistent/credential"])
         let error = #expect(throws: LeaseClient.ConfigurationError.self) { try LeaseClient(configuration: found) }
         #expect(error?.code == "certificate_invalid")
     }

@@ -5,23 +5,23 @@ import Testing
 
 struct ForwardedRequestTests {
     private func frame(
-        _ operation: RequestOperation, _ content: [UInt8], as principal: String = "", bearerToken: UInt64 = 0
+        _ operation: RequestOperation, _ content: [UInt8], as principal: String = "", credential: UInt64 = 0
     ) throws -> [UInt8] {
         var frame: [UInt8] = []
         let fits = ForwardedRequest.encodeFrame(
             operation, body: content.span.bytes, as: Array(principal.utf8).span.bytes,
-            bearerToken: BearerTokenID(bearerToken), correlation: CorrelationID(0x0102_0304_0506_0708),
+            credential: CredentialID(credential), correlation: CorrelationID(0x0102_0304_0506_0708),
             timeout: .milliseconds(1_500), into: &frame)
         #expect(fits)
         return try body(of: frame, .forwardedRequest)
     }
 
     @Test func forwardedRequestRoundTrips() throws {
-        let received = try frame(.get, [5, 4, 3, 2, 1], as: "client/ü", bearerToken: 77)
+        let received = try frame(.get, [5, 4, 3, 2, 1], as: "client/ü", credential: 77)
         let request = try ForwardedRequest(decoding: received.span.bytes)
         let (correlation, remaining, operation) = (request.correlation, request.timeout, request.operation)
-        let token = request.bearerToken
-        #expect(token == BearerTokenID(77))
+        let credential = request.credential
+        #expect(credential == CredentialID(77))
         let (principal, content) = (
             request.principal.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }
         )

@@ -86,7 +86,7 @@ struct HandshakeTests {
 
     @Test func clientHelloRoundTrips() throws {
         let hello = ClientHello(
-            cluster: Self.cluster, instance: ClientInstance(42), credential: .bearerToken([7, 8, 9]))
+            cluster: Self.cluster, instance: ClientInstance(42), proof: .credential([7, 8, 9]))
         var frame: [UInt8] = []
         hello.encodeFrame(into: &frame)
         let body = try body(of: frame, .clientHello)

@@ -251,9 +251,9 @@ final class ClusterChecks {
                 world.exclusion.recordRevocation(of: revoked.token, leaseName: revoked.name)
             }
             claims.revokedNow.removeAll()
-            if claims.bearerTokens.hasChanged {
-                claims.bearerTokens.hasChanged = false
-                world.bearerTokenClient?.handleTokenChange(world)
+            if claims.credentials.hasChanged {
+                claims.credentials.hasChanged = false
+                world.credentialClient?.handleCredentialChange(world)
             }
             commitLedger.setExpectedDigest(claims.digest, at: index)
         }

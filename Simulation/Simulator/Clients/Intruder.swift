@@ -94,7 +94,7 @@ final class Intruder: SimulatedProcess {
     /// Opens a channel in the name of another client, as only a member may, and sends a request in it.
     private func channel(asserting victim: Principal, with request: [UInt8]) -> [UInt8] {
         var (header, hello): ([UInt8], [UInt8]) = ([], [])
-        ClientHello(instance: Self.instance, credential: .verifiedByMember(victim)).encodeFrame(into: &hello)
+        ClientHello(instance: Self.instance, proof: .verifiedByMember(victim)).encodeFrame(into: &hello)
         ChannelHeader(.open, number: attackCount, byteCount: hello.count + request.count).encodeFrame(into: &header)
         return header + hello + request
     }
@@ -165,7 +165,7 @@ extension World {
         case is SimulatedRunner, is FormerHolder: name = "admin/runner"
         case is LibraryClient: name = "admin/library"
         case is HTTPProcess: name = "admin/http"
-        case is BearerTokenClient: name = BearerTokenClient.certificate
+        case is CredentialClient: name = CredentialClient.certificate
         case is Flooder: name = plan.flood?.principal ?? ""
         default: name = Intruder.principal
         }

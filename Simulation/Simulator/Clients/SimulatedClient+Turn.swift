@@ -91,7 +91,7 @@ extension SimulatedClient {
             }
             let endpoint = dials.remove(at: position).endpoint
             connections.append((connection, endpoint, []))
-            core?.connected(endpoint, connection, credential: bearerToken(world).map { .bearerToken($0) }, now: now)
+            core?.connected(endpoint, connection, proof: credential(world).map { .credential($0) }, now: now)
         case .dialFailed(let tag):
             guard let position = dials.firstIndex(where: { $0.tag == tag }) else { return }
             core?.dialFailed(dials.remove(at: position).endpoint, now: now)

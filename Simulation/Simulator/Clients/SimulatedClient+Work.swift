@@ -24,7 +24,7 @@ extension SimulatedClient {
         continueUpgrade(world)
         changeMembers(world, now)
         changeRights(world, now)
-        changeBearerTokens(world, now)
+        changeCredentials(world, now)
         operationCount += 1
         if randomSource(.save, operationCount).startsSnapshotSave { beginSnapshotSave(world) }
         reseed(.operation, operationCount)

@@ -125,9 +125,9 @@ package final class SimulatedClient: SimulatedProcess {
     /// Number of requested changes of rights, over all restarts, and when the next one is due.
     var rightsChangesMade: UInt64 = 0
     var nextRightsChangeAt = MonotonicTime.zero
-    /// The same for bearer tokens.
-    var bearerTokenChangesMade: UInt64 = 0
-    var nextBearerTokenChangeAt = MonotonicTime.zero
+    /// The same for credentials.
+    var credentialChangesMade: UInt64 = 0
+    var nextCredentialChangeAt = MonotonicTime.zero
     /// True once the default settings are restored.
     var hasDefaultSettings = false
     /// True once the quotas are removed as well.
@@ -267,7 +267,7 @@ package final class SimulatedClient: SimulatedProcess {
         case administration
         case period
         case rights
-        case bearerTokens
+        case credentials
         case records
         case jobs
         case partitions

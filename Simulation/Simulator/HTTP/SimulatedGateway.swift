@@ -170,8 +170,8 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         _modify { yield &clients.cores[client] }
     }
 
-    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?) {
-        clients.start(core, at: client, as: credential)
+    func start(_ core: ClientCore, at client: Int, as proof: IdentityProof?) {
+        clients.start(core, at: client, as: proof)
     }
 
     func scheduleTurn(of client: Int) { clients.scheduleTurn(of: client) }
@@ -216,7 +216,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         position(of: id).map { connections[$0].principal } ?? .anonymous
     }
     func drawBits() -> UInt64 { randomSource.next() }
-    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash {
+    func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         throw .unauthenticated("not simulated")
     }
     func processMetrics() -> MetricsPage { MetricsPage() }

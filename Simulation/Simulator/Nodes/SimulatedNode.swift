@@ -64,8 +64,8 @@ package final class SimulatedNode: SimulatedProcess {
     private var turnStartedAt = MonotonicTime.zero
     /// The verified principals of open connections, if rights change.
     private var callers: [(connection: ConnectionID, principal: Principal)] = []
-    /// The bearer tokens of open connections, if the node knew them when they arrived.
-    private var bearerTokens: [(connection: ConnectionID, token: BearerTokenID)] = []
+    /// The credentials of open connections, if the node knew them when they arrived.
+    private var credentials: [(connection: ConnectionID, credential: CredentialID)] = []
     /// The wall clock in the latest turn, and the highest that any turn has seen.
     private var wallTime = WallTime.zero
     private(set) var highestWallTime = WallTime.zero
@@ -106,7 +106,7 @@ package final class SimulatedNode: SimulatedProcess {
         unread = ConnectionMap()
         callers = []
         floodConnection = nil
-        bearerTokens = []
+        credentials = []
         lifetimes = []
         exitReason = nil
         isStopRequested = false
@@ -269,7 +269,7 @@ package final class SimulatedNode: SimulatedProcess {
         writeAuditLines(world)
         sendPackets(world)
         checkCallers(world)
-        checkBearerTokens(world)
+        checkCredentials(world)
         if world.formerCluster == nil, !isOutsideCluster { disturbMembers(world) }
         isInTurn = false
         guard exitReason != nil else { return }
@@ -306,7 +306,7 @@ package final class SimulatedNode: SimulatedProcess {
         case .closed(let connection):
             unread[connection] = nil
             callers.removeAll { $0.connection == connection }
-            bearerTokens.removeAll { $0.connection == connection }
+            credentials.removeAll { $0.connection == connection }
             running?.replica.closed(connection, now: now)
         case .listChanged:
             if let list = world.declaration(of: self)?.list { running?.replica.declare(list, now: now) }
@@ -353,19 +353,19 @@ package final class SimulatedNode: SimulatedProcess {
             if let bytes = driver.dequeue(for: connection) { world.send(from: processIndex, connection, bytes) }
             unread[connection] = nil
             callers.removeAll { $0.connection == connection }
-            bearerTokens.removeAll { $0.connection == connection }
+            credentials.removeAll { $0.connection == connection }
             processor?.chargeClose(of: connection, world)
             world.close(from: processIndex, connection)
-        case .hashBearerToken(let connection, let range):
+        case .hashCredential(let connection, let range):
             // A secret of 32 bytes is its own hash.
             var secret: [UInt8] = []
             running?.inPlace { secret.append(contentsOf: $0.outgoing[range]) }
-            if let hash = unsafe BearerTokenHash(secret.span.bytes) {
-                running?.replica.bearerTokenHashed(connection, hash)
-                let token = running?.inPlace { $0.machine.bearerTokens.token(withHash: hash)?.id }
+            if let hash = unsafe CredentialHash(secret.span.bytes) {
+                running?.replica.credentialHashed(connection, hash)
+                let credential = running?.inPlace { $0.machine.credentials.credential(withHash: hash)?.id }
                 // The client may have closed the connection in the same turn.
                 let isOpen = unread.contains(connection)
-                if isOpen, let token = token ?? nil { bearerTokens.append((connection, token)) }
+                if isOpen, let credential = credential ?? nil { credentials.append((connection, credential)) }
             }
         case .raiseOutputLimit, .logRefusal: break
         case .dial(let node, let address): world.dial(from: self, tag: declared.tag(of: node), address: address)
@@ -409,20 +409,20 @@ package final class SimulatedNode: SimulatedProcess {
             32, by: label, "keeps a connection of \(blocked.principal)", "it has applied the block of that principal")
     }
 
-    /// A node keeps no connection whose bearer token has expired, or whose revocation it has applied (property 32).
-    private func checkBearerTokens(_ world: World) {
-        guard !bearerTokens.isEmpty, let running else { return }
-        let known = bearerTokens
-        let revoked = running.inPlace { replica in known.first { replica.machine.bearerTokens[$0.token] == nil } }
-        world.findings.countEvaluation(of: .bearerTokenConnections)
-        let ledger = world.checks.claims.bearerTokens
+    /// A node keeps no connection whose credential has expired, or whose revocation it has applied (property 32).
+    private func checkCredentials(_ world: World) {
+        guard !credentials.isEmpty, let running else { return }
+        let known = credentials
+        let revoked = running.inPlace { replica in known.first { replica.machine.credentials[$0.credential] == nil } }
+        world.findings.countEvaluation(of: .credentialConnections)
+        let ledger = world.checks.claims.credentials
         for (_, id) in known where (ledger[id]?.validUntil ?? .never) + .seconds(1) <= wallTime && exitReason == nil {
-            world.violate(32, by: label, "keeps a connection with bearer token \(id)", "it has expired on its clock")
+            world.violate(32, by: label, "keeps a connection with credential \(id)", "it has expired on its clock")
         }
         guard let revoked else { return }
         world.violate(
-            32, by: label, "keeps a connection with bearer token \(revoked.token)",
-            "it has applied the revocation of that token")
+            32, by: label, "keeps a connection with credential \(revoked.credential)",
+            "it has applied the revocation of that credential")
     }
 
     /// Sends the queued packet of each connection.

@@ -11,9 +11,9 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
     /// Mean time between two changes of rules and blocks in milliseconds. If set, the first client is an administrator,
     /// and the others are ordinary clients. Nil: no changes.
     package var rightsInterval: Int?
-    /// Mean time between two changes of bearer tokens in milliseconds. Some clients then identify themselves with them.
-    /// Only if the rights change. Nil for no bearer tokens.
-    package var bearerTokenInterval: Int?
+    /// Mean time between two changes of credentials in milliseconds. Some clients then identify themselves with them.
+    /// Only if the rights change. Nil for no credentials.
+    package var credentialInterval: Int?
     /// What the certificates of nodes name. Nil: their IDs.
     package var nodeCertificates: NodeCertificates?
 
@@ -51,13 +51,13 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
             RangeCheck("identities.principals", principals, 1...64),
             RangeCheck("identities.attackInterval", attackInterval, 0...Plan.maxTime),
             RangeCheck("identities.rightsInterval", rightsInterval ?? 1, 1...Plan.maxTime),
-            RangeCheck("identities.bearerTokenInterval", bearerTokenInterval ?? 1, 1...Plan.maxTime),
+            RangeCheck("identities.credentialInterval", credentialInterval ?? 1, 1...Plan.maxTime),
         ]
     }
 }
 
 extension Plan {
-    /// Half of the runs have identities, and rights change in most of those. Half of these have bearer tokens. All that
+    /// Half of the runs have identities, and rights change in most of those. Half of these have credentials. All that
     /// uses its own random source, so the rest of the plan does not change.
     mutating func drawIdentities() {
         var random = choices.randomSource(.plan, 12)
@@ -67,7 +67,7 @@ extension Plan {
         identities.attackInterval = random.chance(1, in: 4) ? 0 : random.integer(in: 20...2_000)
         if random.chance(2, in: 3) {
             identities.rightsInterval = random.integer(in: 200...5_000)
-            if random.chance(1, in: 2) { identities.bearerTokenInterval = random.integer(in: 200...5_000) }
+            if random.chance(1, in: 2) { identities.credentialInterval = random.integer(in: 200...5_000) }
         }
         self.identities = identities
     }

@@ -35,7 +35,7 @@ package enum Property {
         (30, "removed nodes change nothing"),
         (31, "no effect without a right"),
         (32, "blocked principals are disconnected"),
-        (33, "bearer tokens are valid at once, or no more"),
+        (33, "credentials are valid at once, or no more"),
         (34, "audit lines are equal on all nodes"),
         (35, "records are fenced and versioned"),
         (36, "keys end with their session"),
@@ -61,7 +61,7 @@ package enum Property {
     enum Part: Int, CaseIterable {
         case equalSnapshots = 64
         case durableReplies, exclusionOverHTTP, tokensAfterRestore, tokensAfterReinstall, linearizabilitySearch
-        case bearerTokenConnections, bearerTokenCommands, recordWriters, progressAfterRestore
+        case credentialConnections, credentialCommands, recordWriters, progressAfterRestore
     }
 
     /// The numbers of parts follow those of all properties.

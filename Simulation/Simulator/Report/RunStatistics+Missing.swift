@@ -8,7 +8,7 @@ extension RunStatistics {
     /// ``minSeeds`` seeds may miss these evaluations with a probability above one in a million.
     private static let rareEvaluations = [28, 30, 33, 38, 39, 42, 45, 50, 52] + rareParts.map(\.rawValue)
     private static let rareParts: [Property.Part] = [
-        .bearerTokenConnections, .bearerTokenCommands, .progressAfterRestore,
+        .credentialConnections, .credentialCommands, .progressAfterRestore,
     ]
 
     /// Descriptions of what this number of seeds should have included, but did not.

@@ -54,7 +54,7 @@ package struct Run {
     private func runPhases(in world: World) -> [String] {
         for _ in 0..<plan.clients { world.addClient() }
         world.addIntruder()
-        world.addBearerTokenClient()
+        world.addCredentialClient()
         world.addHTTP()
         world.addFlooder()
         if let runners = plan.runners { for _ in 0..<2 { world.addRunner(runners) } }

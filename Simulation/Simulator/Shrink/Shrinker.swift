@@ -165,7 +165,7 @@ package struct Shrinker {
         step("no proxies") { $0.http?.hasProxies = false }
         step("no partition group") { $0.partitionGroup = nil }
         step("no records") { $0.records = nil }
-        step("no bearer tokens") { $0.identities?.bearerTokenInterval = nil }
+        step("no credentials") { $0.identities?.credentialInterval = nil }
         step("no changes of rights") { $0.identities?.rightsInterval = nil }
         step("no identities") { $0.identities = nil }
         step("default workload") { plan in

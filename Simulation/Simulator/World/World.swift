@@ -41,8 +41,8 @@ package final class World {
     package internal(set) var clients: [SimulatedClient] = []
     /// An administrator without a workload. It shows whether the healed cluster makes progress.
     private(set) var probeClient: SimulatedClient?
-    /// The client that tries all kinds of bearer tokens, if the plan has them.
-    var bearerTokenClient: BearerTokenClient?
+    /// The client that tries all kinds of credentials, if the plan has them.
+    var credentialClient: CredentialClient?
     /// The gateways and their clients, while they run.
     var http: HTTPScene?
     /// The client that floods the nodes, if the plan has one.

@@ -25,8 +25,8 @@ extension PlantedBug {
         case .applyTrustsValidation, .rightsDependOnNode, .waiterWithoutRightGranted, .blockedConnectionStays,
             .watchDeniedByOldRules:
             Self.changingRights(plan)
-        case .newBearerTokenRefused, .forwardedBearerTokenTrusted, .revokedBearerTokenStays:
-            Self.changingBearerTokens(plan)
+        case .newCredentialRefused, .forwardedCredentialTrusted, .revokedCredentialStays:
+            Self.changingCredentials(plan)
         case .recordWrittenWithoutVersion: Self.lateWrites(plan)
         case .watchConfirmedByOthers: Self.fewWatches(plan)
         case .foreignRenewalsNotUrgent: Self.noRoomForReads(plan)
@@ -295,10 +295,10 @@ extension PlantedBug {
         return plan
     }
 
-    /// An administrator creates and revokes bearer tokens all the time.
-    private static func changingBearerTokens(_ plan: Plan) -> Plan {
+    /// An administrator creates and revokes credentials all the time.
+    private static func changingCredentials(_ plan: Plan) -> Plan {
         var plan = changingRights(plan)
-        plan.identities?.bearerTokenInterval = 500
+        plan.identities?.credentialInterval = 500
         return plan
     }
 

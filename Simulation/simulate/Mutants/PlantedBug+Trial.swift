@@ -232,12 +232,12 @@ extension PlantedBug {
             Trial([32], "swarm", seeds: 100, "a node keeps the connections of a principal that was blocked")
         case .watchDeniedByOldRules:
             Trial([17], "swarm", seeds: 500, "a node denies a watch without asking the leader if a new rule allows it")
-        case .newBearerTokenRefused:
-            Trial([33], "swarm", seeds: 100, "a node refuses a bearer token without asking the leader if it is new")
-        case .forwardedBearerTokenTrusted:
-            Trial([33], "swarm", seeds: 100, "a leader relies on the follower's check of a bearer token")
-        case .revokedBearerTokenStays:
-            Trial([32], "swarm", seeds: 100, "a node keeps the connections of a revoked bearer token")
+        case .newCredentialRefused:
+            Trial([33], "swarm", seeds: 100, "a node refuses a credential without asking the leader if it is new")
+        case .forwardedCredentialTrusted:
+            Trial([33], "swarm", seeds: 100, "a leader relies on the follower's check of a credential")
+        case .revokedCredentialStays:
+            Trial([32], "swarm", seeds: 100, "a node keeps the connections of a revoked credential")
         case .oldLeaderServesReads:
             Trial([18], "swarm", seeds: 500, "a leader answers reads without confirming its leadership")
         case .readBeforeOwnCommit:

@@ -67,7 +67,7 @@ int32_t leasehold_certificate_create(
     const leasehold_certificate_request *request, char *certificate, size_t *certificate_count, char *key,
     size_t *key_count, char *reason, size_t capacity);
 
-// A context has the credentials and rules of many connections. Any thread can create sessions from it.
+// A context has the certificates and rules of many connections. Any thread can create sessions from it.
 typedef struct leasehold_tls_context leasehold_tls_context;
 
 typedef struct {

@@ -40,8 +40,8 @@ package struct Command: Hashable, Sendable {
         case endQuarantine
         /// Changes who may do what.
         case changeRights(RightsChange)
-        /// Creates or revokes a bearer token.
-        case changeBearerTokens(BearerTokenChange)
+        /// Creates or revokes a credential.
+        case changeCredentials(CredentialChange)
         /// Writes or deletes the record of a lease, and optionally acquires, renews or releases the lease.
         case writeRecord(RecordWrite)
         /// Removes what the cluster remembers about a scheduled job. Encoded as the name with a two-byte length.
@@ -107,7 +107,7 @@ extension Command.Operation {
         case .complete: .complete
         case .endQuarantine: .endQuarantine
         case .changeRights: .changeRights
-        case .changeBearerTokens: .changeBearerTokens
+        case .changeCredentials: .changeCredentials
         case .writeRecord: .writeRecord
         case .forgetJob: .forgetJob
         }
@@ -139,7 +139,7 @@ extension Command.Operation {
         case .quota(let quota): quota.encode(into: &bytes)
         case .endQuarantine: break
         case .changeRights(let change): change.encode(into: &bytes)
-        case .changeBearerTokens(let change): change.encode(into: &bytes)
+        case .changeCredentials(let change): change.encode(into: &bytes)
         case .writeRecord(let write): write.encode(into: &bytes)
         case .forgetJob(let name): bytes.append(prefixedText: name)
         }
@@ -159,7 +159,7 @@ extension Command.Operation {
         case .complete(let claim): self = .complete(ClaimReference(claim))
         case .endQuarantine: self = .endQuarantine
         case .changeRights(let change): self = .changeRights(RightsChange(change))
-        case .changeBearerTokens(let change): self = .changeBearerTokens(BearerTokenChange(change))
+        case .changeCredentials(let change): self = .changeCredentials(CredentialChange(change))
         case .writeRecord(let write): self = .writeRecord(RecordWrite(write))
         case .forgetJob(let job): self = .forgetJob(name: Text.string(job.name))
         }

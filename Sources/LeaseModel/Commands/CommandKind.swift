@@ -14,7 +14,7 @@ package enum CommandKind: UInt8, Sendable, CaseIterable {
     case complete = 11
     case endQuarantine = 12
     case changeRights = 13
-    case changeBearerTokens = 14
+    case changeCredentials = 14
     case writeRecord = 15
     case forgetJob = 16
 
@@ -83,7 +83,7 @@ package struct CommandTraits: Sendable {
         case .settings: self.init(.normal, .administer, .withReserve)
         case .quota, .endQuarantine: self.init(.normal, .administer, .always)
         case .changeRights: self.init(.urgent, .administratorCertificate, .withReserve)
-        case .changeBearerTokens: self.init(.urgent, .administer, .withReserve)
+        case .changeCredentials: self.init(.urgent, .administer, .withReserve)
         }
     }
 

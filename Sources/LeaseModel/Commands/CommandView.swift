@@ -76,7 +76,7 @@ package struct CommandView: ~Escapable {
         case .complete(let claim): claim.validationError
         case .endQuarantine: nil
         case .changeRights(let change): change.validationError
-        case .changeBearerTokens(let change): change.validationError
+        case .changeCredentials(let change): change.validationError
         case .writeRecord(let write): write.validationError(under: settings)
         case .forgetJob(let job): job.name.leaseNameError
         }
@@ -97,7 +97,7 @@ package enum OperationView: ~Escapable {
     case complete(ClaimView)
     case endQuarantine
     case changeRights(RightsChangeView)
-    case changeBearerTokens(BearerTokenChangeView)
+    case changeCredentials(CredentialChangeView)
     case writeRecord(RecordWriteView)
     /// The view has only a name.
     case forgetJob(ClaimView)
@@ -117,7 +117,7 @@ package enum OperationView: ~Escapable {
         case .complete: self = .complete(try ClaimView(&reader))
         case .endQuarantine: self = .endQuarantine
         case .changeRights: self = .changeRights(try RightsChangeView(&reader))
-        case .changeBearerTokens: self = .changeBearerTokens(try BearerTokenChangeView(&reader))
+        case .changeCredentials: self = .changeCredentials(try CredentialChangeView(&reader))
         case .writeRecord: self = .writeRecord(try RecordWriteView(&reader))
         case .forgetJob: self = .forgetJob(ClaimView(name: try reader.slice(Int(try reader.uint16()))))
         }

@@ -86,10 +86,10 @@ package enum Limits {
     package static let rulesPerPrincipal = 64
     /// Up to 1,000 principals are blocked, otherwise ``LeaseError/overloaded``.
     package static let blockedPrincipals = 1_000
-    /// There are up to 10,000 bearer tokens, otherwise ``BearerTokenOutcome/limitReached``.
-    package static let bearerTokens = 10_000
-    /// How long a bearer token that expires can be valid.
-    package static let bearerTokenTTL = Nanoseconds.seconds(1)...Nanoseconds.seconds(3_650 * 86_400)
+    /// There are up to 10,000 credentials, otherwise ``CredentialOutcome/limitReached``.
+    package static let credentials = 10_000
+    /// How long a credential that expires can be valid.
+    package static let credentialTTL = Nanoseconds.seconds(1)...Nanoseconds.seconds(3_650 * 86_400)
     /// A partition group has up to 4,096 partitions, otherwise ``LeaseError/malformed``.
     package static let partitionsPerGroup = 4_096
     /// A partition group has up to 1,024 members, otherwise ``LeaseError/quotaExceeded(prefix:limit:)``.

@@ -7,7 +7,7 @@ package enum StateWeight {
     @inlinable package static var claimOption: Int { 512 }
     /// A remembered client instance, without its requests.
     @inlinable package static var instance: Int { 128 }
-    @inlinable package static var bearerToken: Int { 1_024 }
+    @inlinable package static var credential: Int { 1_024 }
 
     /// A claim with its lease. The text is its name, label, principal, value and the note of a forced end.
     @inlinable package static func claim(textBytes: Int) -> Int { 384 + padded(textBytes) }

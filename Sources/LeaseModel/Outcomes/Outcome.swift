@@ -23,8 +23,8 @@ package enum Outcome: Hashable, Sendable {
     case rightsChanged(version: UInt64)
     /// Nothing was changed, because the new rules were made from an older version than this.
     case rightsUnchanged(version: UInt64)
-    /// The result of creating or revoking a bearer token.
-    case bearerToken(BearerTokenOutcome)
+    /// The result of creating or revoking a credential.
+    case credential(CredentialOutcome)
     /// The record was written or deleted by the entry with this index. The status is that of the claim that the write
     /// has named or acquired, as of the answering entry.
     case recordWritten(version: UInt64, claim: ClaimID, ClaimStatus)
@@ -68,7 +68,7 @@ package enum Cancellation: Hashable, Sendable {
 ///     11 quarantine ended  remaining time 8
 ///     12 rights changed    version 8
 ///     13 rights unchanged  version 8
-///     14 bearer token      result 1 (1 created, 2 revoked, 3 unknown, 4 limit reached), index 8 (zero for none)
+///     14 credential      result 1 (1 created, 2 revoked, 3 unknown, 4 limit reached), index 8 (zero for none)
 ///     15 record written    version 8, claim 8 (zero for none), status
 ///     16 job forgotten     whether it was known 1
 extension Outcome {
@@ -113,7 +113,7 @@ extension Outcome {
         case .rightsUnchanged(let version):
             bytes.append(13)
             bytes.append(uint64: version)
-        case .bearerToken(let outcome):
+        case .credential(let outcome):
             bytes.append(14)
             outcome.encode(into: &bytes)
         case .recordWritten(let version, let claim, let status):
@@ -159,7 +159,7 @@ extension Outcome {
         case 11: self = .quarantineEnded(remaining: try reader.nanoseconds())
         case 12: self = .rightsChanged(version: try reader.uint64())
         case 13: self = .rightsUnchanged(version: try reader.uint64())
-        case 14: self = .bearerToken(try BearerTokenOutcome(decoding: &reader))
+        case 14: self = .credential(try CredentialOutcome(decoding: &reader))
         case 15:
             let (version, claim) = (try reader.uint64(), ClaimID(try reader.uint64()))
             self = .recordWritten(version: version, claim: claim, try ClaimStatus(decoding: &reader))

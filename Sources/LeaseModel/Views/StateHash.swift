@@ -23,7 +23,7 @@ public import LeaseholdBase
         case quota = 13
         case job = 14
         case rights = 15
-        case bearerToken = 16
+        case credential = 16
         case record = 17
     }
 

@@ -20,8 +20,8 @@ package struct ApplyOutput: Sendable {
     package internal(set) var scheduledEnd: AppliedEvent?
     /// The rules that the command has replaced.
     package internal(set) var replacedRules: [RightsRule]?
-    /// Whether the command has revoked a bearer token, or removed expired ones.
-    package internal(set) var hasRemovedBearerTokens = false
+    /// Whether the command has revoked a credential, or removed expired ones.
+    package internal(set) var hasRemovedCredentials = false
     /// Whether this entry has executed its command. False for a retry: an earlier entry has.
     package internal(set) var isExecuted = false
     /// The names, labels, values and principals of the events, one after the other.
@@ -74,7 +74,7 @@ package struct ApplyOutput: Sendable {
         scheduledEnd = nil
         futureClaim = nil
         replacedRules = nil
-        hasRemovedBearerTokens = false
+        hasRemovedCredentials = false
         if !statuses.isEmpty { statuses.removeAll(keepingCapacity: true) }
         if !renewedClaims.isEmpty { renewedClaims.removeAll(keepingCapacity: true) }
         if !renewalMargins.isEmpty { renewalMargins.removeAll(keepingCapacity: true) }

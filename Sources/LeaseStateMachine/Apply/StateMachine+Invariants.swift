@@ -7,7 +7,7 @@ extension StateMachine {
     package func violations() -> [String] {
         claimStore.violations() + requestStore.violations() + endedClaimStore.violations() + historyStore.violations()
             + limitViolations()
-            + quotaViolations() + jobStore.violations() + bearerTokens.violations() + recordViolations()
+            + quotaViolations() + jobStore.violations() + credentials.violations() + recordViolations()
     }
 
     private func limitViolations() -> [String] {

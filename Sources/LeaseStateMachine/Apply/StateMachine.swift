@@ -8,7 +8,7 @@ package struct EntryStamp: Hashable, Sendable {
     package var index: LogIndex
     /// The leader's log clock when it appended the entry. All decisions about time use this value (trap 53).
     package var logTime: LogTime
-    /// Wall-clock time, for information and for the expiration of bearer tokens.
+    /// Wall-clock time, for information and for the expiration of credentials.
     package var wallTime: WallTime
 
     @inlinable package init(index: LogIndex, logTime: LogTime, wallTime: WallTime) {
@@ -64,8 +64,8 @@ package struct StateMachine: Sendable {
     var recordStore: RecordStore
     /// Who may do what.
     package internal(set) var rights = ClusterRights()
-    /// The bearer tokens, which identify clients without a certificate.
-    package internal(set) var bearerTokens = BearerTokenStore()
+    /// The credentials, which identify clients without a certificate.
+    package internal(set) var credentials = CredentialStore()
     var snapshotProgress: SnapshotProgress?
     #if PLANTED_BUGS
     /// Inputs for planted bugs.
@@ -147,7 +147,7 @@ package struct StateMachine: Sendable {
         position.add(UInt64(bitPattern: longestHold.previous.rawValue))
         position.add(longestHold.since.rawValue)
         let stores = claimStore.digest &+ requestStore.digest &+ endedClaimStore.digest &+ historyStore.digest
-        let others = quotaStore.digest &+ jobStore.digest &+ rights.digest &+ bearerTokens.digest
+        let others = quotaStore.digest &+ jobStore.digest &+ rights.digest &+ credentials.digest
         return Digest(stores &+ others &+ recordStore.digest &+ position.value &+ hash(of: settings))
     }
 
@@ -255,7 +255,7 @@ package struct StateMachine: Sendable {
         case .complete(let claim): return complete(claim, by: principal, into: &output)
         case .endQuarantine: return endQuarantine()
         case .changeRights(let change): return changeRights(change, into: &output)
-        case .changeBearerTokens(let change): return changeBearerTokens(change, by: principal, into: &output)
+        case .changeCredentials(let change): return changeCredentials(change, by: principal, into: &output)
         case .writeRecord(let write): return writeRecord(write, command.header, into: &output)
         case .forgetJob(let job): return forgetJob(named: job.name)
         }

@@ -25,12 +25,12 @@ enum StateAllowance {
 /// The limit on the size of the state (trap 51). A principal may use half of each allowance. Anonymous clients count as
 /// many, and may use all of it.
 extension StateMachine {
-    /// The ``StateWeight`` of claims, lock-delays, remembered requests, records, jobs and bearer tokens.
+    /// The ``StateWeight`` of claims, lock-delays, remembered requests, records, jobs and credentials.
     /// - Complexity: O(1).
     package var stateBytes: Int {
         claimStore.principalUsage.totalBytes + requestStore.principalUsage.totalBytes
             + recordStore.principalUsage.totalBytes + jobStore.principalUsage.totalBytes
-            + bearerTokens.count * StateWeight.bearerToken
+            + credentials.count * StateWeight.credential
     }
 
     /// The ``StateWeight`` of past tenures and ended claims. They refuse nothing, because the oldest make room.

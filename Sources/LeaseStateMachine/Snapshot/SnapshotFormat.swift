@@ -32,7 +32,7 @@ internal import LeaseholdBase
 ///     rights     version of the rules 8; after the quotas, if there have ever been rules
 ///     rule       right 1, principal length 1, prefix length 1, principal, prefix; in the order of the list
 ///     block      principal; in byte order
-///     token      hash 32, id 8, created 8 in wall-clock time, principal length 1, creator length 1, note length 1,
+///     credential      hash 32, id 8, created 8 in wall-clock time, principal length 1, creator length 1, note length 1,
 ///                principal, creator, note; in the order of IDs
 ///     lease      is a service 1, name length 1, name; in the byte order of names, each followed by its claims
 ///     claim      id 8, token 8 (zero if waiting), deadline 8, ttl 8 (zero during a lock-delay, which ends at the
@@ -127,7 +127,7 @@ enum SnapshotItemKind: UInt8 {
     case rights = 12
     case rule = 13
     case block = 14
-    case bearerToken = 15
+    case credential = 15
     case storedRecord = 16
 }
 

@@ -34,7 +34,7 @@ extension SnapshotLoader {
         case (.rights, .settings): rules.version = try body.uint64()
         case (.rule, .settings): try readRule(&body)
         case (.block, .settings): try readBlock(&body)
-        case (.bearerToken, .settings): try readBearerToken(&body)
+        case (.credential, .settings): try readCredential(&body)
         default: throw SnapshotItemError("item is in the wrong section")
         }
     }

@@ -23,7 +23,7 @@ extension StateMachine {
         writePosition(into: &chunks)
         snapshotProgress = SnapshotProgress(
             index: appliedIndex, logTime: logTime, wallTime: wallTime, chunks: chunks,
-            bearerTokens: BearerTokenCapture(bearerTokens),
+            credentials: CredentialCapture(credentials),
             history: HistoryCapture(historyStore), jobs: JobCapture(jobStore),
             records: RecordCapture(recordStore))
         marks.hit(.snapshotBegun)
@@ -51,7 +51,7 @@ extension StateMachine {
         var isDone = false
         while !isDone, !progress.chunks.hasReachedTurnLimit {
             switch progress.part {
-            case .bearerTokens: if progress.bearerTokens.write(into: &progress.chunks) { progress.part = .leases }
+            case .credentials: if progress.credentials.write(into: &progress.chunks) { progress.part = .leases }
             case .leases: if claimStore.writeLeases(into: &progress.chunks) { progress.part = .instances }
             case .instances: if requestStore.writeInstances(into: &progress.chunks) { progress.part = .endedClaims }
             case .endedClaims: if endedClaimStore.writeEndedClaims(into: &progress.chunks) { progress.part = .history }
@@ -131,15 +131,15 @@ package struct SnapshotPosition: Hashable, Sendable {
 }
 
 struct SnapshotProgress: Sendable {
-    enum Part: Sendable { case bearerTokens, leases, instances, endedClaims, history, jobs, records }
+    enum Part: Sendable { case credentials, leases, instances, endedClaims, history, jobs, records }
 
     let index: LogIndex
     let logTime: LogTime
     let wallTime: WallTime
     var chunks: SnapshotChunkWriter
-    var bearerTokens: BearerTokenCapture
+    var credentials: CredentialCapture
     var history: HistoryCapture
     var jobs: JobCapture
     var records: RecordCapture
-    var part = Part.bearerTokens
+    var part = Part.credentials
 }

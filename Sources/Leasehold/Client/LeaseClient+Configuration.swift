@@ -11,7 +11,7 @@ extension LeaseClient {
         public var tls: TLS?
         /// A secret that identifies the client instead of a certificate. It is sent only over TLS, or to a node on the same
         /// machine.
-        public var bearerToken: BearerToken?
+        public var credential: Credential?
         /// A label for people, which other clients see when they ask for the same lease. The default contains the host
         /// name and the process ID. Clients with the same label are still different clients.
         public var holder: String
@@ -56,13 +56,13 @@ extension LeaseClient {
             guard endpoints.count <= ClientLimits.endpoints else { throw .tooManyEndpoints(ClientLimits.endpoints) }
             for endpoint in endpoints where Endpoint(endpoint) == nil { throw .endpointInvalid(endpoint) }
             if let tls {
-                do throws(TLSError) { _ = try DialCredentials(folder: tls.path) } catch {
+                do throws(TLSError) { _ = try DialCertificates(folder: tls.path) } catch {
                     throw .tlsInvalid("\(error)")
                 }
             }
-            if let bearerToken {
-                do throws(TLSError) { _ = try BearerTokenFile(bearerToken.path) } catch {
-                    throw .bearerTokenInvalid("\(error)")
+            if let credential {
+                do throws(TLSError) { _ = try CredentialFile(credential.path) } catch {
+                    throw .credentialInvalid("\(error)")
                 }
             }
             if let clusterID, ClusterID(parsing: clusterID) == nil { throw .clusterIDInvalid(clusterID) }
@@ -79,12 +79,12 @@ extension LeaseClient {
     }
 
     /// A secret that identifies a client.
-    public struct BearerToken: Hashable, Sendable {
+    public struct Credential: Hashable, Sendable {
         let path: String
 
-        /// The token in a file, as `leasehold token create` prints it. The client reads the file before each connection, so
+        /// The credential in a file, as `leasehold credential create` prints it. The client reads the file before each connection, so
         /// it can be replaced while the client runs.
-        public static func file(_ path: String) -> BearerToken { BearerToken(path: path) }
+        public static func file(_ path: String) -> Credential { Credential(path: path) }
     }
 
     /// Why a configuration is invalid.
@@ -99,14 +99,14 @@ extension LeaseClient {
         case clusterIDInvalid(String)
         /// The certificate folder cannot be used, or OpenSSL is not installed. Contains the reason.
         case tlsInvalid(String)
-        /// The file with the bearer token cannot be read, or contains none. Contains the reason.
-        case bearerTokenInvalid(String)
+        /// The file with the credential cannot be read, or contains none. Contains the reason.
+        case credentialInvalid(String)
 
         /// A stable code for scripts, logs and metrics.
         public var code: String {
             switch self {
             case .noEndpoint, .tooManyEndpoints, .endpointInvalid, .clusterIDInvalid: "usage"
-            case .tlsInvalid, .bearerTokenInvalid: "certificate_invalid"
+            case .tlsInvalid, .credentialInvalid: "certificate_invalid"
             }
         }
 
@@ -118,7 +118,7 @@ extension LeaseClient {
             case .endpointInvalid(let text): "invalid endpoint '\(text)': use host:port, [v6]:port or unix:path"
             case .clusterIDInvalid(let text):
                 "invalid cluster ID '\(text)': use the 32 hexadecimal digits that `leasehold status` shows"
-            case .tlsInvalid(let reason), .bearerTokenInvalid(let reason): reason
+            case .tlsInvalid(let reason), .credentialInvalid(let reason): reason
             }
         }
     }

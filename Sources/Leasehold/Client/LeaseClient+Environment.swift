@@ -11,7 +11,7 @@ extension LeaseClient {
     ///   - holder: The label that other clients see. The default contains the host name and the process ID.
     ///   - requestTimeout: How long a call may take if it has no timeout of its own. The default is ten seconds.
     ///   - eventHandlers: Receive the events of the client. Attach logging and metrics here.
-    /// - Throws: If an endpoint is invalid, or if the certificates or the bearer token cannot be read.
+    /// - Throws: If an endpoint is invalid, or if the certificates or the credential cannot be read.
     public static func fromEnvironment(
         holder: String? = nil, requestTimeout: Duration? = nil, eventHandlers: [any EventHandler] = []
     ) throws(ConfigurationError) -> LeaseClient {
@@ -29,7 +29,7 @@ extension LeaseClient.Configuration {
     /// |---|---|---|
     /// | `LEASEHOLD_ENDPOINTS` | ``endpoints``, separated by commas. A port alone has the host before it | `127.0.0.1:7401,7402,7403`, the cluster of `leasehold dev` |
     /// | `LEASEHOLD_TLS` | ``tls``: a folder | no TLS |
-    /// | `LEASEHOLD_CREDENTIAL_FILE` | ``bearerToken``: a file | no bearer token |
+    /// | `LEASEHOLD_CREDENTIAL_FILE` | ``credential``: a file | no credential |
     ///
     /// - Throws: ``LeaseClient/ConfigurationError/endpointInvalid(_:)`` with the whole list, if it is invalid.
     public static func fromEnvironment() throws(LeaseClient.ConfigurationError) -> Self {
@@ -42,6 +42,6 @@ extension LeaseClient.Configuration {
         guard let endpoints = parseEndpoints(list) else { throw .endpointInvalid(list) }
         self.init(endpoints: endpoints.map(\.description))
         tls = ClientVariable.tls.value(in: environment).map { .folder($0) }
-        bearerToken = ClientVariable.bearerTokenFile.value(in: environment).map { .file($0) }
+        credential = ClientVariable.credentialFile.value(in: environment).map { .file($0) }
     }
 }

@@ -32,17 +32,17 @@ public final class LeaseClient: Sendable {
     /// - Parameters:
     ///   - endpoints: `host:port`, `[v6]:port` or `unix:path`. One is enough to find the others.
     ///   - tls: How the client proves who it is, such as `.folder("certs/client-worker")`. Nil: it connects without TLS.
-    ///   - bearerToken: A secret that identifies the client instead of a certificate, such as `.file("worker.token")`.
+    ///   - credential: A secret that identifies the client instead of a certificate, such as `.file("worker.credential")`.
     ///   - holder: The label that other clients see. The default contains the host name and the process ID.
     ///   - requestTimeout: How long a call may take if it has no timeout of its own. The default is ten seconds.
     ///   - eventHandlers: Receive the events of the client. Attach logging and metrics here.
     public convenience init(
-        endpoints: [String], tls: TLS? = nil, bearerToken: BearerToken? = nil, holder: String? = nil,
+        endpoints: [String], tls: TLS? = nil, credential: Credential? = nil, holder: String? = nil,
         requestTimeout: Duration? = nil, eventHandlers: [any EventHandler] = []
     ) throws(ConfigurationError) {
         var configuration = Configuration(endpoints: endpoints)
         configuration.tls = tls
-        configuration.bearerToken = bearerToken
+        configuration.credential = credential
         if let holder { configuration.holder = holder }
         if let requestTimeout { configuration.requestTimeout = requestTimeout }
         try self.init(configuration: configuration, eventHandlers: eventHandlers)

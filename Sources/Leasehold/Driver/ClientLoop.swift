@@ -43,9 +43,9 @@ package struct ClientLoop: ~Copyable {
     package private(set) var tlsFailure: TLSFailure?
 
     /// How new connections prove who the clients are. Nil: they do not use TLS.
-    package var credentials: DialCredentials?
+    package var certificates: DialCertificates?
     /// The secret that identifies the clients instead of a certificate, if there is one.
-    private var bearerToken: BearerTokenFile?
+    private var credential: CredentialFile?
     /// The sockets.
     package var loop: ConnectionLoop
     /// Ends a long wait on time, even if the machine was suspended: the loss of a lease must be reported at once (trap
@@ -68,11 +68,11 @@ package struct ClientLoop: ~Copyable {
     /// Creates a loop without clients.
     /// - Parameters:
     ///   - maxConnections: The limit on connections of all clients together.
-    ///   - credentials: How the clients prove who they are. Nil: they connect without TLS.
-    ///   - bearerToken: A secret that identifies the clients instead of a certificate.
+    ///   - certificates: How the clients prove who they are. Nil: they connect without TLS.
+    ///   - credential: A secret that identifies the clients instead of a certificate.
     ///   - environment: A simulated clock and network, which replace the kernel's.
     package init(
-        maxConnections: Int, credentials: DialCredentials? = nil, bearerToken: BearerTokenFile? = nil,
+        maxConnections: Int, certificates: DialCertificates? = nil, credential: CredentialFile? = nil,
         in environment: (any ClientEnvironment)? = nil
     ) throws(SystemError) {
         var loop = try ConnectionLoop(maxConnections: maxConnections)
@@ -86,8 +86,8 @@ package struct ClientLoop: ~Copyable {
         let timer = try MonotonicTimer()
         try loop.watch(timer, tag: Self.timerTag)
         self.timer = timer
-        self.credentials = credentials
-        self.bearerToken = bearerToken
+        self.certificates = certificates
+        self.credential = credential
         self.loop = loop
         self.environment = link
     }
@@ -223,7 +223,7 @@ package struct ClientLoop: ~Copyable {
 
     private mutating func dial(_ address: String, for endpoint: EndpointID, of core: Int, now: MonotonicTime) {
         // The caller of a failed request may have replaced the files before it tries again.
-        if cores[core].settingsRefusal != nil { credentials?.invalidate() }
+        if cores[core].settingsRefusal != nil { certificates?.invalidate() }
         let node = cores[core].expectedNode(of: endpoint).map { ExpectedNode(id: $0) }
         if environment == nil { loop.keepAddresses(of: cores[core].knownAddresses) }
         let dialed: ConnectionID? =
@@ -232,7 +232,7 @@ package struct ClientLoop: ~Copyable {
             } else {
                 Endpoint(address).flatMap { endpoint in
                     loop.dial(
-                        endpoint, limits: ClientLimits.connection, security: credentials?.nextConnection(to: node))
+                        endpoint, limits: ClientLimits.connection, security: certificates?.nextConnection(to: node))
                 }
             }
         guard let connection = dialed else { return cores[core].dialFailed(endpoint, now: now) }
@@ -260,16 +260,16 @@ package struct ClientLoop: ~Copyable {
         case .connected(let connection):
             guard let owner = owner(of: connection) else { return loop.abort(connection) }
             scheduleTurn(of: owner.core)
-            let credential = (bearerToken?.nextConnection()).map { ClientCredential.bearerToken($0) }
-            guard credential == nil || loop.isPrivate(connection) else {
-                // Nothing was sent. Others on the network could read the token.
+            let proof = (credential?.nextConnection()).map { IdentityProof.credential($0) }
+            guard proof == nil || loop.isPrivate(connection) else {
+                // Nothing was sent. Others on the network could read the credential.
                 tlsFailure = .required
                 owners[connection.slot] = nil
                 loop.abort(connection)
                 return cores[owner.core].dialFailed(owner.endpoint, refusal: SettingsRefusal(.required), now: now)
             }
             tlsFailure = nil
-            cores[owner.core].connected(owner.endpoint, connection, credential: credential, now: now)
+            cores[owner.core].connected(owner.endpoint, connection, proof: proof, now: now)
         case .dialFailed(let connection, let failure):
             var refusal: SettingsRefusal?
             if case .tls(let reason) = failure { (tlsFailure, refusal) = (reason, SettingsRefusal(reason)) }

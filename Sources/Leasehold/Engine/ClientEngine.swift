@@ -85,15 +85,15 @@ struct ClientEngine: ~Copyable {
 
     private static func makeLoop(_ thread: ClientThread, _ wakeUp: WakeUp) throws(SystemError) -> ClientLoop {
         let configuration = thread.configuration
-        var credentials: DialCredentials?
-        var bearerToken: BearerTokenFile?
+        var certificates: DialCertificates?
+        var credential: CredentialFile?
         // The configuration was valid. The files may have disappeared since.
         do throws(TLSError) {
-            if let tls = configuration.tls { credentials = try DialCredentials(folder: tls.path) }
-            if let token = configuration.bearerToken { bearerToken = try BearerTokenFile(token.path) }
+            if let tls = configuration.tls { certificates = try DialCertificates(folder: tls.path) }
+            if let file = configuration.credential { credential = try CredentialFile(file.path) }
         } catch { throw SystemError(call: .open, code: .ioError) }
         var loop = try ClientLoop(
-            maxConnections: maxConnections, credentials: credentials, bearerToken: bearerToken, in: thread.environment)
+            maxConnections: maxConnections, certificates: certificates, credential: credential, in: thread.environment)
         try loop.watch(wakeUp)
         let core = ClientCore(
             configuration: thread.configuration.coreConfiguration, instance: ClientInstance(try SystemRandom.next()),

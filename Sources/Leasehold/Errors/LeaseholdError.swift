@@ -109,9 +109,9 @@ internal import LeaseholdBase
         case denied(String)
         /// The nodes do not accept the identity of this client. Contains their reason.
         case unauthenticated(String)
-        /// The credential of an open connection has ended, for example a revoked token. Its code is `unauthenticated`.
+        /// The credential of an open connection has ended, for example a revoked credential. Its code is `unauthenticated`.
         case credentialEnded(String)
-        /// All nodes accept only TLS, or a bearer token would be sent without it. Contains the reason.
+        /// All nodes accept only TLS, or a credential would be sent without it. Contains the reason.
         case tlsRequired(String)
         /// The client uses TLS, and no node does.
         case tlsNotSpoken

@@ -19,7 +19,7 @@ package struct ConnectionLifetime: Hashable, Sendable {
 
     /// - Parameters:
     ///   - otherEnd: When the first certificate in the other side's chain expires.
-    ///   - ownEnd: The same for this side. The other side enforces it. If it has passed, a bearer token may still
+    ///   - ownEnd: The same for this side. The other side enforces it. If it has passed, a credential may still
     ///     identify this side.
     package init(otherEnd: WallTime, ownEnd: WallTime, now: WallTime, _ random: inout RandomSource) {
         endsAt = otherEnd

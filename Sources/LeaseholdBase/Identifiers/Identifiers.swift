@@ -36,8 +36,8 @@
     @inlinable public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// Identifies a bearer token: the index of the log entry that created it.
-@frozen public struct BearerTokenID: TypedUInt64 {
+/// Identifies a credential: the index of the log entry that created it.
+@frozen public struct CredentialID: TypedUInt64 {
     /// The raw value. Zero means that there is no token.
     public let rawValue: UInt64
     /// Creates an instance from its raw value.

@@ -93,10 +93,10 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case blockedConnectionStays = "blocked-connection-stays"
     case watchDeniedByOldRules = "watch-denied-by-old-rules"
 
-    // MARK: Bearer tokens
-    case newBearerTokenRefused = "new-bearer-token-refused"
-    case forwardedBearerTokenTrusted = "forwarded-bearer-token-trusted"
-    case revokedBearerTokenStays = "revoked-bearer-token-stays"
+    // MARK: Credentials
+    case newCredentialRefused = "new-credential-refused"
+    case forwardedCredentialTrusted = "forwarded-credential-trusted"
+    case revokedCredentialStays = "revoked-credential-stays"
 
     // MARK: Reads
     case oldLeaderServesReads = "old-leader-serves-reads"

@@ -7,9 +7,9 @@ extension ClientCore {
     package func isDialing(_ endpoint: EndpointID) -> Bool { connections.dialingEndpoint(endpoint) != nil }
 
     /// Reports that a dial has succeeded. If the client no longer needs the connection, it closes it.
-    /// - Parameter credential: How the client authenticates. Nil: by its certificate, if it has one.
+    /// - Parameter proof: How the client authenticates. Nil: by its certificate, if it has one.
     package mutating func connected(
-        _ endpoint: EndpointID, _ connection: ConnectionID, credential: ClientCredential? = nil, now: MonotonicTime
+        _ endpoint: EndpointID, _ connection: ConnectionID, proof: IdentityProof? = nil, now: MonotonicTime
     ) {
         advance(to: now)
         guard let index = connections.dialingEndpoint(endpoint) else {
@@ -17,7 +17,7 @@ extension ClientCore {
             return
         }
         connections.beginHandshake(
-            index, over: connection, cluster: cluster.id, credential: credential, &context)
+            index, over: connection, cluster: cluster.id, proof: proof, &context)
     }
 
     /// Reports that a dial has failed.

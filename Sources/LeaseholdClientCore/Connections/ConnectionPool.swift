@@ -119,14 +119,14 @@ struct ConnectionPool: Sendable {
 
     /// Sends the hello over a new connection.
     mutating func beginHandshake(
-        _ index: Int, over connection: ConnectionID, cluster: ClusterID, credential: ClientCredential? = nil,
+        _ index: Int, over connection: ConnectionID, cluster: ClusterID, proof: IdentityProof? = nil,
         _ context: inout ClientContext
     ) {
         endpoints[index].state = .handshaking(connection, since: context.now)
         (endpoints[index].watchBytesReceived, endpoints[index].watchBytesAcknowledged) = (0, 0)
         let start = context.outgoing.count
         let expected = endpoints[index].omitsClusterInHello ? ClusterID.uninitialized : cluster
-        ClientHello(cluster: expected, instance: instance, credential: credential)
+        ClientHello(cluster: expected, instance: instance, proof: proof)
             .encodeFrame(into: &context.outgoing)
         queueSend(from: start, to: index, &context)
     }

@@ -3,7 +3,7 @@ import LeaseholdWire
 
 /// Why a connection has failed because of the client's settings for TLS or its identity.
 package enum SettingsRefusal: Hashable, Sendable {
-    /// The node accepts only TLS, or a bearer token would be sent without it. Contains the reason.
+    /// The node accepts only TLS, or a credential would be sent without it. Contains the reason.
     case tlsRequired(String)
     /// The node does not use TLS.
     case tlsNotSpoken

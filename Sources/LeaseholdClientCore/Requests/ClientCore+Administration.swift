@@ -11,12 +11,12 @@ extension ClientCore {
         return requests.handle(index)
     }
 
-    /// Reads the bearer tokens after an ID, without their secrets.
-    package mutating func getBearerTokens(
-        after id: BearerTokenID = BearerTokenID(0), timeout: Nanoseconds? = nil, now: MonotonicTime
+    /// Reads the credentials after an ID, without their secrets.
+    package mutating func getCredentials(
+        after id: CredentialID = CredentialID(0), timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.bearerTokens, .bearerTokens, timeout: timeout, now: now)
-        BearerTokensRequest.encode(after: id, into: &requests[index].body)
+        let index = try submit(.credentials, .credentials, timeout: timeout, now: now)
+        CredentialsRequest.encode(after: id, into: &requests[index].body)
         return requests.handle(index)
     }
 

@@ -129,7 +129,7 @@ extension ClientCore {
         case (.queue, .queue): .queue(try QueueResponse(decoding: answer.body))
         case (.settings, .settings): .settings(try SettingsResponse(decoding: answer.body))
         case (.rights, .rights): .rights(try decodeRights(answer.body))
-        case (.bearerTokens, .bearerTokens): .bearerTokens(try BearerTokensResponse(decoding: answer.body).page)
+        case (.credentials, .credentials): .credentials(try CredentialsResponse(decoding: answer.body).page)
         case (.readIndex, .readIndex): .readIndex(try ReadMetadata(decoding: answer.body).index)
         case (.callerStatus, .checkCaller): .callerStatus(try CallerStatus(decoding: answer.body))
         case (.members, .members), (.members, .changeMembers): .members(try MemberList(decoding: answer.body))

@@ -59,8 +59,8 @@ package enum RequestAnswer: Sendable, Equatable {
     indirect case settings(SettingsResponse)
     /// To ``ClientCore/getRights(timeout:now:)``.
     indirect case rights(ClusterRights)
-    /// To ``ClientCore/getBearerTokens(after:timeout:now:)``.
-    indirect case bearerTokens(BearerTokenPage)
+    /// To ``ClientCore/getCredentials(after:timeout:now:)``.
+    indirect case credentials(CredentialPage)
     /// An entry that includes everything that was acknowledged before the request.
     case readIndex(LogIndex)
     /// To ``ClientCore/checkCaller(_:timeout:now:)``.

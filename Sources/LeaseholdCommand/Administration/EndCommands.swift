@@ -68,7 +68,7 @@ extension Flag {
 private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(CommandError) -> Int32 {
     let name = arguments.positionals[0]
     // The client fills in its identity, if it has one.
-    let process = DialCredentials.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : ""
+    let process = DialCertificates.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : ""
     let by = arguments.text("by") ?? process
     guard (1...Limits.holderBytes).contains(by.utf8.count) || arguments.text("by") == nil else {
         throw CommandError(.usage, "--by needs 1 to \(Limits.holderBytes) bytes")

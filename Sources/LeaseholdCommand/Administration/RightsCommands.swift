@@ -125,7 +125,7 @@ extension Subcommand {
         summary: "Deny everything to a principal, and end its connections.",
         details: """
             Use it when a certificate or its key was stolen. Leases of the principal end at their deadlines. The command waits
-            until all reachable nodes have ended the connections, and names the others. Bearer tokens that the principal has
+            until all reachable nodes have ended the connections, and names the others. Credentials that the principal has
             created for others remain valid, so the command lists them.
             """,
         prerequisite: "as an administrator",
@@ -136,12 +136,12 @@ extension Subcommand {
         try session.changeRights(.block(principal))
         let index = try session.get(principal, stale: false).metadata.index
         let nodes = try ClusterProbe.waitUntilApplied(index, from: try arguments.endpoints())
-        let tokens = try session.readBearerTokens().filter { $0.creator == principal }.map(\.id.description)
+        let credentials = try session.readCredentials().filter { $0.creator == principal }.map(\.id.description)
         let result = JSON.object([
             ("principal", .string(principal)), ("blocked", .bool(true)),
             ("applied", .array(nodes.applied.map { .number($0.rawValue) })),
             ("missing", .array(nodes.missing.map { .number($0.rawValue) })),
-            ("created_tokens", .array(tokens.map { .string($0) })),
+            ("created_credentials", .array(credentials.map { .string($0) })),
         ])
         try arguments.output.write(result, done: "\(principal) is blocked") {
             var fields = [
@@ -152,8 +152,9 @@ extension Subcommand {
                 let missing = nodes.missing.map(\.description).joined(separator: ", ")
                 fields.append(("not confirmed", "by node \(missing); run this command again to check"))
             }
-            if !tokens.isEmpty {
-                fields.append(("tokens created", "\(tokens.joined(separator: ", ")); see leasehold token list"))
+            if !credentials.isEmpty {
+                fields.append(
+                    ("credentials created", "\(credentials.joined(separator: ", ")); see leasehold credential list"))
             }
             return fieldTable(fields)
         }
@@ -211,7 +212,7 @@ extension ClientSession {
         from current: ClusterRights, to rules: [RightsRule]
     ) throws(CommandError) {
         // Without an identity, nobody can set rules, and the answer says so.
-        guard DialCredentials.folder != nil else { return }
+        guard DialCertificates.folder != nil else { return }
         var affected = AffectedHolders(changing: current, to: rules)
         var after = ""
         while true {

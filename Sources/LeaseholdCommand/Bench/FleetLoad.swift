@@ -43,12 +43,12 @@ struct FleetLoad: ~Copyable {
     private init(_ plan: BenchOptions, _ endpoints: [Endpoint], descriptors: Int) throws(SystemError) {
         let signals = try SignalQueue([.interrupt, .terminate])
         var loop = try ClientLoop(
-            maxConnections: min(descriptors, plan.connections * ClientLimits.endpoints), credentials: try .required(),
-            bearerToken: try .required())
+            maxConnections: min(descriptors, plan.connections * ClientLimits.endpoints), certificates: try .required(),
+            credential: try .required())
         try loop.watch(signals)
         var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
         configuration.requestTimeout = plan.timeout
-        configuration.keepsSpareConnection = loop.credentials != nil
+        configuration.keepsSpareConnection = loop.certificates != nil
         for _ in 0..<plan.connections {
             _ = loop.add(
                 ClientCore(

@@ -59,8 +59,8 @@ struct LoadGenerator: ~Copyable {
                     seed: try SystemRandom.next(), now: SystemClocks.monotonic))
         }
         loop = try ClientLoop(
-            maxConnections: plan.connections * Self.connectionsPerClient + 16, credentials: try .required(),
-            bearerToken: try .required())
+            maxConnections: plan.connections * Self.connectionsPerClient + 16, certificates: try .required(),
+            credential: try .required())
         workers = []
         for core in cores {
             let coreIndex = loop.add(core)

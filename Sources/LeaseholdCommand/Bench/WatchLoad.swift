@@ -45,7 +45,7 @@ struct WatchLoad: ~Copyable {
         let receivers = try WatchReceivers.open(plan.connections, of: plan.prefix, at: endpoints)
         let signals = try SignalQueue([.interrupt, .terminate])
         var clients = try ClientLoop(
-            maxConnections: 64, credentials: try .required(), bearerToken: try .required())
+            maxConnections: 64, certificates: try .required(), credential: try .required())
         _ = clients.add(core)
         return WatchLoad(plan, receivers, clients, signals)
     }

@@ -31,8 +31,8 @@ struct WatchReceivers: ~Copyable {
     private let prefix: String
     private(set) var receivers: [Receiver]
     private var loop: ConnectionLoop
-    private var credentials: DialCredentials?
-    private var bearerToken: BearerTokenFile?
+    private var certificates: DialCertificates?
+    private var credential: CredentialFile?
     private var events: [LoopEvent] = []
     private var receiverIndexes: [Int] = []
     private var outgoing: [UInt8] = []
@@ -50,15 +50,15 @@ struct WatchReceivers: ~Copyable {
         let instances = try SystemRandom.next()
         var receivers = WatchReceivers(
             count, prefix, endpoints, instances, try .required(), try ConnectionLoop(maxConnections: count + 16))
-        receivers.bearerToken = try .required()
+        receivers.credential = try .required()
         return receivers
     }
 
     private init(
         _ count: Int, _ prefix: String, _ endpoints: [Endpoint], _ instances: UInt64,
-        _ credentials: DialCredentials?, _ loop: consuming ConnectionLoop
+        _ certificates: DialCertificates?, _ loop: consuming ConnectionLoop
     ) {
-        self.credentials = credentials
+        self.certificates = certificates
         self.endpoints = endpoints
         self.prefix = prefix
         self.instances = instances
@@ -80,7 +80,7 @@ struct WatchReceivers: ~Copyable {
         for index in receivers.indices where receivers[index].connection == nil {
             guard start >= receivers[index].dialNotBefore else { continue }
             let endpoint = endpoints[receivers[index].node]
-            guard let connection = loop.dial(endpoint, security: credentials?.nextConnection()) else {
+            guard let connection = loop.dial(endpoint, security: certificates?.nextConnection()) else {
                 receivers[index].dialNotBefore = start + .milliseconds(100)
                 continue
             }
@@ -112,9 +112,9 @@ struct WatchReceivers: ~Copyable {
 
     private mutating func sendHello(_ connection: ConnectionID) {
         instances &+= 1
-        // Without TLS, others on the network could read the token.
-        let secret = loop.isPrivate(connection) ? bearerToken?.nextConnection() : nil
-        ClientHello(instance: ClientInstance(max(1, instances)), credential: secret.map { .bearerToken($0) })
+        // Without TLS, others on the network could read the credential.
+        let secret = loop.isPrivate(connection) ? credential?.nextConnection() : nil
+        ClientHello(instance: ClientInstance(max(1, instances)), proof: secret.map { .credential($0) })
             .encodeFrame(into: &outgoing)
         send(to: connection)
     }

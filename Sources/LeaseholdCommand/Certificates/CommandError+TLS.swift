@@ -22,7 +22,7 @@ extension CommandError {
         case .required:
             self.init(
                 .tlsRequired,
-                "nothing was sent to \(list): others on the network could read the bearer token; use --tls DIR, with ca.crt in "
+                "nothing was sent to \(list): others on the network could read the credential; use --tls DIR, with ca.crt in "
                     + "DIR")
         case .refused, .violation: self.init(.unreachable, "no TLS connection with the nodes at \(list): \(failure)")
         }

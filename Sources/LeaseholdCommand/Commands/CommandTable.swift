@@ -27,9 +27,9 @@ extension CommandGroup {
         CommandGroup(
             "Control access",
             [
-                .rightsGrant, .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock, .tokenCreate,
-                .tokenList,
-                .tokenRevoke,
+                .rightsGrant, .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock, .credentialCreate,
+                .credentialList,
+                .credentialRevoke,
             ]),
         CommandGroup("Other commands", [.bench, .completion, .version]),
     ]

@@ -33,7 +33,7 @@ package struct Dispatcher: Sendable {
                 let configured = try ConfiguredFlags(of: command, given: given)
                 let arguments = try arguments(of: line, adding: configured.words) ?? given
                 do throws(CommandError) {
-                    try Self.useCredentials(of: command, arguments)
+                    try Self.useCertificates(of: command, arguments)
                     return try Self.perform(command, arguments)
                 } catch { throw configured.addingOrigins(to: error) }
             }
@@ -55,12 +55,12 @@ package struct Dispatcher: Sendable {
         return arguments
     }
 
-    private static func useCredentials(of command: Subcommand, _ arguments: Arguments) throws(CommandError) {
+    private static func useCertificates(of command: Subcommand, _ arguments: Arguments) throws(CommandError) {
         // The command dev creates the certificates that its flag names.
         if command.name != Subcommand.dev.name, command.flags.contains(where: { $0.name == "tls" }) {
             try useCertificate(arguments)
         }
-        try useBearerToken(arguments, isAllowed: command.flags.contains { $0.name == Flag.bearerTokenFile.name })
+        try useCredential(arguments, isAllowed: command.flags.contains { $0.name == Flag.credentialFile.name })
     }
 
     /// Runs a command. If no node answers at the default addresses, the error says how to name others.
@@ -91,24 +91,24 @@ package struct Dispatcher: Sendable {
     private static func useCertificate(_ arguments: Arguments) throws(CommandError) {
         if let folder = arguments.text("tls") {
             guard !folder.isEmpty else { throw CommandError(.usage, "--tls needs a folder") }
-            CurrentProcess.setEnvironment(DialCredentials.variable, folder)
+            CurrentProcess.setEnvironment(DialCertificates.variable, folder)
         }
         do throws(TLSError) {
-            _ = try FileWatchdog.watch(.certificates, at: DialCredentials.folder, DialCredentials.ofEnvironment)
+            _ = try FileWatchdog.watch(.certificates, at: DialCertificates.folder, DialCertificates.ofEnvironment)
         } catch { throw CommandError(error) }
     }
 
-    /// Makes `--bearer-token-file` the identity of this process. Other commands, such as `serve`, never use a token.
-    private static func useBearerToken(_ arguments: Arguments, isAllowed: Bool) throws(CommandError) {
+    /// Makes `--credential-file` the identity of this process. Other commands, such as `serve`, never use a credential.
+    private static func useCredential(_ arguments: Arguments, isAllowed: Bool) throws(CommandError) {
         guard isAllowed else {
-            if BearerTokenFile.path != nil { CurrentProcess.setEnvironment(BearerTokenFile.variable, "") }
+            if CredentialFile.path != nil { CurrentProcess.setEnvironment(CredentialFile.variable, "") }
             return
         }
-        if let path = arguments.text(Flag.bearerTokenFile.name) {
-            guard !path.isEmpty else { throw CommandError(.usage, "--bearer-token-file needs a file") }
-            CurrentProcess.setEnvironment(BearerTokenFile.variable, path)
+        if let path = arguments.text(Flag.credentialFile.name) {
+            guard !path.isEmpty else { throw CommandError(.usage, "--credential-file needs a file") }
+            CurrentProcess.setEnvironment(CredentialFile.variable, path)
         }
-        do throws(TLSError) { _ = try BearerTokenFile.ofEnvironment() } catch { throw CommandError(error) }
+        do throws(TLSError) { _ = try CredentialFile.ofEnvironment() } catch { throw CommandError(error) }
     }
 
     private static func formatOfErrors(_ line: [String]) -> OutputFormat {

@@ -18,12 +18,12 @@ extension Flag {
         "tls", "DIR", "the folder with your certificate (default LEASEHOLD_TLS; without one: no TLS)")
 
     /// The file with the secret of a client.
-    static let bearerTokenFile = Flag.value(
-        "bearer-token-file", "FILE", "the file with your bearer token (default LEASEHOLD_CREDENTIAL_FILE)")
+    static let credentialFile = Flag.value(
+        "credential-file", "FILE", "the file with your credential (default LEASEHOLD_CREDENTIAL_FILE)")
 
     /// Flags of commands that connect to a cluster.
     package static let client: [Flag] = [
         .value("endpoints", "A,B,C", "client addresses of the nodes (default LEASEHOLD_ENDPOINTS, or those of dev)"),
-        .value("timeout", "TIME", "give up after this long (default 10s)"), .tls, .bearerTokenFile,
+        .value("timeout", "TIME", "give up after this long (default 10s)"), .tls, .credentialFile,
     ]
 }

@@ -169,7 +169,7 @@ struct DevCluster: ~Copyable {
         let program = displayPath(executable)
         // These are the defaults of the client commands.
         let flags = plan.basePort == 7400 ? "" : " --endpoints \(plan.endpoints)"
-        let identity = DialCredentials.folder.map { "\n  export LEASEHOLD_TLS=\(shellQuoted($0))" } ?? ""
+        let identity = DialCertificates.folder.map { "\n  export LEASEHOLD_TLS=\(shellQuoted($0))" } ?? ""
         let curl =
             plan.certificates == nil
             ? "curl "

@@ -58,7 +58,7 @@ extension Subcommand {
         if port == 0 { reservation = try plan.reserveFreePorts() }
         // The nodes must inherit neither the identity of the person who runs this, nor the settings of a real node.
         for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
-        CurrentProcess.setEnvironment(DialCredentials.variable, "")
+        CurrentProcess.setEnvironment(DialCertificates.variable, "")
         CurrentProcess.setEnvironment(Declaration.foundsAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         plan.hasAuditLogs = arguments.has("audited")
@@ -139,7 +139,7 @@ extension DevClusterLayout {
             try authority.issue(identity, lifetime: nil)
         }
         certificates = folder
-        CurrentProcess.setEnvironment(DialCredentials.variable, "\(folder)/\(administrator.folderName)")
+        CurrentProcess.setEnvironment(DialCertificates.variable, "\(folder)/\(administrator.folderName)")
     }
 
     /// Whether no earlier start has founded the cluster, or all its directories were emptied.
@@ -151,9 +151,10 @@ extension DevClusterLayout {
     /// Tries for a second to found the cluster of the running nodes, and then saves the layout.
     /// - Returns: Whether the cluster exists. If not, the logs of the nodes have the reason.
     func found() throws(SystemError) -> Bool {
-        let credentials = try DialCredentials.required()
+        let certificates = try DialCertificates.required()
         let cluster = try? initializeCluster(
-            at: ids.map(clientEndpoint), credentials: credentials, within: .seconds(1), retryInterval: .milliseconds(5))
+            at: ids.map(clientEndpoint), certificates: certificates, within: .seconds(1),
+            retryInterval: .milliseconds(5))
         guard cluster != nil else { return false }
         try FileSystem.writeAll(Array(record.utf8), to: Self.recordPath(directory))
         return true

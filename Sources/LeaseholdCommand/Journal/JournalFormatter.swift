@@ -141,9 +141,9 @@ package enum JournalFormatter {
         case .changeRights(.setRules(let rules, _)): "set \(rules.count) rules"
         case .changeRights(.block(let principal)): "block \(principal)"
         case .changeRights(.unblock(let principal)): "unblock \(principal)"
-        case .changeBearerTokens(.create(_, let principal, _, _)):
-            "create a bearer token for \(principal)"
-        case .changeBearerTokens(.revoke(let id)): "revoke bearer token \(id)"
+        case .changeCredentials(.create(_, let principal, _, _)):
+            "create a credential for \(principal)"
+        case .changeCredentials(.revoke(let id)): "revoke credential \(id)"
         }
     }
 }

@@ -13,12 +13,12 @@ extension Subcommand {
             .httpDirect,
             .httpTLS,
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
-        ] + Flag.client.filter { $0.name != Flag.bearerTokenFile.name },
+        ] + Flag.client.filter { $0.name != Flag.credentialFile.name },
         summary: "Serve the HTTP clients of a cluster, outside of its nodes.",
         details: """
             Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
             cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
-            In a cluster with TLS, callers of the API need bearer tokens: it accepts no client certificates.
+            In a cluster with TLS, callers of the API need credentials: it accepts no client certificates.
 
             Every flag can also come from the file in --config, or from the environment: --listen-http is LEASEHOLD_SERVE_LISTEN_HTTP.
             """,
@@ -48,7 +48,7 @@ extension Subcommand {
         if let loaded = try loadCertificates(node: nil, httpAddresses: addresses, arguments) {
             let certificates = try keepCurrent(loaded)
             configuration.writeMetrics = { page in certificates.withLock { $0 }.writeMetrics(to: &page) }
-            configuration.credentials = loaded.http.map { first in
+            configuration.certificates = loaded.http.map { first in
                 { @Sendable in certificates.withLock { $0.http } ?? first }
             }
         } else {

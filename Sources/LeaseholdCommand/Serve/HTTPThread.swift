@@ -22,9 +22,9 @@ struct HTTPThread {
         configuration.reservedDescriptors = http.neededDescriptors
         http.node = Self.observe(&configuration)
         if let first = configuration.certificates?.http {
-            let credentials = Monitor(first)
-            configuration.publishHTTPCredentials = { current in credentials.withLock { $0 = current } }
-            http.credentials = { credentials.withLock { $0 } }
+            let certificates = Monitor(first)
+            configuration.publishHTTPCertificates = { current in certificates.withLock { $0 = current } }
+            http.certificates = { certificates.withLock { $0 } }
         }
         let refused = Monitor(RefusedCallers())
         http.reportRefusal = { address, reason in
@@ -168,5 +168,5 @@ extension Flag {
         "with --tls: the folder with another certificate for HTTP clients, such as one of a public CA")
     /// Another site whose pages may use the server.
     static let httpCORS = Flag.value(
-        "http-cors", "ORIGIN", "let pages of this origin send requests with a bearer token (default: none)")
+        "http-cors", "ORIGIN", "let pages of this origin send requests with a credential (default: none)")
 }

@@ -34,10 +34,10 @@ extension Subcommand {
             if arguments.text("endpoints") == nil, let nodes = arguments.text("nodes") {
                 try NodeName.parseList(nodes).list.nodes.compactMap { Endpoint($0.clientAddress) }
             } else { try arguments.endpoints() }
-        let credentials: DialCredentials?
-        do throws(TLSError) { credentials = try .ofEnvironment() } catch { throw CommandError(error) }
+        let certificates: DialCertificates?
+        do throws(TLSError) { certificates = try .ofEnvironment() } catch { throw CommandError(error) }
         let result = try initializeCluster(
-            at: endpoints, credentials: credentials, within: try arguments.duration("timeout") ?? .seconds(30))
+            at: endpoints, certificates: certificates, within: try arguments.duration("timeout") ?? .seconds(30))
         try arguments.output.write(result.json, done: result.isNew ? result.summary : "") { result.summary + "\n" }
         return 0
     }
@@ -64,13 +64,14 @@ struct InitializedCluster {
 }
 
 /// Founds a cluster of the empty nodes behind these endpoints, unless it exists. Waits for nodes that are starting.
-/// - Parameter credentials: Those of an administrator or of a declared node. Nil: no TLS.
+/// - Parameter certificates: Those of an administrator or of a declared node. Nil: no TLS.
 func initializeCluster(
-    at endpoints: [Endpoint], credentials: DialCredentials?, within timeout: Nanoseconds,
+    at endpoints: [Endpoint], certificates: DialCertificates?, within timeout: Nanoseconds,
     retryInterval: Nanoseconds = ClusterInitializer.retryInterval
 ) throws(CommandError) -> InitializedCluster {
     var initializer = ClusterInitializer(endpoints: endpoints.map(\.description))
-    switch try initializer.run(credentials: credentials, every: retryInterval, until: SystemClocks.monotonic + timeout)
+    switch try initializer.run(
+        certificates: certificates, every: retryInterval, until: SystemClocks.monotonic + timeout)
     {
     case .founded(let id): return InitializedCluster(id: id, isNew: true, isReady: true)
     case .exists(let id, let isReady):
@@ -100,14 +101,14 @@ func initializeCluster(
 
 extension ClusterInitializer {
     fileprivate mutating func run(
-        credentials: DialCredentials?, every interval: Nanoseconds, until deadline: MonotonicTime
+        certificates: DialCertificates?, every interval: Nanoseconds, until deadline: MonotonicTime
     ) throws(CommandError) -> Outcome {
         while SystemClocks.monotonic < deadline {
             var identityError: CommandError?
             do throws(SystemError) {
                 let probe = try ClusterProbe.ask(
                     .initialize(request), at: endpoints.compactMap { Endpoint($0) },
-                    within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), credentials: credentials)
+                    within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), certificates: certificates)
                 if let outcome = record(probe.initializeResponses) { return outcome }
                 identityError = probe.identityError
             } catch { throw CommandError(error) }

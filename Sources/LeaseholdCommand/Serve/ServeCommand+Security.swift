@@ -11,12 +11,12 @@ extension Subcommand {
         of configuration: inout ServerConfiguration, _ arguments: Arguments
     ) throws(CommandError) {
         if let text = arguments.text("plaintext") {
-            guard text == "accept", DialCredentials.folder != nil else {
+            guard text == "accept", DialCertificates.folder != nil else {
                 throw CommandError(.usage, "--plaintext accept is for nodes with --tls DIR")
             }
             configuration.acceptsPlaintext = true
         }
-        if DialCredentials.folder != nil {
+        if DialCertificates.folder != nil {
             guard !arguments.has("insecure") else {
                 throw CommandError(
                     .usage,
@@ -44,7 +44,7 @@ extension Subcommand {
         node: ExpectedNode?, httpAddresses: [Endpoint]?, _ arguments: Arguments
     ) throws(CommandError) -> CertificateStore? {
         let httpFolder = arguments.text(Flag.httpTLS.name)
-        guard let folder = DialCredentials.folder else {
+        guard let folder = DialCertificates.folder else {
             if httpFolder == nil { return nil }
             throw CommandError(.usage, "--http-tls needs --tls DIR, whose CAs identify the callers")
         }
@@ -54,7 +54,7 @@ extension Subcommand {
             configuration.httpHosts = httpHosts(arguments, httpFolder == nil ? httpAddresses : [])
             configuration.httpFolder = httpFolder
         }
-        // The process has a private key, and sees bearer tokens.
+        // The process has a private key, and sees credentials.
         CurrentProcess.disableCoreFiles()
         var wait = StartWait(arguments)
         while true {

@@ -50,15 +50,15 @@ package struct ClientSession: ~Copyable {
     }
 
     private init(dialing endpoints: [Endpoint], _ timeout: Nanoseconds) throws(SystemError) {
-        let credentials: DialCredentials? = try .required()
+        let certificates: DialCertificates? = try .required()
         var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
         configuration.requestTimeout = timeout
-        configuration.keepsSpareConnection = credentials != nil
+        configuration.keepsSpareConnection = certificates != nil
         let core = ClientCore(
             configuration: configuration, instance: ClientInstance(try SystemRandom.next()),
             seed: try SystemRandom.next(), now: SystemClocks.monotonic)
         loop = try ClientLoop(
-            maxConnections: Self.connectionsMax, credentials: credentials, bearerToken: try .required())
+            maxConnections: Self.connectionsMax, certificates: certificates, credential: try .required())
         coreIndex = loop.add(core)
         self.endpoints = endpoints
         self.timeout = timeout

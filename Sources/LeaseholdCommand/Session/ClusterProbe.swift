@@ -65,8 +65,8 @@ package struct ClusterProbe: ~Copyable {
     private let question: Question
     private let deadline: MonotonicTime
     private let instance: ClientInstance
-    private var credentials: DialCredentials?
-    private var bearerToken: BearerTokenFile?
+    private var certificates: DialCertificates?
+    private var credential: CredentialFile?
     private var loop: ConnectionLoop
     private var events: [LoopEvent] = []
     private var targets: [Target] = []
@@ -81,14 +81,14 @@ package struct ClusterProbe: ~Copyable {
     private static var clusterTimeout: Nanoseconds { .milliseconds(100) }
 
     private init(
-        _ question: Question, deadline: MonotonicTime, instance: ClientInstance, credentials: DialCredentials?,
-        bearerToken: BearerTokenFile?, loop: consuming ConnectionLoop
+        _ question: Question, deadline: MonotonicTime, instance: ClientInstance, certificates: DialCertificates?,
+        credential: CredentialFile?, loop: consuming ConnectionLoop
     ) {
         self.question = question
         self.deadline = deadline
         self.instance = instance
-        self.credentials = credentials
-        self.bearerToken = bearerToken
+        self.certificates = certificates
+        self.credential = credential
         self.loop = loop
     }
 
@@ -96,17 +96,17 @@ package struct ClusterProbe: ~Copyable {
     static func ask(
         _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds
     ) throws(SystemError) -> ClusterProbe {
-        try ask(question, at: endpoints, within: timeout, credentials: try .required(), bearerToken: try .required())
+        try ask(question, at: endpoints, within: timeout, certificates: try .required(), credential: try .required())
     }
 
     /// Like ``ask(_:at:within:)``, with another identity than that of this process.
     static func ask(
-        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds, credentials: DialCredentials?,
-        bearerToken: BearerTokenFile? = nil
+        _ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds, certificates: DialCertificates?,
+        credential: CredentialFile? = nil
     ) throws(SystemError) -> ClusterProbe {
         var probe = ClusterProbe(
             question, deadline: SystemClocks.monotonic + timeout, instance: ClientInstance(try SystemRandom.next()),
-            credentials: credentials, bearerToken: bearerToken,
+            certificates: certificates, credential: credential,
             loop: try ConnectionLoop(maxConnections: maxTargets))
         for endpoint in endpoints { probe.dial(endpoint, isNamed: true) }
         while let end = probe.waitEnd, SystemClocks.monotonic < end {
@@ -130,7 +130,7 @@ package struct ClusterProbe: ~Copyable {
 
     private mutating func dial(_ endpoint: Endpoint, isNamed: Bool) {
         guard !targets.contains(where: { $0.endpoint == endpoint }),
-            let connection = loop.dial(endpoint, security: credentials?.nextConnection())
+            let connection = loop.dial(endpoint, security: certificates?.nextConnection())
         else { return }
         let now = SystemClocks.monotonic
         targets.append(
@@ -146,7 +146,7 @@ package struct ClusterProbe: ~Copyable {
         switch event {
         case .connected(let connection):
             guard let index = index(of: connection) else { return }
-            guard bearerToken == nil || loop.isPrivate(connection) else {
+            guard credential == nil || loop.isPrivate(connection) else {
                 identityError = CommandError(TLSFailure.required, endpoints: [targets[index].endpoint])
                 return finish(index)
             }
@@ -159,8 +159,8 @@ package struct ClusterProbe: ~Copyable {
                 clusters.isEmpty ? answerDeadline : min(answerDeadline, targets[index].answerDeadline)
             var hello: [UInt8] = []
             // Without a cluster ID, so that nodes of any cluster answer.
-            let secret = bearerToken?.nextConnection()
-            ClientHello(instance: instance, credential: secret.map { .bearerToken($0) }).encodeFrame(into: &hello)
+            let secret = credential?.nextConnection()
+            ClientHello(instance: instance, proof: secret.map { .credential($0) }).encodeFrame(into: &hello)
             loop.send(hello, to: connection)
         case .received(let connection): receive(from: connection)
         case .dialFailed(let connection, .tls(let failure)):

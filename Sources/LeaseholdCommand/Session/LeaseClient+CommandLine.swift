@@ -9,8 +9,8 @@ extension LeaseClient.Configuration {
     /// The configuration of a client with the identity of this process.
     init(_ endpoints: [Endpoint], timeout: Nanoseconds) {
         self.init(endpoints: endpoints.map(\.description))
-        tls = DialCredentials.folder.map { .folder($0) }
-        bearerToken = BearerTokenFile.path.map { .file($0) }
+        tls = DialCertificates.folder.map { .folder($0) }
+        credential = CredentialFile.path.map { .file($0) }
         requestTimeout = Duration(timeout)
     }
 }

@@ -26,7 +26,7 @@ package final class TerminationSignals {
     /// Blocks until a signal or a wake-up has arrived.
     func wait(or wakeUp: WakeUp) throws(CommandError) {
         do throws(SystemError) {
-            var loop = try ClientLoop(maxConnections: 1, credentials: nil, bearerToken: nil)
+            var loop = try ClientLoop(maxConnections: 1, certificates: nil, credential: nil)
             try loop.watch(signals)
             try loop.watch(wakeUp)
             try loop.runTurn(until: .never)

@@ -23,7 +23,7 @@ extension Subcommand {
             .boolean("no-quarantine", "grant leases immediately; only fencing tokens protect against old clients"),
             .repeated("block", "WHO", "also block this principal, such as client/worker; can be given several times"),
             .boolean("drop-rights", "leave out the rules of the backup; with TLS, clients then have no rights"),
-            .boolean("drop-tokens", "leave out the bearer tokens of the backup"),
+            .boolean("drop-credentials", "leave out the credentials of the backup"),
             .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_TLS; without one: no TLS)"),
         ],
         summary: "Start a new cluster from a backup or a volume snapshot.",
@@ -45,8 +45,8 @@ extension Subcommand {
             command shows the longest TTL that clients had requested before the backup, which is enough if none has
             requested a longer one since. leasehold quarantine end ends the quarantine early.
 
-            The rules, blocks and bearer tokens of the backup apply again, and the command lists them. Later changes are
-            lost: use --block for principals that were blocked since, and revoke bearer tokens again. Without TLS, a
+            The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
+            lost: use --block for principals that were blocked since, and revoke credentials again. Without TLS, a
             cluster has no administrators who could change the rules. So a backup with rules needs --tls or
             --drop-rights.
             """,
@@ -63,8 +63,8 @@ extension Subcommand {
         if !arguments.has("force") { try requireNoLeader(among: declaration) }
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
         var rights = RestoredRights(
-            usesTLS: DialCredentials.folder != nil, dropsRules: arguments.has("drop-rights"),
-            dropsTokens: arguments.has("drop-tokens"))
+            usesTLS: DialCertificates.folder != nil, dropsRules: arguments.has("drop-rights"),
+            dropsCredentials: arguments.has("drop-credentials"))
         for principal in arguments.texts("block") { rights.blocked.append(try parsePrincipal(principal)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
@@ -102,18 +102,18 @@ package struct RestoredRights: Hashable, Sendable {
     package let usesTLS: Bool
     /// Whether to leave out the rules.
     package let dropsRules: Bool
-    /// Whether to leave out the bearer tokens.
-    package let dropsTokens: Bool
+    /// Whether to leave out the credentials.
+    package let dropsCredentials: Bool
     /// Principals to block, in addition to those of the backup.
     package var blocked: [String]
 
     package init(
-        usesTLS: Bool = false, dropsRules: Bool = false, dropsTokens: Bool = false,
+        usesTLS: Bool = false, dropsRules: Bool = false, dropsCredentials: Bool = false,
         blocked: [String] = []
     ) {
         self.usesTLS = usesTLS
         self.dropsRules = dropsRules
-        self.dropsTokens = dropsTokens
+        self.dropsCredentials = dropsCredentials
         self.blocked = blocked
     }
 }
@@ -160,7 +160,7 @@ package struct RestoredNode {
         do throws(RestoreError) {
             plan = try Restoration(
                 backup, as: node, at: clock, quarantine: quarantine, seed: seed, droppingRules: rights.dropsRules,
-                usesTLS: rights.usesTLS, droppingTokens: rights.dropsTokens, blocking: rights.blocked)
+                usesTLS: rights.usesTLS, droppingCredentials: rights.dropsCredentials, blocking: rights.blocked)
         } catch { throw CommandError(error, restoring: path) }
         try Self.replace(directory, with: plan, journal)
         (self.path, self.directory, self.plan) = (path, directory, plan)
@@ -248,27 +248,27 @@ package struct RestoredNode {
             ("old_wall_time_ms", .number(old.wallTime.rawValue / 1_000_000)),
             ("proposed_quarantine_ms", .number(QuarantineProposal(backup).duration.milliseconds)),
             ("rules", .array(plan.rights.jsonRules)), ("blocked", .array(plan.rights.blocked.map { .string($0) })),
-            ("tokens", .array(tokens.map { .decimalString($0.id.rawValue) })),
+            ("credentials", .array(credentials.map { .decimalString($0.id.rawValue) })),
         ]
     }
 
-    private var tokens: [BearerToken] {
-        plan.bearerTokens.page(after: BearerTokenID(0), maxBytes: .max).tokens.filter {
+    private var credentials: [Credential] {
+        plan.credentials.page(after: CredentialID(0), maxBytes: .max).credentials.filter {
             $0.expiresAt > plan.header.wallTime
         }
     }
 
     /// What the new cluster allows, and what is lost. Empty if the old one has never used rights.
     private var rightsText: String {
-        guard rights.usesTLS || plan.rights.areRestricted || !tokens.isEmpty else { return "" }
+        guard rights.usesTLS || plan.rights.areRestricted || !credentials.isEmpty else { return "" }
         let list =
             plan.rights.areRestricted
             ? "These rules and blocks apply in the new cluster:\n\(plan.rights.list)"
             : "There are no rules and no blocks in the new cluster. With TLS, clients have no rights.\n"
-        let lines = tokens.map { "\($0.id) \($0.principal) \"\(printable($0.note))\"\n" }
-        let secrets = lines.isEmpty ? "" : "These bearer tokens are valid in the new cluster:\n\(lines.joined())"
+        let lines = credentials.map { "\($0.id) \($0.principal) \"\(printable($0.note))\"\n" }
+        let secrets = lines.isEmpty ? "" : "These credentials are valid in the new cluster:\n\(lines.joined())"
         return "\n\(list)\(secrets)Changes, blocks and revocations after the backup are lost: repeat them with "
-            + "leasehold rights and leasehold token.\n"
+            + "leasehold rights and leasehold credential.\n"
     }
 
     /// The text form, with the next steps.

@@ -10,7 +10,7 @@ extension Subcommand {
         flags: [
             .boolean("ready", "also exit with 69 unless the node is ready, and say why it is not"),
             .value("timeout", "TIME", "give up after this long (default 800ms)"), .tls,
-            .bearerTokenFile,
+            .credentialFile,
         ],
         summary: "Exit with 0 if a node is alive; with --ready, if it serves.",
         details: """

@@ -61,7 +61,7 @@ extension Subcommand {
 }
 
 extension ClientSession {
-    /// How long a watch that was served outlasts refusals. Its next connection may use a new bearer token.
+    /// How long a watch that was served outlasts refusals. Its next connection may use a new credential.
     private static var credentialReplacementTime: Nanoseconds { .seconds(2) }
 
     /// Watches leases until the body returns false. Throws if no node serves the watch within the command's timeout.

@@ -23,7 +23,7 @@ extension APIRoute {
     ])
 
     private static let securitySchemes: [JSON.Member] = [
-        ("bearerToken", .object([("type", .string("http")), ("scheme", .string("bearer"))])),
+        ("credential", .object([("type", .string("http")), ("scheme", .string("bearer"))])),
         ("certificate", .object([("type", .string("mutualTLS"))])),
     ]
 

@@ -13,8 +13,8 @@ struct GatewayConnection {
         let beganAt: MonotonicTime
     }
 
-    /// The identity of a caller, and the credential with which a client acts for it.
-    typealias Caller = (identity: CallerIdentity, credential: ClientCredential)
+    /// The identity of a caller, and the proof with which a client acts for it.
+    typealias Caller = (identity: CallerIdentity, proof: IdentityProof)
     /// A request whose caller is not known yet. Without `isComplete`, its body is still in the input.
     typealias Request = (http: HTTPRequest, isComplete: Bool)
 

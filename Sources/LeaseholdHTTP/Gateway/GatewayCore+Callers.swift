@@ -17,20 +17,20 @@ extension GatewayCore {
 
     // MARK: Identification
 
-    /// The caller of a request. Nil without TLS and without a bearer token: the caller is as anonymous as the gateway.
+    /// The caller of a request. Nil without TLS and without a credential: the caller is as anonymous as the gateway.
     func caller(of request: HTTPRequest, on id: ConnectionID) throws(HTTPError) -> GatewayConnection.Caller? {
-        if let secret = try request.bearerToken() {
+        if let secret = try request.credential() {
             guard driver.isPrivate(id) else {
                 throw HTTPError(
                     .tlsRequired,
-                    "others on the network could read the bearer token: revoke it, and send the next one over TLS")
+                    "others on the network could read the credential: revoke it, and send the next one over TLS")
             }
-            return (.bearerToken(try driver.hash(bearerToken: secret)), .bearerToken(secret))
+            return (.credential(try driver.hash(credential: secret)), .credential(secret))
         }
         guard let principal = try connections[id.slot].certificate?.get() else { return nil }
         guard settings.isInNode else {
             throw .unauthenticated(
-                "a separate gateway cannot act for a certificate: send a bearer token, or ask a node")
+                "a separate gateway cannot act for a certificate: send a credential, or ask a node")
         }
         return (.certificate(principal), .verifiedByMember(principal))
     }
@@ -79,8 +79,8 @@ extension GatewayCore {
     ) throws(HTTPError) -> Int {
         guard case .done(.callerStatus(let status)) = check else { throw failedCheckError }
         switch (status, caller.identity) {
-        case (.refused, .bearerToken):
-            throw .unauthenticated("the bearer token is wrong, expired or revoked, or its client is blocked")
+        case (.refused, .credential):
+            throw .unauthenticated("the credential is wrong, expired or revoked, or its client is blocked")
         case (.refused, .certificate(let principal)): throw .unauthenticated("\(principal) is blocked")
         case _ where access == .identified: return Self.ownClient
         case (.withoutRights(let principal), _):
@@ -121,7 +121,7 @@ extension GatewayCore {
         if freeClients.isEmpty { clients.append(WaitingConnections()) }
         let client = freeClients.popLast() ?? clients.count - 1
         clients[client] = WaitingConnections()
-        driver.start(core, at: client, as: caller.credential)
+        driver.start(core, at: client, as: caller.proof)
         callers.add(caller.identity, client: client, now: now)
         return client
     }
@@ -139,7 +139,7 @@ extension GatewayCore {
         for client in idle { removeClient(client, now) }
     }
 
-    /// Ends the calls and event streams of callers that were blocked, or whose bearer token was revoked.
+    /// Ends the calls and event streams of callers that were blocked, or whose credential was revoked.
     mutating func removeRefusedClients(among used: [Int], _ now: MonotonicTime) {
         for client in used where callers.contains(client) {
             guard let error = driver[client].connectionError, error.code == .authentication else { continue }

@@ -72,7 +72,7 @@ extension GatewayCore {
         let name =
             switch connections[slot].caller {
             case .certificate(let principal)?: "\(principal)"
-            case .bearerToken?, nil: "the client"
+            case .credential?, nil: "the client"
             }
         flood.nextNotice = now + Flood.noticeInterval
         flood.notice =
@@ -108,7 +108,7 @@ extension GatewayCore {
             let caller =
                 switch connections[id.slot].caller {
                 case .certificate(let principal)?: "\(principal)"
-                case .bearerToken?: "the bearer token"
+                case .credential?: "the credential"
                 case nil: "the server"
                 }
             let reason = "\(caller) has too many \(name)"
@@ -126,7 +126,7 @@ extension GatewayCore {
     // MARK: Connections
 
     /// Closes the longest idle connection of the strangers, or of the caller with the most. Otherwise one client could
-    /// lock out all others and the health probes. Strangers keep a sixteenth, because every bearer token begins as one.
+    /// lock out all others and the health probes. Strangers keep a sixteenth, because every credential begins as one.
     /// Returns false if no connection qualifies, and always without TLS.
     /// - Complexity: O(connections)
     mutating func makeRoom(for new: ConnectionID, _ now: MonotonicTime) -> Bool {

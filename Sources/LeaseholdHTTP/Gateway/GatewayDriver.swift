@@ -11,8 +11,8 @@ package protocol GatewayDriver: AnyObject {
     /// The client at an index. Call ``scheduleTurn(of:)`` after each change.
     subscript(client: Int) -> ClientCore { get set }
     /// Runs a client at the next unused index, or in place of one that has shut down.
-    /// - Parameter credential: For whom the client acts. Nil: for the gateway itself.
-    func start(_ core: ClientCore, at client: Int, as credential: ClientCredential?)
+    /// - Parameter proof: For whom the client acts. Nil: for the gateway itself.
+    func start(_ core: ClientCore, at client: Int, as proof: IdentityProof?)
     /// Lets a client take part in the next turn.
     func scheduleTurn(of client: Int)
     /// Why the last connection to a node could not be protected, or which name does not resolve.
@@ -46,8 +46,8 @@ package protocol GatewayDriver: AnyObject {
     var isNodeReady: Bool { get }
     /// Returns 64 unpredictable bits.
     func drawBits() throws(HTTPError) -> UInt64
-    /// Returns the hash under which the cluster knows a bearer token.
-    func hash(bearerToken secret: [UInt8]) throws(HTTPError) -> BearerTokenHash
+    /// Returns the hash under which the cluster knows a credential.
+    func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash
     /// The metrics of the process, and of its node if it has one.
     func processMetrics() -> MetricsPage
     /// Records a caller without a valid identity or without any right. It must not block.

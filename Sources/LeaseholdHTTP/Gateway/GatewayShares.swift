@@ -7,7 +7,7 @@ enum ConnectionOwner {
     case anonymous
     /// A client whose identity is not verified, by its host.
     case stranger(FairShare.Owner)
-    /// A certificate, or a bearer token that the cluster has accepted.
+    /// A certificate, or a credential that the cluster has accepted.
     case caller(FairShare.Owner)
 
     /// All strangers together. An attacker can have many addresses.
@@ -77,7 +77,7 @@ struct GatewayShares {
     /// The owner for a verified identity.
     func owner(_ identity: CallerIdentity) -> ConnectionOwner {
         switch identity {
-        case .bearerToken(let token): .caller(FairShare.Owner(number: hash(token.prefix)))
+        case .credential(let credential): .caller(FairShare.Owner(number: hash(credential.prefix)))
         case .certificate(let principal): .caller(FairShare.Owner(unsafe principal.bytes.span.bytes, hash: hash))
         }
     }

@@ -9,7 +9,7 @@ package struct HTTPOriginPolicy: Sendable {
     package let isEncrypted: Bool
     /// The host names of this server, in lower case. IP addresses and `localhost` are always known.
     package let knownHosts: [String]
-    /// The one other origin whose pages may send requests with a bearer token, in lower case.
+    /// The one other origin whose pages may send requests with a credential, in lower case.
     package let trustedOrigin: String?
 
     package init(isEncrypted: Bool, knownHosts: [String], trustedOrigin: String? = nil) {
@@ -20,18 +20,18 @@ package struct HTTPOriginPolicy: Sendable {
 
     /// The other origin that may read the response to a request (CORS), if any.
     ///
-    /// A request needs a bearer token, because a browser never adds one by itself. Its preflight cannot have one.
+    /// A request needs a credential, because a browser never adds one by itself. Its preflight cannot have one.
     package func allowedOrigin(of request: HTTPRequest) -> String? {
         guard let trustedOrigin, request.value(of: "origin") == trustedOrigin else { return nil }
-        return request.method == .options || Self.hasBearerToken(request) ? trustedOrigin : nil
+        return request.method == .options || Self.hasCredential(request) ? trustedOrigin : nil
     }
 
-    private static func hasBearerToken(_ request: HTTPRequest) -> Bool { (try? request.bearerToken()) != nil }
+    private static func hasCredential(_ request: HTTPRequest) -> Bool { (try? request.credential()) != nil }
 
     /// Returns why a request is refused; nil if it is not.
     package func refusal(of request: HTTPRequest) -> HTTPError? {
         let host = request.value(of: "host").map(\.asciiLowercased)
-        if !isEncrypted, let host, !isKnown(host), !Self.hasBearerToken(request) {
+        if !isEncrypted, let host, !isKnown(host), !Self.hasCredential(request) {
             // A page can point a name of its own at this server, and would then count as the same origin.
             return HTTPError(
                 .hostUnknown,

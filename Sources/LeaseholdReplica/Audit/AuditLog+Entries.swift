@@ -64,10 +64,10 @@ extension AuditLog {
         guard output.isExecuted, let outcome = output.outcome else { return }
         switch outcome {
         case .acquired, .renewed, .released, .cancelled, .updated, .endForced, .transferred, .recordWritten: return
-        // Nothing has changed. A repeated command returns the token of an earlier entry.
-        case .rightsUnchanged, .bearerToken(.unknown), .bearerToken(.limitReached), .jobForgotten(wasKnown: false):
+        // Nothing has changed. A repeated command returns the credential of an earlier entry.
+        case .rightsUnchanged, .credential(.unknown), .credential(.limitReached), .jobForgotten(wasKnown: false):
             return
-        case .bearerToken(.created(let id)) where id.rawValue != header.index.rawValue: return
+        case .credential(.created(let id)) where id.rawValue != header.index.rawValue: return
         case .refused(.denied): break
         case .refused: return
         default: break
@@ -93,11 +93,11 @@ extension AuditLog {
             for rule in rules where !replaced.contains(rule) { write(change, "add_rule", rule) }
         case .changeRights(.block(let principal)): write(change, "block", subject: principal)
         case .changeRights(.unblock(let principal)): write(change, "unblock", subject: principal)
-        case .changeBearerTokens(.create(_, let principal, let note, _)):
-            write(change, "create_token", subject: "\(header.index)", note: note, outcome: principal)
+        case .changeCredentials(.create(_, let principal, let note, _)):
+            write(change, "create_credential", subject: "\(header.index)", note: note, outcome: principal)
             guard output.replacedRules != nil else { return }
             write(change, "add_rule", RightsRule(principal: principal, right: .hold, prefix: ""))
-        case .changeBearerTokens(.revoke(let id)): write(change, "revoke_token", subject: "\(id)")
+        case .changeCredentials(.revoke(let id)): write(change, "revoke_credential", subject: "\(id)")
         // Their effects are events of leases.
         case .acquire, .renew, .release, .cancel, .update, .forceEnd, .transfer, .complete, .writeRecord: return
         }

@@ -23,8 +23,8 @@ package struct Restoration: Sendable {
 
     /// Who may do what in the new cluster.
     package var rights: ClusterRights { machine.value.rights }
-    /// The bearer tokens that are valid in the new cluster.
-    package var bearerTokens: BearerTokenStore { machine.value.bearerTokens }
+    /// The credentials that are valid in the new cluster.
+    package var credentials: CredentialStore { machine.value.credentials }
 
     /// The index of the new cluster's first entry. It is higher than every index, and so every token, that was used
     /// before.
@@ -45,11 +45,12 @@ package struct Restoration: Sendable {
     ///   - seed: A random number, another one for each restore. The cluster ID and the incarnation are derived from it.
     ///   - dropsRules: Whether to leave out the rules of the backup.
     ///   - usesTLS: Whether the new cluster has administrators.
-    ///   - dropsTokens: Whether to leave out the bearer tokens of the backup.
+    ///   - dropsCredentials: Whether to leave out the credentials of the backup.
     ///   - blocked: Principals to block, in addition to those of the backup.
     package init(
         _ backup: consuming Backup, as node: ListedNode, at clock: WallTime, quarantine: Nanoseconds, seed: UInt64,
-        droppingRules dropsRules: Bool = false, usesTLS: Bool = true, droppingTokens dropsTokens: Bool = false,
+        droppingRules dropsRules: Bool = false, usesTLS: Bool = true,
+        droppingCredentials dropsCredentials: Bool = false,
         blocking blocked: [String] = []
     ) throws(RestoreError) {
         var random = RandomSource(seed: seed)
@@ -69,7 +70,7 @@ package struct Restoration: Sendable {
         guard machine.restoreRights(droppingRules: dropsRules, usesTLS: usesTLS, blocking: blocked) else {
             throw .tooManyBlocks
         }
-        if dropsTokens { machine.removeBearerTokens() }
+        if dropsCredentials { machine.removeCredentials() }
         identity = DirectoryIdentity(group: backup.header.group, node: node.id, incarnation: incarnation)
         header = SnapshotHeader(
             group: backup.header.group, cluster: cluster, lastIndex: base,

@@ -30,8 +30,8 @@ struct ChannelTable: Sendable {
         /// The position in the ``Carrier/channelIDs`` of its carrier.
         var position: Int
         var isInHandshake = true
-        /// The token that has identified the channel.
-        var bearerToken: BearerTokenID?
+        /// The credential that has identified the channel.
+        var credential: CredentialID?
         /// The bytes that were sent in a burst of the carrier.
         var sent = (burst: 0, bytes: 0)
         var unacknowledgedBytes = 0
@@ -42,8 +42,8 @@ struct ChannelTable: Sendable {
         var channelIDs: [ConnectionID] = []
         /// Never iterated.
         var channelByNumber: [UInt64: ConnectionID] = [:]
-        /// The number of channels that each token has identified. Never iterated.
-        var countByBearerToken: [BearerTokenID: Int] = [:]
+        /// The number of channels that each credential has identified. Never iterated.
+        var countByCredential: [CredentialID: Int] = [:]
         var hasBackpressure = false
         /// A burst is the output of one turn, or of all turns in which the connection has stayed under backpressure.
         var burst = (number: 0, bytes: 0, turn: 0)
@@ -135,13 +135,13 @@ struct ChannelTable: Sendable {
         return channel.id
     }
 
-    /// Counts a channel against its token. Returns false if the token has too many on that carrier, and true for other IDs.
-    mutating func admitBearerToken(_ token: BearerTokenID, on id: ConnectionID) -> Bool {
+    /// Counts a channel against its credential. Returns false if the credential has too many on that carrier, and true for other IDs.
+    mutating func admitCredential(_ credential: CredentialID, on id: ConnectionID) -> Bool {
         guard let route = route(of: id), let slot = id.channelSlot else { return true }
-        let count = carriers[route.carrier]?.countByBearerToken[token] ?? 0
-        guard count < ReplicaLimits.channelsPerBearerToken else { return false }
-        carriers[route.carrier]?.countByBearerToken[token] = count + 1
-        channels[slot].bearerToken = token
+        let count = carriers[route.carrier]?.countByCredential[credential] ?? 0
+        guard count < ReplicaLimits.channelsPerCredential else { return false }
+        carriers[route.carrier]?.countByCredential[credential] = count + 1
+        channels[slot].credential = credential
         return true
     }
 
@@ -162,8 +162,10 @@ struct ChannelTable: Sendable {
             carriers[route.carrier]?.channelIDs[position] = last
             channels[lastSlot].position = position
         }
-        if let token = channels[slot].bearerToken, let count = carriers[route.carrier]?.countByBearerToken[token] {
-            carriers[route.carrier]?.countByBearerToken[token] = count > 1 ? count - 1 : nil
+        if let credential = channels[slot].credential,
+            let count = carriers[route.carrier]?.countByCredential[credential]
+        {
+            carriers[route.carrier]?.countByCredential[credential] = count > 1 ? count - 1 : nil
         }
         openChannels.release(1, of: channels[slot].owner)
         channels[slot].route = nil

@@ -1,7 +1,7 @@
 internal import LeaseholdBase
 internal import Raft
 
-/// Refusals that are deferred, because this node may lag behind and lack a new bearer token, rule or unblock.
+/// Refusals that are deferred, because this node may lag behind and lack a new credential, rule or unblock.
 ///
 /// A client does not retry after such a refusal. So the node first applies everything that was committed when the
 /// client asked. One read at a time serves all clients that asked before it, so that refusals cause little work. A
@@ -9,8 +9,8 @@ internal import Raft
 struct PendingRefusals: Sendable {
     /// Why the state refuses a client.
     enum Cause: Sendable {
-        /// The handshake has a bearer token with this hash.
-        case unknownBearerToken(BearerTokenHash)
+        /// The handshake has a credential with this hash.
+        case unknownCredential(CredentialHash)
         /// The handshake identifies a principal that is blocked.
         case blocked(Principal)
         /// The rules do not allow this request to watch a name or prefix.

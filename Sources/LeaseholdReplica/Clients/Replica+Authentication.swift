@@ -8,7 +8,7 @@ internal import Raft
 extension Replica {
     // MARK: Handshake
 
-    /// Checks the credentials of a client's handshake, and completes the handshake if they are valid.
+    /// Checks the proof of a client's handshake, and completes the handshake if they are valid.
     mutating func authenticate(
         _ hello: ClientHello, _ session: Session, protocolVersion: UInt16
     ) {
@@ -24,11 +24,11 @@ extension Replica {
                 return refuseIdentity(session.connection, .authentication, problem)
             }
             completeHandshake(session.connection)
-        case .bearerToken:
+        case .credential:
             let start = output.bytes.count
-            output.bytes.append(contentsOf: hello.credentials)
-            output.append(.hashBearerToken(session.connection, start..<output.bytes.count))
-        case .member: authenticate(session, asMemberFor: hello.credentials)
+            output.bytes.append(contentsOf: hello.proofBytes)
+            output.append(.hashCredential(session.connection, start..<output.bytes.count))
+        case .member: authenticate(session, asMemberFor: hello.proofBytes)
         }
     }
 
@@ -41,7 +41,7 @@ extension Replica {
             return identify(session.connection, as: principal, by: .anyNode)
         }
         #endif
-        // A channel has no certificate. Its carrier has no other credential.
+        // A channel has no certificate. Its carrier has no other proof.
         let certificate = sessions[transport(of: session.connection)]?.principal ?? .anonymous
         let isRemoved =
             if case .node(let node) = certificate.kind { isInitialized && raft.isRemoved(node) } else { false }
@@ -64,15 +64,15 @@ extension Replica {
 
     /// Records who a client is, and completes its handshake.
     private mutating func identify(
-        _ connection: ConnectionID, as principal: Principal, by credential: Session.Credential
+        _ connection: ConnectionID, as principal: Principal, by proof: Session.Proof
     ) {
         // A gateway ends all calls of a caller when one node refuses it.
         if isBlocked(principal) { return deferRefusal(of: connection, for: .blocked(principal)) }
-        if case .bearerToken(let token) = credential, !output.channels.admitBearerToken(token, on: connection) {
-            return refuseIdentity(connection, .tooManyConnections, "the bearer token has too many channels")
+        if case .credential(let credential) = proof, !output.channels.admitCredential(credential, on: connection) {
+            return refuseIdentity(connection, .tooManyConnections, "the credential has too many channels")
         }
         sessions.update(connection) {
-            ($0.principal, $0.credential, $0.identityProblem) = (principal, credential, nil)
+            ($0.principal, $0.proof, $0.identityProblem) = (principal, proof, nil)
         }
         if !connection.isChannel, let reason = connectionLimitReason(for: principal) {
             return refuseIdentity(connection, .tooManyConnections, reason)
@@ -87,35 +87,37 @@ extension Replica {
         refuseConnection(connection, code, reason)
     }
 
-    // MARK: Bearer tokens
+    // MARK: Credentials
 
-    /// Reports the hash of a client's bearer token. The answer to ``ReplicaEffect/hashBearerToken(_:_:)``.
-    package mutating func bearerTokenHashed(_ connection: ConnectionID, _ hash: BearerTokenHash) {
+    /// Reports the hash of a client's credential. The answer to ``ReplicaEffect/hashCredential(_:_:)``.
+    package mutating func credentialHashed(_ connection: ConnectionID, _ hash: CredentialHash) {
         guard sessions[connection]?.pendingHandshake != nil else { return }
-        if acceptBearerToken(hash, of: connection) { return }
+        if acceptCredential(hash, of: connection) { return }
         #if PLANTED_BUGS
-        if planted(.newBearerTokenRefused) { return refuseIdentity(connection, .authentication, "unknown") }
+        if planted(.newCredentialRefused) { return refuseIdentity(connection, .authentication, "unknown") }
         #endif
-        deferRefusal(of: connection, for: .unknownBearerToken(hash))
+        deferRefusal(of: connection, for: .unknownCredential(hash))
     }
 
-    /// Reports that the driver refuses a client's bearer token without hashing it.
-    package mutating func bearerTokenRefused(
+    /// Reports that the driver refuses a client's credential without hashing it.
+    package mutating func credentialRefused(
         _ connection: ConnectionID, _ code: ConnectionErrorCode, _ reason: String
     ) {
         guard sessions[connection]?.pendingHandshake != nil else { return }
         refuseIdentity(connection, code, reason)
     }
 
-    /// Returns false if this node does not know the token.
-    mutating func acceptBearerToken(_ hash: BearerTokenHash, of connection: ConnectionID) -> Bool {
-        guard let token = machine.bearerTokens.token(withHash: hash), let principal = Principal(token.principal) else {
+    /// Returns false if this node does not know the credential.
+    mutating func acceptCredential(_ hash: CredentialHash, of connection: ConnectionID) -> Bool {
+        guard let credential = machine.credentials.credential(withHash: hash),
+            let principal = Principal(credential.principal)
+        else {
             return false
         }
-        if let reason = sessions.tokenClock.admit(token) {
+        if let reason = sessions.credentialClock.admit(credential) {
             refuseIdentity(connection, .authentication, reason)
         } else {
-            identify(connection, as: principal, by: .bearerToken(token.id))
+            identify(connection, as: principal, by: .credential(credential.id))
         }
         return true
     }
@@ -123,7 +125,7 @@ extension Replica {
     // MARK: Callers of gateways
 
     /// Tells a gateway whether its caller may use the cluster. Only a confirmed leader refuses a caller, because the
-    /// token or a rule may be new. Any node accepts a known caller, so that it can read status and metrics during an
+    /// credential or a rule may be new. Any node accepts a known caller, so that it can read status and metrics during an
     /// outage.
     mutating func handleCallerCheck(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
         guard let request = try? CallerCheckRequest(decoding: body) else {
@@ -140,9 +142,9 @@ extension Replica {
     func status(of caller: CallerIdentity) -> CallerStatus {
         let principal: Principal? =
             switch caller {
-            case .bearerToken(let hash):
-                machine.bearerTokens.token(withHash: hash).flatMap {
-                    sessions.tokenClock.hasExpired($0) ? nil : Principal($0.principal)
+            case .credential(let hash):
+                machine.credentials.credential(withHash: hash).flatMap {
+                    sessions.credentialClock.hasExpired($0) ? nil : Principal($0.principal)
                 }
             case .certificate(let principal): principal
             }
@@ -153,26 +155,26 @@ extension Replica {
 
     // MARK: Revocation
 
-    /// The refusal of a request, if the bearer token of its client was revoked.
+    /// The refusal of a request, if the credential of its client was revoked.
     ///
     /// A new leader may not have applied a revocation that an earlier leader has acknowledged. Until it has applied an
-    /// entry of its own term, it refuses all requests with a bearer token. So does a leader that has left a committed
-    /// change of tokens to a later turn.
-    func refusal(ofBearerToken id: BearerTokenID) -> Refusal? {
+    /// entry of its own term, it refuses all requests with a credential. So does a leader that has left a committed
+    /// change of credentials to a later turn.
+    func refusal(ofCredential id: CredentialID) -> Refusal? {
         guard id.rawValue > 0, raft.isLeader else { return nil }
-        let mayLackChange = appliedIndex < min(committedIndex, proposals.lastBearerTokenChange)
+        let mayLackChange = appliedIndex < min(committedIndex, proposals.lastCredentialChange)
         guard raft.log.term(at: appliedIndex) == raft.term, !mayLackChange else {
             return Refusal(.notReady, retryAfter: .milliseconds(5))
         }
-        if machine.bearerTokens[id] != nil { return nil }
-        return Refusal(.unauthenticated, message: "the bearer token was revoked")
+        if machine.credentials[id] != nil { return nil }
+        return Refusal(.unauthenticated, message: "the credential was revoked")
     }
 
-    /// Ends the connections of clients whose bearer token has expired or was revoked, or for which a removed node acts.
+    /// Ends the connections of clients whose credential has expired or was revoked, or for which a removed node acts.
     /// Also ends those of nodes whose certificate no longer proves their ID.
-    mutating func enforceCredentials() {
+    mutating func enforceProofs() {
         #if PLANTED_BUGS
-        if planted(.revokedBearerTokenStays) { return }
+        if planted(.revokedCredentialStays) { return }
         #endif
         turn.applyWork += sessions.allSlotCount * ReplicaLimits.recheckWork
         for connection in sessions.connections {
@@ -182,18 +184,18 @@ extension Replica {
             {
                 refuseConnection(connection, .authentication, reason)
             }
-            switch session.credential {
-            case .bearerToken(let id):
-                guard let token = machine.bearerTokens[id] else {
-                    refuseConnection(connection, .authentication, "the bearer token was revoked")
+            switch session.proof {
+            case .credential(let id):
+                guard let credential = machine.credentials[id] else {
+                    refuseConnection(connection, .authentication, "the credential was revoked")
                     continue
                 }
-                if let reason = sessions.tokenClock.admit(token) {
+                if let reason = sessions.credentialClock.admit(credential) {
                     refuseConnection(connection, .authentication, reason)
                 }
             case .member(let node, let certificate):
                 if let newest = member(identifiedBy: certificate) {
-                    sessions.update(connection) { $0.credential = .member(newest, certificate: certificate) }
+                    sessions.update(connection) { $0.proof = .member(newest, certificate: certificate) }
                 } else {
                     refuseConnection(connection, .authentication, "node \(node) was removed, and cannot act for others")
                 }

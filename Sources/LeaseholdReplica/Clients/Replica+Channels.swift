@@ -66,7 +66,7 @@ extension Replica {
 
     /// Whether a connection may open channels: it has proved its principal itself, and is no channel.
     func mayCarryChannels(_ session: Session) -> Bool {
-        guard case .client = session.role, case .connection = session.credential else { return false }
+        guard case .client = session.role, case .connection = session.proof else { return false }
         return !session.connection.isChannel
     }
 
@@ -85,9 +85,9 @@ extension Replica {
     mutating func removeSession(_ connection: ConnectionID) -> Session? {
         reads.resume(waitingFor: connection)
         let session = sessions.remove(connection)
-        // A valid token is accepted at once, so a client could otherwise test tokens unnoticed.
+        // A valid credential is accepted at once, so a client could otherwise test credentials unnoticed.
         if session?.pendingHandshake != nil {
-            output.append(.logRefusal(connection, "the connection ended before its bearer token was accepted"))
+            output.append(.logRefusal(connection, "the connection ended before its credential was accepted"))
         }
         snapshots.downloads.removeClient(connection)
         watches.removeConnection(connection)

@@ -77,7 +77,7 @@ extension Replica {
         guard isInitialized || request.operation == .initialize, stopState != .stopped else {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
-        if let refusal = refusal(ofBearerToken: session.bearerToken) { return refuseRequest(requester, with: refusal) }
+        if let refusal = refusal(ofCredential: session.credential) { return refuseRequest(requester, with: refusal) }
         let principal = unsafe session.principal.bytes.span.bytes
         if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: principal, now: now) { return }
         performRequest(request.operation, request.body, requester, as: principal, now: now)
@@ -94,7 +94,7 @@ extension Replica {
         }
         switch operation {
         case .command: handleCommand(body, requester, as: principal, now: now)
-        case .get, .list, .token, .history, .queue, .settings, .members, .rights, .bearerTokens, .readIndex, .records,
+        case .get, .list, .token, .history, .queue, .settings, .members, .rights, .credentials, .readIndex, .records,
             .jobs:
             handleRead(operation ?? .get, body, requester, as: principal, now: now)
         case .checkCaller: handleCallerCheck(body, requester, as: principal, now: now)

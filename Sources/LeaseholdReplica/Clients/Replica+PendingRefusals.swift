@@ -85,10 +85,10 @@ extension Replica {
     /// Refuses a client only if the current state still does. A watch that is allowed now is retried by its client.
     private mutating func recheckRefusal(of client: PendingRefusals.Client) {
         switch client.cause {
-        case .unknownBearerToken(let hash):
-            guard sessions[client.connection]?.pendingHandshake != nil, !acceptBearerToken(hash, of: client.connection)
+        case .unknownCredential(let hash):
+            guard sessions[client.connection]?.pendingHandshake != nil, !acceptCredential(hash, of: client.connection)
             else { return }
-            refuseIdentity(client.connection, .authentication, "the bearer token is wrong, has expired, or was revoked")
+            refuseIdentity(client.connection, .authentication, "the credential is wrong, has expired, or was revoked")
         case .blocked(let principal):
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             if isBlocked(principal) { return refuseBlocked(client.connection, principal) }
@@ -113,10 +113,10 @@ extension Replica {
 
     private mutating func refuseAsNotReady(_ client: PendingRefusals.Client, because reason: String) {
         switch client.cause {
-        case .unknownBearerToken:
+        case .unknownCredential:
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             refuseIdentity(
-                client.connection, .notReady, "this node cannot check whether the bearer token is new: \(reason)")
+                client.connection, .notReady, "this node cannot check whether the credential is new: \(reason)")
         case .blocked(let principal):
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             refuseIdentity(

@@ -16,7 +16,7 @@ extension Replica {
         // An empty node has no rules, and checks the certificate. Any other node only names its cluster.
         case .initialize: return nil
         case .snapshot: return machine.authorizationError(for: principal, .backup, name: RawSpan())
-        case .changeMembers, .transfer, .rights, .bearerTokens: return machine.administrationError(for: principal)
+        case .changeMembers, .transfer, .rights, .credentials: return machine.administrationError(for: principal)
         case .checkCaller:
             guard case .certificate? = try? CallerCheckRequest(decoding: body).caller else { return nil }
             if Principal.Kind(of: principal)?.isNode == true { return nil }
@@ -54,7 +54,7 @@ extension Replica {
     func authorizationError(for principal: RawSpan, _ query: ReadQuery) -> LeaseError? {
         switch query {
         case .settings, .members, .denial, .outcomeWithoutEntry, .readIndex, .caller: return nil
-        case .rights, .bearerTokens: return machine.administrationError(for: principal)
+        case .rights, .credentials: return machine.administrationError(for: principal)
         case .records(let request):
             return unsafe machine.authorizationError(for: principal, .read, name: Array(request.name.utf8).span.bytes)
         case .get(let name, _), .list(let name, _, _, _), .token(_, let name), .history(let name),

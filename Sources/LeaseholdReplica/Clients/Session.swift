@@ -21,17 +21,17 @@ struct Session: Sendable {
     }
 
     /// What proves the principal of a client.
-    enum Credential: Sendable {
+    enum Proof: Sendable {
         /// The connection itself, by a certificate or by being anonymous.
         case connection
-        case bearerToken(BearerTokenID)
+        case credential(CredentialID)
         /// A node of the cluster, which has verified the client and acts for it.
         case member(NodeID, certificate: Principal)
         /// The same with a certificate for any node, which does not tell which member it is.
         case anyNode
     }
 
-    /// The handshake of a client whose credentials are being checked.
+    /// The handshake of a client whose proof is being checked.
     struct PendingHandshake: Sendable {
         /// The run of the client.
         var client: ClientInstance
@@ -45,11 +45,11 @@ struct Session: Sendable {
     /// other node before it reports them.
     var principal = Principal.anonymous
     /// What proves the principal.
-    var credential = Credential.connection
-    /// Why the other end has not proved who it is, although the connection uses TLS. Only a bearer token can still
+    var proof = Proof.connection
+    /// Why the other end has not proved who it is, although the connection uses TLS. Only a credential can still
     /// identify it.
     var identityProblem: String?
-    /// The handshake, while the client's credentials are being checked.
+    /// The handshake, while the client's proof is being checked.
     var pendingHandshake: PendingHandshake?
     /// The IP address from which another node has connected, IPv6 in brackets.
     var sourceHost: String?
@@ -62,15 +62,15 @@ struct Session: Sendable {
     /// When the first byte of an incomplete frame arrived.
     var frameStartedAt: MonotonicTime?
 
-    /// The bearer token that identifies the client, or zero.
-    var bearerToken: BearerTokenID {
-        if case .bearerToken(let id) = credential { return id }
-        return BearerTokenID(0)
+    /// The credential that identifies the client, or zero.
+    var credential: CredentialID {
+        if case .credential(let id) = proof { return id }
+        return CredentialID(0)
     }
 
     /// The node that acts for the client, or zero.
     var actingNode: NodeID {
-        if case .member(let node, _) = credential { return node }
+        if case .member(let node, _) = proof { return node }
         return NodeID(0)
     }
 
@@ -145,7 +145,7 @@ struct SessionTable: Sendable {
     private var isTimed: [Bool] = []
     /// When timeouts are checked next.
     private(set) var nextCheck: MonotonicTime
-    var tokenClock = BearerTokenClock()
+    var credentialClock = CredentialClock()
 
     init(hashSeed: UInt64, nextCheck: MonotonicTime) {
         hash = SeededHash(seed: hashSeed)
@@ -312,7 +312,7 @@ struct SessionTable: Sendable {
         for slot in timedSlots {
             guard let session = slots[slot], session.deadline <= now else { continue }
             switch session.role {
-            // The node could not find out in time whether the client's bearer token is new.
+            // The node could not find out in time whether the client's credential is new.
             case .newClient where session.pendingHandshake != nil: late.append((session.connection, .notReady))
             case .newClient, .newPeer: late.append((session.connection, .handshakeTimeout))
             case .client, .peer, .link, .discovery, .discoveryLink: late.append((session.connection, .frameTimeout))

@@ -23,7 +23,7 @@ extension ForwardedRequests {
         let start = output.bytes.count
         let session = sessions[requester.connection]
         _ = ForwardedRequest.encodeFrame(
-            operation, body: request.body, as: principal, bearerToken: session?.bearerToken ?? BearerTokenID(0),
+            operation, body: request.body, as: principal, credential: session?.credential ?? CredentialID(0),
             actingNode: session?.actingNode ?? NodeID(0), correlation: correlation, timeout: request.timeout,
             into: &output.bytes)
         output.send(from: start, to: route.connection)
@@ -69,8 +69,8 @@ extension ForwardedRequests {
 extension ForwardedRequest {
     /// Why the node that has received this request does not serve it, if so. Only a leader checks the client's
     /// credentials: the follower may not know yet that they were revoked.
-    /// - Parameter tokenRefusal: The leader's refusal of the client's bearer token, if any.
-    func refusal(from session: Session, _ raft: borrowing RaftNode, tokenRefusal: Refusal?) -> Refusal? {
+    /// - Parameter credentialRefusal: The leader's refusal of the client's credential, if any.
+    func refusal(from session: Session, _ raft: borrowing RaftNode, credentialRefusal: Refusal?) -> Refusal? {
         guard operation?.isForwardable == true else {
             return Refusal(.notSupported, message: "this node does not serve such a forwarded request")
         }
@@ -88,9 +88,9 @@ extension ForwardedRequest {
         }
         guard raft.isLeader else { return nil }
         #if PLANTED_BUGS
-        let tokenRefusal = planted(.forwardedBearerTokenTrusted) ? nil : tokenRefusal
+        let credentialRefusal = planted(.forwardedCredentialTrusted) ? nil : credentialRefusal
         #endif
-        if let tokenRefusal { return tokenRefusal }
+        if let credentialRefusal { return credentialRefusal }
         guard actingNode.rawValue != 0, raft.membership.member(actingNode) == nil else { return nil }
         return Refusal(.unauthenticated, message: "node \(actingNode) was removed, and cannot act for others")
     }

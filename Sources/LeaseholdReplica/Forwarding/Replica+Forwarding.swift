@@ -121,7 +121,8 @@ extension Replica {
         guard isInitialized, stopState != .stopped else {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
-        if let refusal = request.refusal(from: session, raft, tokenRefusal: refusal(ofBearerToken: request.bearerToken))
+        if let refusal = request.refusal(
+            from: session, raft, credentialRefusal: refusal(ofCredential: request.credential))
         {
             return refuseRequest(requester, with: refusal)
         }

@@ -126,7 +126,7 @@ extension Replica {
         peers.linkedVersion = version
         if hasChanged {
             updateLinks()
-            enforceCredentials()
+            enforceProofs()
         }
         // A commit changes no link, but it decides whether this node was removed.
         if operations.recordCommittedMembership(raft.membershipChangeInProgress == nil) || hasChanged {

@@ -30,8 +30,8 @@ struct Proposals: Sendable {
     /// Raises of the minimum TTL. Only its `earliest` is used: the state machine shows when one was applied.
     var minimumTTLRaise = Internal()
 
-    /// The last entry in which this leader has proposed a change of bearer tokens.
-    var lastBearerTokenChange = LogIndex.zero
+    /// The last entry in which this leader has proposed a change of credentials.
+    var lastCredentialChange = LogIndex.zero
 
     private var pending = PendingProposals()
     /// A cache, in which each client replaces another one.

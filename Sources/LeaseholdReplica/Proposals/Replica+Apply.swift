@@ -47,7 +47,7 @@ extension Replica {
             }
             switch turn.applyOutput.outcome {
             case .rightsChanged: enforceRights()
-            case .bearerToken where turn.applyOutput.hasRemovedBearerTokens: enforceCredentials()
+            case .credential where turn.applyOutput.hasRemovedCredentials: enforceProofs()
             default: break
             }
             // Every snapshot contains the bootstrap entry, and nodes that join later have it from the log.

@@ -104,7 +104,7 @@ extension Replica {
                 output.hit(.levelRaised)
                 proposals.levelRaise.appended(at: index)
             }
-            if view.kind == .changeBearerTokens { proposals.lastBearerTokenChange = index }
+            if view.kind == .changeCredentials { proposals.lastCredentialChange = index }
             return proposals.recordLowestUnanswered(view.header.lowestUnanswered, of: client, owner)
         case .notLeader, .transferring: respondNotLeader(to: requester)
         case .tooManyUncommitted: refuseRequest(requester, with: logFullRefusal())

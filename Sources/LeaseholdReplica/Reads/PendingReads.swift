@@ -26,8 +26,8 @@ enum ReadQuery: Sendable {
     indirect case denial(LeaseError, isOfRead: Bool)
     /// The outcome of a command whose principal can change nothing.
     case outcomeWithoutEntry([UInt8])
-    /// The bearer tokens after this one.
-    case bearerTokens(after: BearerTokenID)
+    /// The credentials after this one.
+    case credentials(after: CredentialID)
     /// The last applied entry.
     case readIndex
     /// Whether the caller of a gateway may use the cluster.

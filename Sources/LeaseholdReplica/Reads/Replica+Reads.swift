@@ -109,9 +109,9 @@ extension Replica {
         case .settings: return (.settings(reader: principal.copiedBytes), false)
         case .members: return (.members, false)
         case .rights: return (.rights, false)
-        case .bearerTokens:
-            guard let after = try? BearerTokensRequest.decode(body) else { throw .malformed }
-            return (.bearerTokens(after: after), false)
+        case .credentials:
+            guard let after = try? CredentialsRequest.decode(body) else { throw .malformed }
+            return (.credentials(after: after), false)
         case .readIndex: return (.readIndex, false)
         case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller, .followClaims,
             .assignment, .initialize:
@@ -261,10 +261,10 @@ extension Replica {
         case .rights:
             frame = responseHeader(for: requester, .rights).begin(in: &output.bytes)
             machine.rights.encode(into: &output.bytes)
-        case .bearerTokens(let id):
-            frame = responseHeader(for: requester, .bearerTokens).begin(in: &output.bytes)
+        case .credentials(let id):
+            frame = responseHeader(for: requester, .credentials).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
-            let page = machine.bearerTokens.page(after: id, maxBytes: ReplicaLimits.forwardedPageBytes)
+            let page = machine.credentials.page(after: id, maxBytes: ReplicaLimits.forwardedPageBytes)
             page.encode(into: &output.bytes)
         case .caller(let caller):
             frame = responseHeader(for: requester, .callerStatus).begin(in: &output.bytes)

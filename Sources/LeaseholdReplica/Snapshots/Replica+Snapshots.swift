@@ -127,7 +127,7 @@ extension Replica {
         watches.reset(after: metadata.index)
         audit?.recordSnapshot(at: metadata.index, metadata.membership)
         enforceRights()
-        enforceCredentials()
+        enforceProofs()
         if !state.bootstrapEntry.isEmpty { bootstrap.payload = state.bootstrapEntry }
         output.hit(.snapshotInstalled)
         output.counters.snapshotsInstalled &+= 1

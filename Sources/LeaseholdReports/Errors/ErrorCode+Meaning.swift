@@ -13,7 +13,7 @@ extension ErrorCode {
             This run of a [scheduled job](../use/scheduled-jobs.md) has used all its attempts. Remove the cause, and \
             force a run
             """
-        case .bearerTokenUnknown: "There is no such bearer token, or it was revoked. See `leasehold token list`"
+        case .bearerTokenUnknown: "There is no such credential, or it was revoked. See `leasehold credential list`"
         case .bodyTooLong: "The body has more than 64 KiB"
         case .budgetExceeded: "Too few members of the service are up. Try again later, or use `--wait`"
         case .budgetInvalid:
@@ -22,7 +22,7 @@ extension ErrorCode {
         case .capacityMismatch: "Members of a service and other claims cannot use the same name. Use another name"
         case .certificateInvalid:
             """
-            A certificate folder, or a file with a bearer token, cannot be used. The message names the file and what \
+            A certificate folder, or a file with a credential, cannot be used. The message names the file and what \
             is wrong
             """
         case .changeInProgress: "Another change of the members is in progress. Try again later"
@@ -91,8 +91,8 @@ extension ErrorCode {
         case .notFound: "There is no such path or record"
         case .notReady:
             """
-            The node runs, but knows no leader, is behind or is stopping. Wait, or read its log. With a new bearer \
-            token: try again. For `init`: the message names the condition
+            The node runs, but knows no leader, is behind or is stopping. Wait, or read its log. With a new \
+            credential: try again. For `init`: the message names the condition
             """
         case .notSupported: "A node runs an older version, or a newer version wrote the data. Upgrade the older one"
         case .notWaiting: "The target of the transfer does not wait for the lease. See `leasehold get --details`"
@@ -134,7 +134,7 @@ extension ErrorCode {
         case .tlsNotSpoken: "The node does not use TLS. Leave out `--tls`, or start the node with it"
         case .tlsRequired:
             """
-            The node accepts only TLS, or a bearer token would be sent unencrypted: use `--tls DIR` or `https://`. \
+            The node accepts only TLS, or a credential would be sent unencrypted: use `--tls DIR` or `https://`. \
             For `serve`: an address that others can reach needs `--tls DIR` or `--insecure`
             """
         case .tlsUnavailable: "OpenSSL cannot be loaded. Install the package that the message names"
@@ -151,7 +151,7 @@ extension ErrorCode {
         case .unauthenticated:
             """
             The cluster refuses your identity. The message has the reason, such as an expired certificate, an \
-            unknown or expired bearer token, or a block
+            unknown or expired credential, or a block
             """
         case .unhealthy:
             """

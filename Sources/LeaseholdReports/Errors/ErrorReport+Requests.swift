@@ -88,11 +88,12 @@ extension ErrorReport {
             self.init(.wrongIdentity, "the nodes at \(list) belong to different clusters; check --endpoints")
         case .authentication:
             self.init(
-                .unauthenticated, "the nodes at \(list) refuse this identity: \(message ?? "credentials are missing")")
+                .unauthenticated,
+                "the nodes at \(list) refuse this identity: \(message ?? "a certificate or credential is missing")")
         case .tlsRequired:
             self.init(.tlsRequired, "the nodes at \(list) accept only TLS: use --tls DIR, or set LEASEHOLD_TLS")
         case .tlsUnavailable:
-            self.init(.tlsUnavailable, "the nodes at \(list) cannot check bearer tokens: \(message ?? "TLS is off")")
+            self.init(.tlsUnavailable, "the nodes at \(list) cannot check credentials: \(message ?? "TLS is off")")
         case .notReady:
             self.init(
                 .notReady, "the nodes at \(list) know no leader or are behind, and cannot check this identity")

@@ -21,12 +21,12 @@ package struct Server: ~Copyable {
     var failedDials: [DialTarget] = []
     /// The node's certificates. Nil without TLS.
     var certificates: CertificateStore?
-    let publishHTTPCredentials: (@Sendable (HTTPCredentials) -> Void)?
+    let publishHTTPCertificates: (@Sendable (HTTPCertificates) -> Void)?
     let acceptsPlaintext: Bool
     /// Never while a check is in progress.
     var nextCertificateCheck = MonotonicTime.zero
-    /// Bearer tokens of new clients, which are hashed after all effects were performed.
-    var bearerTokens: [(connection: ConnectionID, secret: [UInt8])] = []
+    /// Credentials of new clients, which are hashed after all effects were performed.
+    var credentials: [(connection: ConnectionID, secret: [UInt8])] = []
     var refusalLog = RefusalLog()
     let takeRefusedCallers: (@Sendable () -> RefusedCallers)?
     let backupProblem: (@Sendable () -> Problem?)?
@@ -77,7 +77,7 @@ package struct Server: ~Copyable {
         self.disk = disk
         self.signals = signals
         certificates = configuration.certificates
-        publishHTTPCredentials = configuration.publishHTTPCredentials
+        publishHTTPCertificates = configuration.publishHTTPCertificates
         self.audit = audit
         acceptsPlaintext = configuration.acceptsPlaintext
         readinessReceiver = configuration.publishReadiness

@@ -31,7 +31,7 @@ package struct CertificateStore: Sendable {
     /// Nil for a gateway.
     private(set) var node: NodeContexts?
     /// Nil if the process serves no HTTP.
-    package private(set) var http: HTTPCredentials?
+    package private(set) var http: HTTPCertificates?
     private let configuration: Configuration
     private var own: CertificateWatch<CertificateFolder>
     private var separate: CertificateWatch<CertificateFolder>?
@@ -108,7 +108,7 @@ package struct CertificateStore: Sendable {
         let shown = separate ?? files
         if case .some = configuration.httpHosts {
             // The CA of a separate certificate identifies no caller.
-            next.http = HTTPCredentials(
+            next.http = HTTPCertificates(
                 accepting: try TLSContext(shown.trusting(files.authorities), .accepting, .http),
                 dialing: try TLSContext(files, .dialing, .client))
         }
@@ -130,7 +130,7 @@ package struct CertificateStore: Sendable {
 
     private var authorityKeys: [[UInt8]] { (node?.dialing ?? http?.dialing)?.authorityKeys ?? [] }
 
-    private func uncoveredHosts(of http: HTTPCredentials?) -> [String] {
+    private func uncoveredHosts(of http: HTTPCertificates?) -> [String] {
         (configuration.httpHosts ?? []).filter { http?.accepting.certificate?.covers(host: $0) == false }
     }
 

@@ -13,10 +13,10 @@ extension Server {
     static func security(
         of tag: Int, _ certificates: CertificateStore?, acceptsPlaintext: Bool
     ) -> ListenerSecurity? {
-        guard let credentials = certificates?.node else { return nil }
+        guard let contexts = certificates?.node else { return nil }
         let isForClients = tag == Tag.clients
         return ListenerSecurity(
-            context: isForClients ? credentials.clients : credentials.peers, acceptsPlaintext: acceptsPlaintext,
+            context: isForClients ? contexts.clients : contexts.peers, acceptsPlaintext: acceptsPlaintext,
             callers: isForClients ? .clients : .nodes,
             maxHandshakes: isForClients ? ReplicaLimits.clientHandshakes : maxPeerHandshakes)
     }
@@ -43,21 +43,21 @@ extension Server {
         }
     }
 
-    /// Hashes the bearer tokens of new clients, and reports the hashes to the replica.
-    mutating func reportBearerTokens() {
-        for (connection, secret) in bearerTokens {
+    /// Hashes the credentials of new clients, and reports the hashes to the replica.
+    mutating func reportCredentials() {
+        for (connection, secret) in credentials {
             guard loop.isPrivate(replica.transport(of: connection)) else {
                 let reason =
-                    "the bearer token was sent without TLS, and others on the network could read it: revoke it with "
-                    + "leasehold token revoke, and use --tls DIR"
-                replica.bearerTokenRefused(connection, .tlsRequired, reason)
+                    "the credential was sent without TLS, and others on the network could read it: revoke it with "
+                    + "leasehold credential revoke, and use --tls DIR"
+                replica.credentialRefused(connection, .tlsRequired, reason)
                 continue
             }
             do throws(TLSError) {
-                replica.bearerTokenHashed(connection, try unsafe BearerTokenHash(of: secret.span.bytes))
-            } catch { replica.bearerTokenRefused(connection, .tlsUnavailable, error.description) }
+                replica.credentialHashed(connection, try unsafe CredentialHash(of: secret.span.bytes))
+            } catch { replica.credentialRefused(connection, .tlsUnavailable, error.description) }
         }
-        bearerTokens.removeAll()
+        credentials.removeAll()
     }
 
     /// Answers a client of another protocol in that protocol.
@@ -162,7 +162,7 @@ extension Server {
         nextCertificateCheck = now.monotonic + certificates.checkInterval
         loop.replaceContext(contexts.clients, ofListener: Tag.clients)
         loop.replaceContext(contexts.peers, ofListener: Tag.peers)
-        if let http = certificates.http { publishHTTPCredentials?(http) }
+        if let http = certificates.http { publishHTTPCertificates?(http) }
         reportProtection()
     }
 }

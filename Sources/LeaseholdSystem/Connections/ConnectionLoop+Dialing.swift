@@ -8,7 +8,7 @@ extension ConnectionLoop {
     ///
     /// Names are resolved for each attempt, so that a node that has moved is found. The exceptions are a recent result that
     /// no attempt has used, and ``keepAddresses(of:)``.
-    /// - Parameter security: The credentials, and the node that must answer. Nil: without TLS.
+    /// - Parameter security: The certificates, and the node that must answer. Nil: without TLS.
     package mutating func dial(
         _ endpoint: Endpoint, limits: ConnectionLimits = ConnectionLimits(), security: DialSecurity? = nil
     ) -> ConnectionID? {

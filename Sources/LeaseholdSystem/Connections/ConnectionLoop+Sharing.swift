@@ -34,7 +34,7 @@ extension ConnectionLoop {
         table.slot(of: id).map { table[$0].awaitsIdentity } ?? false
     }
 
-    /// Records the principal that the caller of an accepted connection has proved, for example with a bearer token.
+    /// Records the principal that the caller of an accepted connection has proved, for example with a credential.
     package mutating func identify(_ id: ConnectionID, as principal: Principal) {
         guard let slot = table.slot(of: id), table[slot].awaitsIdentity else { return }
         table[slot].awaitsIdentity = false

@@ -30,7 +30,7 @@ extension ConnectionLoop {
         return table[slot].tls != nil || leasehold_remote_is_local(table[slot].descriptor) != 0
     }
 
-    /// Replaces the credentials of a listener. Established connections keep the old ones.
+    /// Replaces the certificates of a listener. Established connections keep the old ones.
     package mutating func replaceContext(_ context: TLSContext, ofListener tag: Int) {
         for index in listeners.indices where listeners[index].tag == tag {
             listeners[index].security?.context = context

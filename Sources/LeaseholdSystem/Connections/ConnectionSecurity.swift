@@ -1,7 +1,7 @@
 package import LeaseholdBase
 
 package struct ListenerSecurity: Sendable {
-    /// The credentials of this side, for accepted connections.
+    /// The certificates of this side, for accepted connections.
     package var context: TLSContext
     /// Whether connections without TLS are accepted too.
     package var acceptsPlaintext: Bool
@@ -33,7 +33,7 @@ package struct ListenerSecurity: Sendable {
 
 /// How an outgoing connection is protected.
 package struct DialSecurity: Sendable {
-    /// The credentials of this side, for dialed connections.
+    /// The certificates of this side, for dialed connections.
     package var context: TLSContext
     /// The node that must answer. Nil: any node.
     package var node: ExpectedNode?

@@ -6,8 +6,8 @@ package enum ClientVariable: String, Sendable {
     case endpoints = "LEASEHOLD_ENDPOINTS"
     /// The folder with the certificates.
     case tls = "LEASEHOLD_TLS"
-    /// The file with the bearer token.
-    case bearerTokenFile = "LEASEHOLD_CREDENTIAL_FILE"
+    /// The file with the credential.
+    case credentialFile = "LEASEHOLD_CREDENTIAL_FILE"
 
     /// The endpoints of `leasehold dev`, which apply without the variable.
     package static var defaultEndpoints: String { "127.0.0.1:7401,7402,7403" }

@@ -22,7 +22,7 @@ package struct CertificateFolder: Hashable, Sendable {
     package var isKeyPrivate: Bool { (try? File("\(path)/\(Self.keyName)", .read).isPrivate) ?? true }
 
     /// Reads the files of a folder. Follows symbolic links, because mounted secrets consist of them.
-    /// - Parameter needsCertificate: Whether the owner needs a certificate. Clients that use a bearer token do not.
+    /// - Parameter needsCertificate: Whether the owner needs a certificate. Clients that use a credential do not.
     package init(_ path: String, needsCertificate: Bool = true) throws(TLSError) {
         self.path = path
         if Self.isMissing(path) { throw Self.missingFolder(path) }

@@ -12,7 +12,7 @@ package enum TLSProtocol: String, Sendable {
     case http = "http/1.1"
 }
 
-/// The credentials and rules of connections that use TLS. Any thread can use them.
+/// The certificates and rules of connections that use TLS. Any thread can use them.
 @safe package final class TLSContext: @unchecked Sendable {
     package enum Side: Sendable {
         /// Accepts connections. The certificate of the other side is verified, but the handshake is completed even if it

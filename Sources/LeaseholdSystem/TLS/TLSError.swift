@@ -40,7 +40,7 @@ package enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
     case refused(String)
     /// The other side has violated the protocol. Contains the reason.
     case violation(String)
-    /// This side has a bearer token, and sends it over the network only with TLS.
+    /// This side has a credential, and sends it over the network only with TLS.
     case required
 
     /// A short description for a log line.
@@ -50,7 +50,7 @@ package enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
         case .untrusted(let reason): "the certificate of the other side is not accepted: \(reason)"
         case .refused(let alert): "the other side refuses the connection: \(alert)"
         case .violation(let reason): "invalid TLS data: \(reason)"
-        case .required: "a bearer token is sent over the network only with TLS"
+        case .required: "a credential is sent over the network only with TLS"
         }
     }
 }

@@ -2,8 +2,8 @@ package import LeaseholdBase
 
 /// What an HTTP caller has shown to a gateway.
 package enum CallerIdentity: Hashable, Sendable {
-    /// A bearer token with this hash.
-    case bearerToken(BearerTokenHash)
+    /// A credential with this hash.
+    case credential(CredentialHash)
     /// A certificate of this principal. Only nodes and administrators may ask about a principal.
     case certificate(Principal)
 }
@@ -12,7 +12,7 @@ package enum CallerIdentity: Hashable, Sendable {
 ///
 ///     | needs rights u8 | authentication method u8 | hash 32, or principal …
 ///
-/// The gateway asks over its own connection. So a wrong token costs the nodes no TLS handshake.
+/// The gateway asks over its own connection. So a wrong credential costs the nodes no TLS handshake.
 package struct CallerCheckRequest: Hashable, Sendable {
     package var caller: CallerIdentity
     /// Whether the gateway denies the caller's request if the answer is ``CallerStatus/withoutRights(_:)``.
@@ -26,8 +26,8 @@ package struct CallerCheckRequest: Hashable, Sendable {
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(needsRights ? 1 : 0)
         switch caller {
-        case .bearerToken(let hash):
-            bytes.append(AuthenticationMethod.bearerToken.rawValue)
+        case .credential(let hash):
+            bytes.append(AuthenticationMethod.credential.rawValue)
             hash.encode(into: &bytes)
         case .certificate(let principal):
             bytes.append(AuthenticationMethod.member.rawValue)
@@ -40,8 +40,8 @@ package struct CallerCheckRequest: Hashable, Sendable {
         needsRights = try reader.flag()
         let method = AuthenticationMethod(rawValue: try reader.byte())
         let rest = try reader.slice(reader.remaining)
-        if method == .bearerToken, let hash = BearerTokenHash(rest) {
-            caller = .bearerToken(hash)
+        if method == .credential, let hash = CredentialHash(rest) {
+            caller = .credential(hash)
         } else if method == .member, let principal = Principal(rest) {
             caller = .certificate(principal)
         } else {
@@ -54,9 +54,9 @@ package struct CallerCheckRequest: Hashable, Sendable {
 ///
 ///     | 0 refused, 1 without rights, 2 accepted u8 | without rights: principal …
 package enum CallerStatus: Hashable, Sendable {
-    /// The bearer token is wrong, expired or revoked, or the principal is blocked.
+    /// The credential is wrong, expired or revoked, or the principal is blocked.
     case refused
-    /// The caller may read only the status and the metrics. A gateway does not know the principal of a bearer token.
+    /// The caller may read only the status and the metrics. A gateway does not know the principal of a credential.
     case withoutRights(Principal)
     /// The caller has a right to some leases. Each request is still checked.
     case accepted

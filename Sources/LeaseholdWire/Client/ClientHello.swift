@@ -1,24 +1,24 @@
 package import LeaseholdBase
 
 package enum AuthenticationMethod: UInt8, Hashable, Sendable {
-    /// No credentials. The client's certificate decides, if it has one.
+    /// No proof. The client's certificate decides, if it has one.
     case none = 0
-    /// The credentials are a bearer token. It takes precedence over a certificate.
-    case bearerToken = 1
-    /// A node of the cluster acts for a principal that it has verified. The credentials are the name of that principal.
+    /// The proof is a credential. It takes precedence over a certificate.
+    case credential = 1
+    /// A node of the cluster acts for a principal that it has verified. The proof is the name of that principal.
     /// Requires the certificate of that node.
     case member = 2
 }
 
 /// What identifies a client instead of the certificate of its connection.
-package enum ClientCredential: Hashable, Sendable {
-    /// The secret of a bearer token.
-    case bearerToken([UInt8])
+package enum IdentityProof: Hashable, Sendable {
+    /// The secret of a credential.
+    case credential([UInt8])
     /// A principal that this node of the cluster has verified.
     case verifiedByMember(Principal)
 }
 
-/// A client's first frame. With credentials, the client sends nothing more until it has received the ``ServerHello``.
+/// A client's first frame. With a proof, the client sends nothing more until it has received the ``ServerHello``.
 package struct ClientHello: Hashable, Sendable {
     package var protocols: ProtocolRange
     /// The cluster that the client expects. Uninitialized to accept any.
@@ -27,26 +27,26 @@ package struct ClientHello: Hashable, Sendable {
     package var instance: ClientInstance
     /// The authentication method. Nil if this build does not know it (``ConnectionErrorCode/authentication``).
     package var authentication: AuthenticationMethod?
-    /// A secret for the authentication, at most ``WireLimits/credentialBytes``.
-    package var credentials: [UInt8]
+    /// A secret for the authentication, at most ``WireLimits/proofBytes``.
+    package var proofBytes: [UInt8]
 
     package init(
         protocols: ProtocolRange = .current, cluster: ClusterID = .uninitialized,
-        instance: ClientInstance, authentication: AuthenticationMethod = .none, credentials: [UInt8] = []
+        instance: ClientInstance, authentication: AuthenticationMethod = .none, proofBytes: [UInt8] = []
     ) {
         self.protocols = protocols
         self.cluster = cluster
         self.instance = instance
         self.authentication = authentication
-        self.credentials = credentials
+        self.proofBytes = proofBytes
     }
 
-    /// The hello of a client that identifies itself with a credential, if it has one.
-    package init(cluster: ClusterID = .uninitialized, instance: ClientInstance, credential: ClientCredential?) {
+    /// The hello of a client that identifies itself with a proof, if it has one.
+    package init(cluster: ClusterID = .uninitialized, instance: ClientInstance, proof: IdentityProof?) {
         self.init(cluster: cluster, instance: instance)
-        switch credential {
-        case .bearerToken(let secret): (authentication, credentials) = (.bearerToken, secret)
-        case .verifiedByMember(let principal): (authentication, credentials) = (.member, principal.bytes)
+        switch proof {
+        case .credential(let secret): (authentication, proofBytes) = (.credential, secret)
+        case .verifiedByMember(let principal): (authentication, proofBytes) = (.member, principal.bytes)
         case nil: break
         }
     }
@@ -57,9 +57,9 @@ package struct ClientHello: Hashable, Sendable {
         bytes.append(cluster: cluster)
         bytes.append(uint64: instance.rawValue)
         bytes.append((authentication ?? .none).rawValue)
-        let credentials = credentials.prefix(WireLimits.credentialBytes)
-        bytes.append(uint16: UInt16(credentials.count))
-        bytes.append(contentsOf: credentials)
+        let proofBytes = proofBytes.prefix(WireLimits.proofBytes)
+        bytes.append(uint16: UInt16(proofBytes.count))
+        bytes.append(contentsOf: proofBytes)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -71,9 +71,9 @@ package struct ClientHello: Hashable, Sendable {
         instance = ClientInstance(try reader.uint64())
         authentication = AuthenticationMethod(rawValue: try reader.byte())
         let count = Int(try reader.uint16())
-        guard count <= WireLimits.credentialBytes else { throw .invalid }
-        credentials = []
-        credentials.append(bytes: try reader.slice(count))
+        guard count <= WireLimits.proofBytes else { throw .invalid }
+        proofBytes = []
+        proofBytes.append(bytes: try reader.slice(count))
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

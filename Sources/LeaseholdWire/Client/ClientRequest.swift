@@ -31,8 +31,8 @@ package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     case queue = 14
     /// Reads who may do what. No body.
     case rights = 15
-    /// Reads the bearer tokens, without their secrets: ``BearerTokensRequest``.
-    case bearerTokens = 16
+    /// Reads the credentials, without their secrets: ``CredentialsRequest``.
+    case credentials = 16
     /// Asks a leader which entry it has applied. No body.
     case readIndex = 17
     /// Asks whether the caller of a gateway may use the cluster: ``CallerIdentity``.
@@ -54,7 +54,7 @@ package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     package var isForwardable: Bool {
         switch self {
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
-            .bearerTokens, .readIndex, .checkCaller, .records, .jobs, .assignment:
+            .credentials, .readIndex, .checkCaller, .records, .jobs, .assignment:
             true
         case .status, .snapshot, .watch, .cancelWatch, .followClaims, .initialize: false
         }
@@ -150,18 +150,18 @@ package struct GetRequest: ~Escapable {
     }
 }
 
-/// Requests a part of the list of bearer tokens.
-package enum BearerTokensRequest {
+/// Requests a part of the list of credentials.
+package enum CredentialsRequest {
     /// Decodes a request's body. Returns the ID after which the list begins.
-    package static func decode(_ body: RawSpan) throws(ByteDecodingError) -> BearerTokenID {
+    package static func decode(_ body: RawSpan) throws(ByteDecodingError) -> CredentialID {
         var reader = ByteReader(body)
-        let id = BearerTokenID(try reader.uint64())
+        let id = CredentialID(try reader.uint64())
         try reader.skipOptionalFields()
         try reader.expectEnd()
         return id
     }
 
-    package static func encode(after id: BearerTokenID, into bytes: inout [UInt8]) {
+    package static func encode(after id: CredentialID, into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
         bytes.appendNoOptionalFields()
     }

@@ -40,8 +40,8 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
     case attemptOutcomeUnknown = 17
     /// Who may do what: `ClusterRights`.
     case rights = 18
-    /// A part of the list of bearer tokens: ``BearerTokensResponse``.
-    case bearerTokens = 19
+    /// A part of the list of credentials: ``CredentialsResponse``.
+    case credentials = 19
     /// The last entry that the leader has applied: ``ReadMetadata``.
     case readIndex = 20
     /// A ``CallerStatus``.

@@ -33,15 +33,15 @@ package struct ReadMetadata: Hashable, Sendable {
     }
 }
 
-/// The response to a ``BearerTokensRequest``.
-package struct BearerTokensResponse: Hashable, Sendable {
+/// The response to a ``CredentialsRequest``.
+package struct CredentialsResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
-    package var page: BearerTokenPage
+    package var page: CredentialPage
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
-        page = try BearerTokenPage(decoding: &reader)
+        page = try CredentialPage(decoding: &reader)
         try reader.expectEnd()
     }
 }

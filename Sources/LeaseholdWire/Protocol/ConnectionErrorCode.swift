@@ -39,9 +39,9 @@ package enum ConnectionErrorCode: UInt16, Hashable, Sendable, CaseIterable {
     case levelUnsupported = 18
     /// The node accepts only connections that use TLS.
     case tlsRequired = 19
-    /// The node cannot load OpenSSL, and so cannot check a bearer token.
+    /// The node cannot load OpenSSL, and so cannot check a credential.
     case tlsUnavailable = 20
-    /// The node cannot check the identity now. It does not know the bearer token or the node that acts for the client,
+    /// The node cannot check the identity now. It does not know the credential or the node that acts for the client,
     /// and may be behind.
     case notReady = 21
 

@@ -45,7 +45,7 @@ package enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     case levelUnsupported = 18
     /// The connection has reached its limit of watches. Cancel one first.
     case tooManyWatches = 19
-    /// The client's bearer token was revoked. A retry will not help.
+    /// The client's credential was revoked. A retry will not help.
     case unauthenticated = 20
 
     /// The code that determines the class of the refusal.

@@ -16,8 +16,8 @@ package enum WireLimits {
     /// The maximum length of an error message in bytes. Senders truncate longer ones
     /// (``ConnectionErrorCode/malformed``).
     package static let messageBytes = 1_024
-    /// The maximum size of the credentials in a handshake, in bytes (``ConnectionErrorCode/malformed``).
-    package static let credentialBytes = 4_096
+    /// The maximum size of the proof in a handshake, in bytes (``ConnectionErrorCode/malformed``).
+    package static let proofBytes = 4_096
     /// The maximum number of members in a status (``ConnectionErrorCode/malformed``).
     package static let statusMembers = 64
     /// The maximum number of leases in a page. A greater limit in a request is reduced to this one.

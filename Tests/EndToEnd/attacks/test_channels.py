@@ -5,11 +5,11 @@ import contextlib
 import pytest
 
 from harness import wire
-from harness.access import WRONG, new_token, set_rules
+from harness.access import WRONG, new_credential, set_rules
 from harness.client import Connection
 from harness.secure_cluster import SecureCluster
 
-TOKEN, MEMBER = 1, 2
+CREDENTIAL, MEMBER = 1, 2
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +22,7 @@ def cluster(module_stage):
 
 @pytest.fixture(scope="module")
 def secret(cluster):
-    return new_token(cluster.admin)[1].encode()
+    return new_credential(cluster.admin)[1].encode()
 
 
 class Carrier(Connection):
@@ -44,8 +44,8 @@ class Carrier(Connection):
         assert self.next_of(number) is None, "the frame after a refusal"
         return wire.read_connection_error(body)["code"]
 
-    def open(self, number, method=0, credentials=b""):
-        self.send(wire.channel(number, wire.CHANNEL_OPEN, wire.client_hello(number, method=method, credentials=credentials)))
+    def open(self, number, method=0, proof=b""):
+        self.send(wire.channel(number, wire.CHANNEL_OPEN, wire.client_hello(number, method=method, proof=proof)))
         return self.result_of_hello(number)
 
     def read(self, number, name):
@@ -59,11 +59,11 @@ def connect(cluster, identity=None):
     return contextlib.closing(Carrier(cluster.nodes[1].client_address, tls=identity, timeout=20))
 
 
-def test_channel_has_the_rights_of_its_token_and_none_of_the_gateway(cluster, secret):
+def test_channel_has_the_rights_of_its_credential_and_none_of_the_gateway(cluster, secret):
     with connect(cluster) as gateway:
         assert gateway.open(1) == "authentication", "a channel without a credential"
-        assert gateway.open(2, TOKEN, WRONG.encode()) == "authentication", "a channel with a wrong token"
-        assert gateway.open(3, TOKEN, secret) is None, "a channel with a token"
+        assert gateway.open(2, CREDENTIAL, WRONG.encode()) == "authentication", "a channel with a wrong credential"
+        assert gateway.open(3, CREDENTIAL, secret) is None, "a channel with a credential"
         assert (gateway.read(3, b"jobs/a"), gateway.read(3, b"secret/a")) == (None, "denied"), "reads in the channel"
         assert wire.code_of(gateway.ask(wire.GET, wire.get_body(b"jobs/a"), 20)) == "denied", "a read beside the channel"
 
@@ -78,9 +78,9 @@ def test_only_a_member_asserts_a_principal(cluster):
             assert gateway.open(1, MEMBER, b"client/worker") == expected, f"an assertion by {identity}"
 
 
-def test_token_is_valid_only_on_the_connection_that_presented_it(cluster, secret):
+def test_credential_is_valid_only_on_the_connection_that_presented_it(cluster, secret):
     with connect(cluster) as gateway, connect(cluster) as thief:
-        assert gateway.open(1, TOKEN, secret) is None, "a channel with a token"
+        assert gateway.open(1, CREDENTIAL, secret) is None, "a channel with a credential"
         thief.send(wire.channel(1, wire.CHANNEL_DATA, wire.request(1, wire.STATUS)) + wire.channel(1, wire.CHANNEL_CLOSE))
         thief.send(wire.ping(1))
         assert thief.receive(20)[0] == wire.PONG, "the first frame for the other connection"
@@ -88,19 +88,19 @@ def test_token_is_valid_only_on_the_connection_that_presented_it(cluster, secret
 
 
 def test_revocation_and_invalid_frame_end_only_their_channels(cluster, secret):
-    token, revoked = new_token(cluster.admin, "client/worker-2")
+    credential, revoked = new_credential(cluster.admin, "client/worker-2")
     with connect(cluster) as gateway:
-        for number, credentials in enumerate((secret, secret, revoked.encode()), 1):
-            assert gateway.open(number, TOKEN, credentials) is None, "a channel with a token"
+        for number, proof in enumerate((secret, secret, revoked.encode()), 1):
+            assert gateway.open(number, CREDENTIAL, proof) is None, "a channel with a credential"
         gateway.send(wire.channel(2, wire.CHANNEL_DATA, wire.frame(wire.PING, bytes(8), checksum=1)))
         assert gateway.result_of_hello(2) == "checksum", "the end of a channel with an invalid frame"
-        cluster.admin.value(None, "token", "revoke", token)
-        assert gateway.result_of_hello(3) == "authentication", "the end of a channel with a revoked token"
+        cluster.admin.value(None, "credential", "revoke", credential)
+        assert gateway.result_of_hello(3) == "authentication", "the end of a channel with a revoked credential"
         assert gateway.read(1, b"jobs/a") is None, "a read in another channel"
 
 
-def test_flood_of_wrong_tokens_leaves_the_connection_usable(cluster, secret):
-    hello, count = wire.client_hello(1, method=TOKEN, credentials=WRONG.encode()), 800
+def test_flood_of_wrong_credentials_leaves_the_connection_usable(cluster, secret):
+    hello, count = wire.client_hello(1, method=CREDENTIAL, proof=WRONG.encode()), 800
     with connect(cluster) as gateway:
         gateway.send(b"".join(wire.channel(number, wire.CHANNEL_OPEN, hello) for number in range(10, 10 + count)))
         # Each refusal is a header, an error, and the header that closes the channel.
@@ -109,4 +109,4 @@ def test_flood_of_wrong_tokens_leaves_the_connection_usable(cluster, secret):
         assert len(codes) == count and set(codes) <= {"authentication", "not_ready", "too_many_connections"}, (
             f"the refusals: {set(codes)}"
         )
-        assert gateway.open(1, TOKEN, secret) is None, "a channel with a token"
+        assert gateway.open(1, CREDENTIAL, secret) is None, "a channel with a credential"

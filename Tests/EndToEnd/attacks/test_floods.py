@@ -11,7 +11,7 @@ import threading
 import pytest
 
 from harness import wire
-from harness.access import WRONG, new_token, refusal
+from harness.access import WRONG, new_credential, refusal
 from harness.client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
 from harness.connections import is_readable
 from harness.processes import peak_memory
@@ -191,21 +191,21 @@ def test_principal_that_fills_the_buffers_loses_only_its_own_connections(new_nod
     say(f"300 MiB of incomplete frames took {growth} MiB")
 
 
-def test_guessing_locks_out_neither_the_address_nor_known_tokens(node, identity):
-    _, secret = new_token(node.cluster.admin)
+def test_guessing_locks_out_neither_the_address_nor_known_credentials(node, identity):
+    _, secret = new_credential(node.cluster.admin)
     options, codes, end = {"tls": tls_context(identity), "timeout": 20}, [], boot_time() + 1
 
     def guess():
         while boot_time() < end or not codes:
-            codes.append(refusal(node.client_address, token=WRONG.encode(), **options))
+            codes.append(refusal(node.client_address, credential=WRONG.encode(), **options))
 
     threads = [threading.Thread(target=guess) for _ in range(16)]
     for thread in threads:
         thread.start()
     while any(thread.is_alive() for thread in threads):
-        assert refusal(node.client_address, token=secret.encode(), **options) is None, "refusal of a valid token"
-    assert set(codes) == {"authentication"}, "refusals of wrong tokens"
-    say(f"a valid token works beside {len(codes)} wrong ones")
+        assert refusal(node.client_address, credential=secret.encode(), **options) is None, "refusal of a valid credential"
+    assert set(codes) == {"authentication"}, "refusals of wrong credentials"
+    say(f"a valid credential works beside {len(codes)} wrong ones")
 
 
 @pytest.mark.nightly

@@ -12,7 +12,7 @@ import urllib.request
 import pytest
 
 from harness import packages, paths, processes
-from harness.access import new_token, set_rules
+from harness.access import new_credential, set_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.gateway import Caller, metrics_of, queue_length
@@ -170,9 +170,9 @@ def test_client_connects_with_tls_and_names_each_mistake(stage, endpoint):
     cluster, folder, secure_endpoint = start_tls_node(stage)
     admin = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity)
     set_rules(stage, admin, "client/worker hold python/\n")
-    token = pathlib.Path(stage.directory, "token")
-    token.write_text(new_token(admin)[1])
-    expect_success(start_program("identities", secure_endpoint, folder, str(token), create(stage, "other-certs"), endpoint))
+    credential = pathlib.Path(stage.directory, "credential")
+    credential.write_text(new_credential(admin)[1])
+    expect_success(start_program("identities", secure_endpoint, folder, str(credential), create(stage, "other-certs"), endpoint))
 
 
 @pytest.fixture(scope="module")

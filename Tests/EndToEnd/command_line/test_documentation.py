@@ -91,8 +91,8 @@ def test_example_in_the_help_of_every_command_works(stage, dev):
         heading = re.search(r"^Example(?:, (.*))?:$", text, re.MULTILINE)
         assert heading, f"the help of {name} has no example"
         example = "\n".join(part.strip() for part in text[heading.end() + 1 :].splitlines())
-        # These run until they are stopped, use fixed ports, or need a fourth node or the ID of a token.
-        if name in ("dev", "serve", "gateway", "token revoke") or "node 4" in (heading[1] or "") or name == "member remove":
+        # These run until they are stopped, use fixed ports, or need a fourth node or the ID of a credential.
+        if name in ("dev", "serve", "gateway", "credential revoke") or "node 4" in (heading[1] or "") or name == "member remove":
             continue
         example = example.replace("127.0.0.1:7401", dev.endpoints.split(",")[0]).replace("/tmp/", f"{stage.directory}/")
         if name in AWAITED:

@@ -11,7 +11,7 @@ import urllib.request
 import pytest
 
 from harness import processes
-from harness.access import new_token
+from harness.access import new_credential
 from harness.command_line import CommandLine
 from harness.declared import DeclaredCluster
 from harness.gateway import Caller, metrics_of
@@ -39,12 +39,14 @@ def start_cluster(stage, **options):
 def start_prometheus(cluster):
     """Starts Prometheus with the configuration of the documentation. Returns a function that runs a query."""
     folder = pathlib.Path(cluster.identity).parent
-    secret = new_token(CommandLine(cluster.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity), "client/prometheus")[1]
+    secret = new_credential(CommandLine(cluster.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity), "client/prometheus")[
+        1
+    ]
     configuration = re.search(r"```yaml\n(.*?)```", PAGE.read_text(), re.S)[1]
     for node in cluster.running:
         configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)
     (folder / "prometheus.yml").write_text(configuration + "global: {scrape_interval: 1s, evaluation_interval: 1s}\n")
-    (folder / "prometheus.token").write_text(secret)
+    (folder / "prometheus.credential").write_text(secret)
     (folder / "alerts.yml").write_text(re.sub(r"for: \w+", "for: 1s", (FILES / "alerts.yml").read_text()))
     address = f"127.0.0.1:{free_base() + 1}"
     with open(folder / "prometheus.log", "wb") as log:

@@ -8,7 +8,7 @@ import select
 import pytest
 
 from harness import processes
-from harness.access import new_token, set_rules
+from harness.access import new_credential, set_rules
 from harness.cluster import Cluster
 from harness.gateway import SecureCluster, paused
 from harness.timing import wait_for
@@ -55,17 +55,17 @@ def test_wait_that_times_out_under_a_full_quota_names_the_holder(line, command):
 @pytest.mark.parametrize("command", [["acquire"], ["run", "--", "true"]], ids=["acquire", "run"])
 def test_standby_that_was_queued_waits_until_its_right_is_back(stage, command):
     cluster = SecureCluster(stage)
-    admin, token = cluster.admin, pathlib.Path(stage.directory, "token")
+    admin, credential = cluster.admin, pathlib.Path(stage.directory, "credential")
     set_rules(stage, admin, "client/worker hold a\n")
-    token.touch(0o600)
-    token.write_text(new_token(admin)[1])
+    credential.touch(0o600)
+    credential.write_text(new_credential(admin)[1])
     claim = admin.value(None, "acquire", "a", "--ttl", "10m")["claim"]
     # Only a terminal shows that the command knows of its claim.
     near, far = os.openpty()
     standby = processes.start(
         [stage.binary, command[0], "a", "--wait", "forever", "--ttl", "4s", *command[1:]],
         stderr=far,
-        env=admin.environment | {"LEASEHOLD_TLS": cluster.trust, "LEASEHOLD_CREDENTIAL_FILE": str(token)},
+        env=admin.environment | {"LEASEHOLD_TLS": cluster.trust, "LEASEHOLD_CREDENTIAL_FILE": str(credential)},
     )
     shown = bytearray()
 

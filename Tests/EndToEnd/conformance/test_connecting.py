@@ -10,7 +10,7 @@ import time
 import pytest
 
 from harness import errors, network
-from harness.access import WRONG, new_token
+from harness.access import WRONG, new_credential
 from harness.connections import is_connected, is_readable
 from harness.driver import TIMEOUT
 from harness.fault_proxy import Fault
@@ -42,8 +42,8 @@ def replace_file(path, text):
     return str(path)
 
 
-def token_file(lab, secret):
-    return replace_file(f"{lab.stage.directory}/token", secret + "\n")
+def credential_file(lab, secret):
+    return replace_file(f"{lab.stage.directory}/credential", secret + "\n")
 
 
 @pytest.mark.for_run
@@ -62,14 +62,14 @@ def test_rule19_http_endpoints_take_precedence(lab):
 
 @pytest.mark.short
 @pytest.mark.for_run
-def test_rule20_certificate_and_bearer_token_identify_a_client(lab, secure):
+def test_rule20_certificate_and_credential_identify_a_client(lab, secure):
     identity = add(lab.stage, secure.certificates, "client", lab.name)
     first = lab.start(LEASEHOLD_TLS=identity).hold(lab.name)
     first.started()
     first.finish()
-    second = lab.start(LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, new_token(secure.admin)[1])).hold(
-        lab.name
-    )
+    second = lab.start(
+        LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=credential_file(lab, new_credential(secure.admin)[1])
+    ).hold(lab.name)
     second.started()
     second.finish()
     assert [tenure["principal"] for tenure in secure.admin.value(None, "history", lab.name)] == [
@@ -79,12 +79,12 @@ def test_rule20_certificate_and_bearer_token_identify_a_client(lab, secure):
 
 
 @pytest.mark.for_run
-def test_rule20_holder_keeps_its_lease_when_its_token_is_replaced(lab, secure):
-    old, secret = new_token(secure.admin)
-    driver = lab.start(LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, secret))
+def test_rule20_holder_keeps_its_lease_when_its_credential_is_replaced(lab, secure):
+    old, secret = new_credential(secure.admin)
+    driver = lab.start(LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=credential_file(lab, secret))
     tenure = driver.hold(lab.name, ttl=4).started()
-    token_file(lab, new_token(secure.admin)[1])
-    secure.admin.value(None, "token", "revoke", old)
+    credential_file(lab, new_credential(secure.admin)[1])
+    secure.admin.value(None, "credential", "revoke", old)
     tenure.check_held(5)
 
 
@@ -117,8 +117,8 @@ def test_rule20_node_of_another_authority_is_refused_at_once(lab, secure):
     check_refused_at_once(lab, driver, "untrusted_node")
 
 
-def test_rule20_wrong_token_is_reported_at_once(lab, secure):
-    driver = lab.start(timeout=30, LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, WRONG))
+def test_rule20_wrong_credential_is_reported_at_once(lab, secure):
+    driver = lab.start(timeout=30, LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=credential_file(lab, WRONG))
     check_refused_at_once(lab, driver, "unauthenticated")
 
 
@@ -136,12 +136,12 @@ def test_rule20_tls_folder_excludes_an_endpoint_without_tls(lab):
     assert not proxy.requests, "the client has sent plain text"
 
 
-def test_rule20_token_is_not_sent_to_another_machine_without_tls(lab, namespace):
+def test_rule20_credential_is_not_sent_to_another_machine_without_tls(lab, namespace):
     lab.cluster = start_http(lab.stage)
     proxy = lab.proxy(network.ADDRESS)
-    driver = lab.start(proxy.addresses, timeout=3, LEASEHOLD_CREDENTIAL_FILE=token_file(lab, WRONG))
+    driver = lab.start(proxy.addresses, timeout=3, LEASEHOLD_CREDENTIAL_FILE=credential_file(lab, WRONG))
     error = driver.send("get", name=lab.name).ended().get("error")
-    assert not any(request.mentions(WRONG) for request in proxy.requests), "the token was sent without TLS"
+    assert not any(request.mentions(WRONG) for request in proxy.requests), "the credential was sent without TLS"
     assert error and error["code"] in ("tls_required", "usage"), error
 
 
@@ -152,7 +152,10 @@ def test_rule20_client_works_behind_the_nginx_of_the_manual(lab, secure):
         shutil.copy(folder / f"tls.{extension}", folder / f"proxy.{extension}")
     gateway, _ = start_gateway(lab.stage, secure, "--tls", folder, tls=secure.trust)
     nginx = Proxy(lab.stage, "nginx", free_base() + 1, str(folder), changes={"127.0.0.1:7700": gateway})
-    variables = {"LEASEHOLD_TLS": secure.trust, "LEASEHOLD_CREDENTIAL_FILE": token_file(lab, new_token(secure.admin)[1])}
+    variables = {
+        "LEASEHOLD_TLS": secure.trust,
+        "LEASEHOLD_CREDENTIAL_FILE": credential_file(lab, new_credential(secure.admin)[1]),
+    }
     first, second = (lab.start([f"https://{nginx.address}{PREFIX}"], **variables) for _ in range(2))
     name = f"{lab.name}//a/../b"
     watch = second.send("watch", prefix=lab.name)

@@ -393,10 +393,10 @@ WRONG_CLIENTS = [
         ],
     ),
     WrongClient(
-        "rule20_reads_the_token_once",
-        "rule20_holder_keeps_its_lease_when_its_token_is_replaced",
+        "rule20_reads_the_credential_once",
+        "rule20_holder_keeps_its_lease_when_its_credential_is_replaced",
         "was lost",
-        [("_transport.py", "def _read_bearer_token(", "@functools.cache\ndef _read_bearer_token(")],
+        [("_transport.py", "def _read_credential(", "@functools.cache\ndef _read_credential(")],
     ),
     WrongClient(
         "rule20_reads_the_certificate_once",
@@ -417,9 +417,9 @@ WRONG_CLIENTS = [
         ],
     ),
     WrongClient(
-        "rule20_sends_the_token_without_tls",
-        "rule20_token_is_not_sent_to_another_machine_without_tls",
-        "the token was sent without TLS",
+        "rule20_sends_the_credential_without_tls",
+        "rule20_credential_is_not_sent_to_another_machine_without_tls",
+        "the credential was sent without TLS",
         [("_transport.py", "elif endpoint.is_private:", "elif True:")],
     ),
     WrongClient(

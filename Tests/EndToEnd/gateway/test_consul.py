@@ -8,7 +8,7 @@ import uuid
 import pytest
 
 from harness import packages
-from harness.access import WRONG, new_token, set_rules
+from harness.access import WRONG, new_credential, set_rules
 from harness.consul import Agent
 from harness.gateway import API, SecureCluster, paused, start_gateway, start_http
 
@@ -293,10 +293,10 @@ def secure(module_stage):
 
 
 def agent_of(cluster, principal):
-    return Agent(cluster.nodes[1].http_address, cluster.trust, new_token(cluster.admin, principal)[1])
+    return Agent(cluster.nodes[1].http_address, cluster.trust, new_credential(cluster.admin, principal)[1])
 
 
-def test_session_needs_a_token_with_the_right_to_sessions(secure):
+def test_session_needs_a_credential_with_the_right_to_sessions(secure):
     address = secure.nodes[1].http_address
     for agent in (Agent(address, secure.trust), Agent(address, secure.trust, WRONG), agent_of(secure, "client/web")):
         agent.ask("PUT", "session/create", status=403)

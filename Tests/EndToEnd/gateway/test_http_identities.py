@@ -1,4 +1,4 @@
-"""HTTP callers of a cluster with TLS: each request has the rights of its own bearer token or certificate."""
+"""HTTP callers of a cluster with TLS: each request has the rights of its own credential or certificate."""
 
 import concurrent.futures
 import json
@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from harness import processes
-from harness.access import WRONG, new_token, set_rules
+from harness.access import WRONG, new_credential, set_rules
 from harness.command_line import CommandLine
 from harness.gateway import (
     API,
@@ -28,7 +28,7 @@ from harness.tls import add, unfinished_handshakes
 
 ORIGIN = "https://ops.example.com"
 RULES = "client/worker* hold jobs/\nclient/worker* read k8s/default/\nclient/worker* read consul/\nclient/reader read jobs/\n"
-#: The flood of wrong tokens has so many connections, with so many requests each.
+#: The flood of wrong credentials has so many connections, with so many requests each.
 GUESSERS, GUESSES = 100, 100
 
 
@@ -38,9 +38,9 @@ def start_with_rules(stage, nodes=1, rules=RULES):
     return cluster
 
 
-def bearer(cluster, principal="client/worker"):
-    """The options of a `Caller` with a new bearer token."""
-    return {"tls": cluster.trust, "token": new_token(cluster.admin, principal)[1]}
+def new_identity(cluster, principal="client/worker"):
+    """The options of a `Caller` with a new credential."""
+    return {"tls": cluster.trust, "credential": new_credential(cluster.admin, principal)[1]}
 
 
 @pytest.fixture(scope="module")
@@ -56,7 +56,7 @@ def silent_connections(shared_cluster, background):
 
 @pytest.fixture(scope="module")
 def secret(admin):
-    return new_token(admin)[1]
+    return new_credential(admin)[1]
 
 
 @pytest.fixture
@@ -87,7 +87,7 @@ def test_caller_without_rights_reads_the_status_and_gets_no_connection_to_a_node
     cluster = start_with_rules(stage)
     address = cluster.nodes[1].http_address
     Caller(address, tls=cluster.trust).get(API + "leases", 401)
-    for options in (bearer(cluster, "client/monitor"), {"tls": f"{cluster.certificates}/node-127.0.0.1"}):
+    for options in (new_identity(cluster, "client/monitor"), {"tls": f"{cluster.certificates}/node-127.0.0.1"}):
         caller = Caller(address, **options)
         caller.get(API + "status")
         caller.post("acquire", 403, name="jobs/a")
@@ -95,7 +95,7 @@ def test_caller_without_rights_reads_the_status_and_gets_no_connection_to_a_node
 
 
 def test_read_beyond_the_rights_names_the_allowed_prefix(shared_cluster, address):
-    reader = Caller(address, **bearer(shared_cluster, "client/reader"))
+    reader = Caller(address, **new_identity(shared_cluster, "client/reader"))
     reader.get(API + "leases?prefix=jobs/")
     for path in ("leases", "records"):
         refused(reader, "GET", API + path, 403, "denied", "jobs/")
@@ -119,7 +119,7 @@ def test_each_request_on_a_connection_has_its_own_identity(with_certificate, sec
         assert with_certificate.ask("GET", API + "leases", **fields)[0] == status, f"status of a list with {list(fields)}"
 
 
-def test_token_does_not_gain_the_rights_of_the_proxy_that_forwards_it(with_certificate, secret, job):
+def test_credential_does_not_gain_the_rights_of_the_proxy_that_forwards_it(with_certificate, secret, job):
     proxy = with_certificate
     own = proxy.post("acquire", name=f"{job}/admin", ttl="10m")
     for status, path, body in (
@@ -134,7 +134,9 @@ def test_token_does_not_gain_the_rights_of_the_proxy_that_forwards_it(with_certi
 
 
 def test_each_principal_has_its_own_idempotency_keys(shared_cluster, address, job):
-    owner, other = (Caller(address, **bearer(shared_cluster, principal)) for principal in ("client/worker", "client/worker-3"))
+    owner, other = (
+        Caller(address, **new_identity(shared_cluster, principal)) for principal in ("client/worker", "client/worker-3")
+    )
 
     def acquire(caller, key, name):
         return caller.ask("POST", API + "acquire", {"name": name, "ttl": "10m"}, Idempotency_Key=key)
@@ -148,7 +150,7 @@ def test_each_principal_has_its_own_idempotency_keys(shared_cluster, address, jo
 
 
 def test_claim_id_of_another_principal_has_no_effect(shared_cluster, address, job):
-    owner, rival = Caller(address, **bearer(shared_cluster)), bearer(shared_cluster, "client/worker-3")
+    owner, rival = Caller(address, **new_identity(shared_cluster)), new_identity(shared_cluster, "client/worker-3")
     other, waiting = Caller(address, **rival), Caller(address, **rival)
     lease = owner.post("acquire", name=job, ttl="10m")
     waiting.send("POST", API + "acquire", {"name": job, "wait": "forever"})
@@ -161,19 +163,21 @@ def test_claim_id_of_another_principal_has_no_effect(shared_cluster, address, jo
 
 
 @pytest.mark.parametrize(
-    "method, origin, has_token, expected",
+    "method, origin, has_credential, expected",
     [
         pytest.param("OPTIONS", ORIGIN, False, (200, ORIGIN), id="listed_preflight"),
         pytest.param("OPTIONS", "https://evil.example", False, (405, None), id="foreign_preflight"),
-        pytest.param("POST", ORIGIN, False, (403, None), id="listed_without_token"),
-        pytest.param("POST", "https://evil.example", True, (403, None), id="foreign_with_token"),
+        pytest.param("POST", ORIGIN, False, (403, None), id="listed_without_credential"),
+        pytest.param("POST", "https://evil.example", True, (403, None), id="foreign_with_credential"),
         pytest.param("POST", "https://127.0.0.1:1", False, (403, None), id="other_port"),
-        pytest.param("POST", ORIGIN, True, (200, ORIGIN), id="listed_with_token"),
+        pytest.param("POST", ORIGIN, True, (200, ORIGIN), id="listed_with_credential"),
     ],
 )
-def test_other_site_needs_a_listed_origin_and_a_token(with_certificate, secret, job, method, origin, has_token, expected):
+def test_other_site_needs_a_listed_origin_and_a_credential(
+    with_certificate, secret, job, method, origin, has_credential, expected
+):
     """A browser adds its certificate to the requests of any page."""
-    fields = {"Authorization": f"Bearer {secret}"} if has_token else {}
+    fields = {"Authorization": f"Bearer {secret}"} if has_credential else {}
     status, _ = with_certificate.ask(method, API + "acquire", {"name": job}, Origin=origin, **fields)
     allowed = with_certificate.response.getheader("Access-Control-Allow-Origin")
     assert (status, allowed) == expected, f"response to {method} from {origin} with {list(fields)}"
@@ -190,9 +194,9 @@ def test_port_does_not_send_the_root_certificate(address):
 
 
 @pytest.mark.alone
-def test_flood_of_wrong_tokens_affects_neither_other_clients_nor_the_leader(stage):
+def test_flood_of_wrong_credentials_affects_neither_other_clients_nor_the_leader(stage):
     cluster = start_with_rules(stage, nodes=3)
-    identity, leader = bearer(cluster), cluster.ready()
+    identity, leader = new_identity(cluster), cluster.ready()
     client = CommandLine(cluster.binary, leader.client_address, LEASEHOLD_TLS=cluster.identity)
     guessers = [Caller(leader.http_address, tls=cluster.trust) for _ in range(GUESSERS)]
     for guesser in guessers:
@@ -219,15 +223,17 @@ def test_flood_of_wrong_tokens_affects_neither_other_clients_nor_the_leader(stag
             worker.post("acquire", name=f"jobs/valid-{rounds}")
             client.value(None, "acquire", f"jobs/native-{rounds}")
     seconds = boot_time() - began
-    assert refusals.result() == GUESSERS * GUESSES, "number of wrong tokens that got 401"
+    assert refusals.result() == GUESSERS * GUESSES, "number of wrong credentials that got 401"
     status = leader.status(20)
-    assert (status["role"], status["term"]) == (before["role"], before["term"]), "role and term after the wrong tokens"
-    say(f"{GUESSERS * GUESSES} wrong tokens were refused in {seconds:.1f} s, while two clients acquired {2 * rounds} leases")
+    assert (status["role"], status["term"]) == (before["role"], before["term"]), "role and term after the wrong credentials"
+    say(f"{GUESSERS * GUESSES} wrong credentials were refused in {seconds:.1f} s, while two clients acquired {2 * rounds} leases")
 
 
 def test_one_caller_cannot_take_all_event_streams(stage):
     cluster = start_with_rules(stage)
-    callers = [Caller(cluster.nodes[1].http_address, **identity) for identity in [bearer(cluster)] * 751 + [bearer(cluster)]]
+    callers = [
+        Caller(cluster.nodes[1].http_address, **identity) for identity in [new_identity(cluster)] * 751 + [new_identity(cluster)]
+    ]
     responses = []
     for caller in callers:
         caller.send("GET", f"{API}watch?prefix=jobs/")
@@ -256,7 +262,7 @@ def begin_streams(address, name, ttl, **identity):
 
 def test_removal_of_a_rule_ends_streams_and_waits_but_not_the_lease(stage, job):
     cluster = start_with_rules(stage, rules=RULES + "client/temporary hold jobs/\n")
-    address, identity = cluster.nodes[1].http_address, bearer(cluster, "client/temporary")
+    address, identity = cluster.nodes[1].http_address, new_identity(cluster, "client/temporary")
     holder = Caller(address, **identity)
     lease = holder.post("acquire", name=job, ttl="10m")
     # The wait ends at the next renewal of its claim.
@@ -272,8 +278,8 @@ def test_end_of_an_identity_ends_its_requests_in_all_interfaces_but_not_its_leas
     stage, shared_cluster, address, admin, job, way
 ):
     if way == "revoke":
-        identifier, secret = new_token(admin)
-        command, identity = ["token", "revoke", identifier], {"tls": shared_cluster.trust, "token": secret}
+        identifier, secret = new_credential(admin)
+        command, identity = ["credential", "revoke", identifier], {"tls": shared_cluster.trust, "credential": secret}
     else:
         command = ["rights", "block", "client/worker-2"]
         identity = {"tls": add(stage, shared_cluster.certificates, "client", "worker-2")}
@@ -295,44 +301,48 @@ def test_end_of_an_identity_ends_its_requests_in_all_interfaces_but_not_its_leas
     assert admin.value(None, "get", job)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
 
 
-def test_lagging_follower_accepts_a_new_token_and_refuses_a_revoked_one(stage):
+def test_lagging_follower_accepts_a_new_credential_and_refuses_a_revoked_one(stage):
     cluster = start_with_rules(stage, nodes=3)
     follower = followers(cluster)[0]
     others = ",".join(node.client_address for node in cluster.running if node is not follower)
     admin = CommandLine(stage.binary, others, LEASEHOLD_TLS=cluster.identity)
-    identifier, secret = new_token(admin)
-    old, new = (Caller(follower.http_address, tls=cluster.trust, token=token) for token in (secret, None))
+    identifier, secret = new_credential(admin)
+    old, new = (Caller(follower.http_address, tls=cluster.trust, credential=credential) for credential in (secret, None))
     old.get(API + "leases/jobs/a")
     new.get("/livez")
     with paused(follower.process):
-        _, secret = new_token(admin)
+        _, secret = new_credential(admin)
         # The command ends only when the follower has confirmed it.
-        processes.start([stage.binary, "token", "revoke", identifier], stdout=subprocess.DEVNULL, env=admin.environment)
-        wait_for(lambda: identifier not in [token["id"] for token in admin.value(None, "token", "list")], 20, "the revocation")
+        processes.start([stage.binary, "credential", "revoke", identifier], stdout=subprocess.DEVNULL, env=admin.environment)
+        wait_for(
+            lambda: identifier not in [credential["id"] for credential in admin.value(None, "credential", "list")],
+            20,
+            "the revocation",
+        )
         old.send("POST", API + "acquire", {"name": "jobs/stolen"})
         new.send("POST", API + "acquire", {"name": "jobs/new"}, Authorization=f"Bearer {secret}")
     statuses = [caller.connection.getresponse().status for caller in (old, new)]
-    assert statuses == [401, 200], "statuses for a revoked and a new token"
-    assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked token"
+    assert statuses == [401, 200], "statuses for a revoked and a new credential"
+    assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked credential"
 
 
-def test_node_without_a_leader_serves_metrics_and_does_not_call_an_unknown_token_wrong(stage):
+def test_node_without_a_leader_serves_metrics_and_does_not_call_an_unknown_credential_wrong(stage):
     cluster = start_with_rules(stage, nodes=3)
-    node, identity = followers(cluster)[0], bearer(cluster)
-    # The follower must have applied the token.
+    node, identity = followers(cluster)[0], new_identity(cluster)
+    # The follower must have applied the credential.
     cluster.agree()
     for other in cluster.running:
         if other is not node:
             other.kill()
     Caller(node.http_address, **identity).get("/metrics")
-    error = Caller(node.http_address, tls=cluster.trust, token=WRONG).get("/metrics", 503)
-    assert error["error"] == "not_ready", "code for an unknown token"
+    error = Caller(node.http_address, tls=cluster.trust, credential=WRONG).get("/metrics", 503)
+    assert error["error"] == "not_ready", "code for an unknown credential"
 
 
-def test_token_without_tls_identifies_a_local_caller_under_any_host_name(stage):
+def test_credential_without_tls_identifies_a_local_caller_under_any_host_name(stage):
     cluster = start_http(stage)
-    caller = Caller(cluster.nodes[1].http_address, token=new_token(CommandLine(stage.binary, cluster.endpoints))[1])
-    assert caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0] == 200, "status with a token"
+    caller = Caller(cluster.nodes[1].http_address, credential=new_credential(CommandLine(stage.binary, cluster.endpoints))[1])
+    assert caller.ask("POST", API + "acquire", {"name": "a"}, Host="any.example")[0] == 200, "status with a credential"
     caller.post("revoke", 403, name="a")
 
 
@@ -353,7 +363,7 @@ def gateway(stage, shared_cluster, name):
 
 @pytest.fixture(scope="module")
 def workers(shared_cluster):
-    return [bearer(shared_cluster, f"client/worker{number}") for number in range(7)]
+    return [new_identity(shared_cluster, f"client/worker{number}") for number in range(7)]
 
 
 def test_gateway_does_not_act_for_a_certificate(shared_cluster, gateway):

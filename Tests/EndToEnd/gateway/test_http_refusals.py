@@ -1,4 +1,4 @@
-"""What the HTTP port refuses: malformed requests, wrong protocols and certificates, foreign pages and misplaced tokens."""
+"""What the HTTP port refuses: malformed requests, wrong protocols and certificates, foreign pages and misplaced credentials."""
 
 import json
 import pathlib
@@ -9,7 +9,7 @@ import ssl
 import pytest
 
 from harness import network, processes
-from harness.access import WRONG, new_token
+from harness.access import WRONG, new_credential
 from harness.client import tls_context
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
@@ -65,7 +65,7 @@ def test_malformed_request_gets_its_own_status(address, status, text):
         pytest.param(403, {"Origin": "http://evil.example"}, id="foreign_origin"),
         pytest.param(403, {"Sec_Fetch_Site": "cross-site"}, id="cross_site"),
         pytest.param(421, {"Host": "evil.example"}, id="unknown_host"),
-        pytest.param(401, {"Authorization": "Bearer a"}, id="wrong_token"),
+        pytest.param(401, {"Authorization": "Bearer a"}, id="wrong_credential"),
     ],
 )
 def test_refused_acquire_has_no_effect(caller, name, status, fields):
@@ -103,10 +103,10 @@ def test_tls_at_a_plaintext_port_gets_the_alert_of_the_native_ports(address, sec
     assert reason == "TLSV1_ALERT_INSUFFICIENT_SECURITY", "answer to TLS at a plaintext port"
 
 
-def test_node_without_openssl_serves_http_and_names_the_library_for_tokens(stage, secure):
+def test_node_without_openssl_serves_http_and_names_the_library_for_credentials(stage, secure):
     address = Cluster(stage, "plain", nodes=1, http=True).start(before=["env", "LEASEHOLD_OPENSSL=/nowhere"]).http_address
     Caller(address).post("acquire", name="a")
-    refused(Caller(address, token="a"), "GET", API + "leases", 503, "tls_unavailable", "libssl3")
+    refused(Caller(address, credential="a"), "GET", API + "leases", 503, "tls_unavailable", "libssl3")
     assert handshake_error(address, tls_context(secure.identity, None)) == "TLSV1_ALERT_INSUFFICIENT_SECURITY"
 
 
@@ -150,13 +150,13 @@ def test_refused_certificate_is_logged_with_its_address(secure, secure_address, 
     wait_for(is_logged, 20, "a log line for the refused certificates", interval=0.2)
 
 
-def test_refused_token_is_audited_with_its_address(secure, secure_address):
+def test_refused_credential_is_audited_with_its_address(secure, secure_address):
     def is_audited():
-        Caller(secure_address, tls=secure.identity, token=WRONG).get(API + "leases", 401)
+        Caller(secure_address, tls=secure.identity, credential=WRONG).get(API + "leases", 401)
         lines = map(json.loads, pathlib.Path(secure.options["audit"]).read_text(encoding="utf-8").split("\n")[:-1])
-        return any(line.get("address") == "127.0.0.1" and "token" in line.get("note", "") for line in lines)
+        return any(line.get("address") == "127.0.0.1" and "credential" in line.get("note", "") for line in lines)
 
-    wait_for(is_audited, 20, "the refused bearer token in the audit log", interval=0.2)
+    wait_for(is_audited, 20, "the refused credential in the audit log", interval=0.2)
 
 
 @pytest.fixture(params=["http", "https"])
@@ -245,12 +245,12 @@ def test_record_is_never_served_as_a_page(caller, path, query, fields):
     assert caller.response.getheader("Content-Type") == "application/octet-stream", f"media type of {path}"
 
 
-def test_token_in_a_url_is_refused_without_tls(caller):
+def test_credential_in_a_url_is_refused_without_tls(caller):
     assert caller.ask("GET", API + "leases?token=a")[0] == 400, "status with a secret in the URL"
 
 
 @pytest.mark.parametrize("key", ["token", "access_token"])
-def test_token_in_a_url_is_refused_despite_a_certificate_and_is_not_logged(secure, secure_caller, key):
+def test_credential_in_a_url_is_refused_despite_a_certificate_and_is_not_logged(secure, secure_caller, key):
     refused(secure_caller, "GET", f"{API}leases?{key}=leasehold_in_url", 400, "usage", "revoke")
     for path in ("/v1/session/list", "/apis/coordination.k8s.io/v1/leases"):
         secure_caller.get(path)
@@ -258,16 +258,16 @@ def test_token_in_a_url_is_refused_despite_a_certificate_and_is_not_logged(secur
     assert "leasehold_in_url" not in secure.nodes[1].said(), "the log contains a query"
 
 
-def test_token_in_plaintext_is_accepted_only_from_the_same_machine(stage, namespace):
+def test_credential_in_plaintext_is_accepted_only_from_the_same_machine(stage, namespace):
     cluster = Cluster(stage, "open", nodes=1, http=True)
     port = cluster.nodes[1].http_address.split(":")[1]
     node = cluster.start(listen_http=f"0.0.0.0:{port}", insecure=True)
-    _, secret = new_token(CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=""))
+    _, secret = new_credential(CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=""))
     remote, body = Caller(f"{network.ADDRESS}:{port}"), {"name": "remote"}
     for fields in ({"Authorization": f"Bearer {secret}"}, {"X_Consul_Token": secret}):
         refused(remote, "POST", API + "acquire", 400, "tls_required", "revoke", body, **fields)
     assert remote.get(API + "leases")["leases"] == [], "leases after refused requests"
-    Caller(node.http_address, token=secret).post("acquire", **body)
+    Caller(node.http_address, credential=secret).post("acquire", **body)
 
 
 def test_unix_socket_needs_neither_tls_nor_insecure(stage, shared_cluster):

@@ -1,8 +1,8 @@
-"""With TLS, a bearer token has the rights of its principal to the names below `k8s/`."""
+"""With TLS, a credential has the rights of its principal to the names below `k8s/`."""
 
 import pytest
 
-from harness.access import WRONG, new_token, set_rules
+from harness.access import WRONG, new_credential, set_rules
 from harness.gateway import SecureCluster
 from harness.kubernetes import Kubectl, LeaseCaller, new_lease, released, renewed
 
@@ -16,9 +16,9 @@ def shared_cluster(module_stage):
 
 @pytest.fixture
 def connect(shared_cluster, address, admin):
-    """Returns a client with a new token of a principal."""
+    """Returns a client with a new credential of a principal."""
     return lambda principal, namespace="default": LeaseCaller(
-        address, namespace, tls=shared_cluster.trust, token=new_token(admin, f"client/{principal}")[1]
+        address, namespace, tls=shared_cluster.trust, credential=new_credential(admin, f"client/{principal}")[1]
     )
 
 
@@ -27,9 +27,9 @@ def lease(connect, name):
     return connect("worker-1").create(new_lease(name, "a"))
 
 
-@pytest.mark.parametrize("token", [None, WRONG], ids=["missing", "wrong"])
-def test_request_without_a_valid_token_gets_401(shared_cluster, address, token):
-    LeaseCaller(address, tls=shared_cluster.trust, token=token).call("GET", "", status=401, reason="Unauthorized")
+@pytest.mark.parametrize("credential", [None, WRONG], ids=["missing", "wrong"])
+def test_request_without_a_valid_credential_gets_401(shared_cluster, address, credential):
+    LeaseCaller(address, tls=shared_cluster.trust, credential=credential).call("GET", "", status=401, reason="Unauthorized")
 
 
 def test_reader_cannot_write(connect, name, lease):
@@ -51,9 +51,9 @@ def test_namespace_without_a_rule_is_forbidden(connect, path):
     connect("worker-1", "other").call("GET", path, status=403, reason="Forbidden")
 
 
-def test_kubectl_has_the_rights_of_its_token(stage, shared_cluster, address, admin, name, lease):
-    token = new_token(admin, "client/reader")[1]
-    kubectl = Kubectl(stage, f"https://{address}", authority=f"{shared_cluster.trust}/ca.crt", token=token)
+def test_kubectl_has_the_rights_of_its_credential(stage, shared_cluster, address, admin, name, lease):
+    credential = new_credential(admin, "client/reader")[1]
+    kubectl = Kubectl(stage, f"https://{address}", authority=f"{shared_cluster.trust}/ca.crt", credential=credential)
     assert [name, "a"] in [row.split()[:2] for row in kubectl.run("get", "leases").splitlines()], "the list of kubectl"
     kubectl.run("delete", "lease", name, error="Forbidden")
 

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from harness.access import new_token, set_rules
+from harness.access import new_credential, set_rules
 from harness.gateway import API, Caller, SecureCluster, followers, start_http
 from harness.ports import free_base
 from harness.processes import next_level_program
@@ -216,7 +216,7 @@ def test_restricted_client_sees_its_own_prefixes(stage, browser):
         cluster.admin.value(None, "acquire", name, "--ttl", "10m")
     page = new_page(browser, ignore_https_errors=True)
     page.goto(f"https://{cluster.nodes[1].http_address}/")
-    _, secret = new_token(cluster.admin)
+    _, secret = new_credential(cluster.admin)
     page.fill("#secret", secret)
     page.press("#secret", "Enter")
     shows(page, "#rows", "nightly")
@@ -284,12 +284,12 @@ def test_page_links_to_other_nodes_while_its_own_is_down_and_then_continues(clus
     shows(page, "#rows", "after the outage")
 
 
-def test_page_with_tls_needs_a_token_and_forgets_it_at_a_reload(stage, browser):
+def test_page_with_tls_needs_a_credential_and_forgets_it_at_a_reload(stage, browser):
     cluster = SecureCluster(stage)
     node, admin = cluster.nodes[1], cluster.admin
     page = new_page(browser, ignore_https_errors=True)
     page.goto(f"https://{node.http_address}/")
-    _, secret = new_token(admin)
+    _, secret = new_credential(admin)
     page.fill("#secret", secret)
     page.press("#secret", "Enter")
     # The page lists the leases after its event stream has begun.
@@ -298,7 +298,7 @@ def test_page_with_tls_needs_a_token_and_forgets_it_at_a_reload(stage, browser):
     shows(page, "#events", "jobs/secure")
     shows(page, "#rows", "secure")
     stored = page.evaluate("JSON.stringify([localStorage, sessionStorage, document.cookie, location.href])")
-    assert secret not in stored, "the page has stored the bearer token"
+    assert secret not in stored, "the page has stored the credential"
     page.reload()
     page.wait_for_selector("#login")
     assert "jobs/" not in text(page, "body"), "the page shows leases before the login"

@@ -21,14 +21,14 @@ MAX_RATIO = 1.2
 MAX_KIB = 24
 
 
-def create_tokens(cluster, count):
-    """Returns the secrets of new tokens, each of another principal."""
+def create_credentials(cluster, count):
+    """Returns the secrets of new credentials, each of another principal."""
     secrets = [f"leasehold_{number:043}" for number in range(count)]
     with contextlib.closing(Connection(cluster.leader().client_address, tls=cluster.identity, timeout=20)) as admin:
         for number, secret in enumerate(secrets, 1):
             digest, owner = hashlib.sha256(secret.encode()).digest(), b"client/%d" % number
-            command = wire.create_token(admin.instance, number, admin.welcome["log_time"], digest, owner, b"admin/ana")
-            assert admin.ask(wire.COMMAND, command, 20)["kind"] == "outcome", "response to a new token"
+            command = wire.create_credential(admin.instance, number, admin.welcome["log_time"], digest, owner, b"admin/ana")
+            assert admin.ask(wire.COMMAND, command, 20)["kind"] == "outcome", "response to a new credential"
     return secrets
 
 
@@ -58,7 +58,7 @@ class Fleet:
 
 def test_renewals_of_many_identities_cost_little_more_than_those_of_one(stage):
     cluster = SecureCluster(stage, 3, election_timeout="2s")
-    alone, *secrets = create_tokens(cluster, IDENTITIES + 1)
+    alone, *secrets = create_credentials(cluster, IDENTITIES + 1)
     node = cluster.leader()
     one = Fleet(cluster, node.http_address, "one", [alone] * IDENTITIES)
     before = processes.peak_memory(node)
@@ -72,4 +72,4 @@ def test_renewals_of_many_identities_cost_little_more_than_those_of_one(stage):
     assert metrics["leasehold_http_callers"] >= IDENTITIES, "identities with channels"
     assert metrics["leasehold_client_connections"] < 20, "connections of the node"
     assert cost_of_many <= MAX_RATIO * cost_of_one, "processor time of a renewal"
-    assert kib <= MAX_KIB, "memory of an identity with its token and its Lease"
+    assert kib <= MAX_KIB, "memory of an identity with its credential and its Lease"

@@ -15,7 +15,7 @@ import urllib.parse
 import pytest
 
 from harness import network, processes
-from harness.access import new_token
+from harness.access import new_credential
 from harness.gateway import API, SecureCluster, queue_length, reachable, start_http
 from harness.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, renewed
 from harness.paths import PYTHON_CLIENT
@@ -31,9 +31,9 @@ def deploy(stage, lan):
     """Starts the nodes, the gateway and the proxies of the page, at its addresses. Returns the cluster and the proxies."""
     # `--http-direct` is the mistake against which the configurations must protect.
     cluster = SecureCluster(stage, 3, "10.0.0.1,10.0.0.2,10.0.0.3", lan=lan, http_direct=True, listen_http="10.0.0.{id}:7601")
-    folder, token = proxy_folder(stage, cluster.certificates), new_token(cluster.admin)[1]
+    folder, credential = proxy_folder(stage, cluster.certificates), new_credential(cluster.admin)[1]
     start_gateway_of_page(stage, cluster, folder)
-    return cluster, {program: Proxy(stage, program, free_base() + 1, folder, token) for program in PROGRAMS}
+    return cluster, {program: Proxy(stage, program, free_base() + 1, folder, credential) for program in PROGRAMS}
 
 
 def proxy_folder(stage, certificates):
@@ -111,7 +111,7 @@ def test_waiter_that_disconnects_from_the_proxy_leaves_the_queue(proxy, name):
 
 def test_waiter_gets_an_unmarked_error_at_the_timeout_of_the_proxy_and_leaves_the_queue(stage, proxy, name):
     setting = {"haproxy": "timeout server", "nginx": "proxy_read_timeout"}[proxy.program]
-    impatient = Proxy(stage, proxy.program, free_base() + 1, proxy.folder, proxy.token, {f"{setting} 60s": f"{setting} 1s"})
+    impatient = Proxy(stage, proxy.program, free_base() + 1, proxy.folder, proxy.credential, {f"{setting} 60s": f"{setting} 1s"})
     caller = proxy.connect()
     caller.post("acquire", name=name, ttl="10m")
     response = block_behind(impatient, name).connection.getresponse()
@@ -131,10 +131,10 @@ def test_no_release_frees_a_kubernetes_lease_early(proxy):
 def test_python_client_works_below_the_prefix(stage, proxies):
     """nginx would change the name in a path."""
     proxy = proxies["nginx"]
-    pathlib.Path(stage.directory, "token").write_text(proxy.token)
+    pathlib.Path(stage.directory, "credential").write_text(proxy.credential)
     program = f"""
 import leasehold
-client = leasehold.Client("https://{proxy.address}{PREFIX}", tls="{proxy.folder}", bearer_token_file="token")
+client = leasehold.Client("https://{proxy.address}{PREFIX}", tls="{proxy.folder}", credential_file="credential")
 with client.lease("python/https://example.com") as lease:
     lease.save("17")
     assert len(client.get(lease.name).holders) == 1

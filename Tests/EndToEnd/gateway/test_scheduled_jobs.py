@@ -8,7 +8,7 @@ import sys
 import pytest
 
 from harness import processes
-from harness.access import new_token, set_rules
+from harness.access import new_credential, set_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.gateway import API, Caller, SecureCluster, followers, metrics_of, queue_length, reachable, start_http
@@ -148,8 +148,8 @@ def test_long_list_comes_in_pages(stage, cluster, caller):
 def test_reading_needs_the_right_to_the_prefix_and_forgetting_needs_manage(stage):
     cluster = SecureCluster(stage)
     set_rules(stage, cluster.admin, "client/worker hold own/\nclient/worker manage own/old\n")
-    _, secret = new_token(cluster.admin)
-    caller = Caller(cluster.nodes[1].http_address, tls=cluster.trust, token=secret)
+    _, secret = new_credential(cluster.admin)
+    caller = Caller(cluster.nodes[1].http_address, tls=cluster.trust, credential=secret)
     for name in ("own/new", "own/old"):
         run_job(caller, name)
     for prefix in ("", "other/"):

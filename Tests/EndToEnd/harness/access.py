@@ -1,4 +1,4 @@
-"""Rights, bearer tokens and the audit log."""
+"""Rights, credentials and the audit log."""
 
 import json
 import pathlib
@@ -37,13 +37,13 @@ def watch(line, name, *words):
     return watching
 
 
-#: No node knows this token.
+#: No node knows this credential.
 WRONG = "leasehold_" + "x" * 43
 
 
-def new_token(admin, principal="client/worker"):
-    """Creates a token. Returns its ID and its secret."""
-    created = check_documented(admin, "token create", principal, "--note", "for a test")
+def new_credential(admin, principal="client/worker"):
+    """Creates a credential. Returns its ID and its secret."""
+    created = check_documented(admin, "credential create", principal, "--note", "for a test")
     assert re.fullmatch(r"leasehold_[A-Za-z0-9_-]{43}", created["secret"]), f"the secret is {created['secret']!r}"
     return created["id"], created["secret"]
 

@@ -87,7 +87,7 @@ def reason(node, identity):
 def refusal_of_proxy(node, identity):
     """The code with which a node refuses a connection that acts for an administrator; None if it accepts it."""
     connection = Connection(node.client_address, tls=identity, greet=False, timeout=10)
-    connection.send(wire.client_hello(7, method=2, credentials=b"admin/ana"))
+    connection.send(wire.client_hello(7, method=2, proof=b"admin/ana"))
     try:
         return connection.read_welcome(10)
     except ConnectionRefusedByNode as refusal:

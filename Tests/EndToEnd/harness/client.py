@@ -46,12 +46,12 @@ def secure(plain, host, identity, protocol="leasehold-client"):
 class Connection:
     """One connection to one node, without retries.
 
-    With `tls`, a certificate folder, it is encrypted. With `token`, a bearer token identifies the client. `source` is
+    With `tls`, a certificate folder, it is encrypted. With `credential`, a credential identifies the client. `source` is
     the address of this side.
     """
 
     def __init__(
-        self, address, instance=None, greet=True, timeout=2.0, tls=None, protocol="leasehold-client", token=None, source=None
+        self, address, instance=None, greet=True, timeout=2.0, tls=None, protocol="leasehold-client", credential=None, source=None
     ):
         self.instance = instance or random.getrandbits(63) | 1
         self.received = bytearray()
@@ -65,7 +65,7 @@ class Connection:
             self.socket = secure(self.socket, host, tls, protocol)
         if greet:
             try:
-                self.send(wire.client_hello(self.instance, method=1 if token else 0, credentials=token or b""))
+                self.send(wire.client_hello(self.instance, method=1 if credential else 0, proof=credential or b""))
                 self.read_welcome(timeout)
             except BaseException:
                 self.close()

@@ -6,11 +6,11 @@ from harness.gateway import Caller
 
 
 class Agent:
-    """A client of Consul's API with one connection. `token` is sent as X-Consul-Token."""
+    """A client of Consul's API with one connection. `credential` is sent as X-Consul-Token."""
 
-    def __init__(self, address, tls=None, token=None):
+    def __init__(self, address, tls=None, credential=None):
         self.connection = Caller(address, tls=tls).connection
-        self.fields = {"X-Consul-Token": token} if token else {}
+        self.fields = {"X-Consul-Token": credential} if credential else {}
         #: X-Consul-Index of the last response that had one.
         self.index = None
 

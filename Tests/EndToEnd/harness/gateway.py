@@ -22,10 +22,10 @@ API = "/leasehold/v1/"
 
 
 class Caller:
-    """An HTTP client with one connection. `tls` is a certificate folder, and `token` a bearer token."""
+    """An HTTP client with one connection. `tls` is a certificate folder, and `credential` a credential."""
 
-    def __init__(self, address, timeout=30, tls=None, token=None):
-        self.fields = {"Authorization": f"Bearer {token}"} if token else {}
+    def __init__(self, address, timeout=30, tls=None, credential=None):
+        self.fields = {"Authorization": f"Bearer {credential}"} if credential else {}
         self.response = None
         #: The path below which a proxy serves the interface.
         self.prefix = ""

@@ -86,7 +86,7 @@ def holders(admin, name):
     return admin.value(None, "get", f"k8s/default/{name}")["holders"]
 
 
-def write_kubeconfig(stage, server, authority=None, token=None):
+def write_kubeconfig(stage, server, authority=None, credential=None):
     """Returns the path of a new kubeconfig file."""
     path = f"{stage.directory}/{len(os.listdir(stage.directory))}.kubeconfig"
     cluster = {"server": server} | ({"certificate-authority": authority} if authority else {})
@@ -97,7 +97,7 @@ def write_kubeconfig(stage, server, authority=None, token=None):
                 "kind": "Config",
                 "current-context": "leasehold",
                 "clusters": [{"name": "leasehold", "cluster": cluster}],
-                "users": [{"name": "leasehold", "user": {"token": token} if token else {}}],
+                "users": [{"name": "leasehold", "user": {"token": credential} if credential else {}}],
                 "contexts": [{"name": "leasehold", "context": {"cluster": "leasehold", "user": "leasehold"}}],
             },
             file,

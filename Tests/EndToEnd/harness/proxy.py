@@ -31,8 +31,8 @@ class Proxy:
     `folder` stands for /etc/leasehold. Without it, the proxy uses no TLS. `changes` replaces parts of the configuration.
     """
 
-    def __init__(self, stage, program, port, folder=None, token=None, changes=None):
-        self.program, self.address, self.folder, self.token = program, f"127.0.0.1:{port}", folder, token
+    def __init__(self, stage, program, port, folder=None, credential=None, changes=None):
+        self.program, self.address, self.folder, self.credential = program, f"127.0.0.1:{port}", folder, credential
         text = re.sub(r"(bind :|listen )443", lambda found: found[1].rstrip(":") + self.address, block(program))
         if folder:
             text = text.replace("/etc/leasehold", folder)
@@ -55,7 +55,7 @@ class Proxy:
 
     def connect(self, kind=Caller):
         """Returns a caller whose requests have the host name and the path prefix of the page."""
-        caller = kind(self.address, timeout=15, tls=self.folder, token=self.token)
+        caller = kind(self.address, timeout=15, tls=self.folder, credential=self.credential)
         caller.fields["Host"], caller.prefix = HOST, PREFIX
         return caller
 

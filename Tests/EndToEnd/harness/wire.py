@@ -164,9 +164,9 @@ class Reader:
 # Messages of clients
 
 
-def client_hello(instance, oldest=2, newest=2, cluster=bytes(16), method=0, credentials=b""):
-    body = struct.pack("<HH", oldest, newest) + cluster + struct.pack("<QBH", instance, method, len(credentials))
-    return frame(CLIENT_HELLO, body + credentials + bytes(2))
+def client_hello(instance, oldest=2, newest=2, cluster=bytes(16), method=0, proof=b""):
+    body = struct.pack("<HH", oldest, newest) + cluster + struct.pack("<QBH", instance, method, len(proof))
+    return frame(CLIENT_HELLO, body + proof + bytes(2))
 
 
 def ping(correlation):
@@ -294,7 +294,7 @@ def set_rules(instance, sequence, newest_seen, version, rules, principal):
     return body + b"".join(bytes([2, len(pattern), len(prefix)]) + pattern + prefix for pattern, prefix in rules)
 
 
-def create_token(instance, sequence, newest_seen, secret_hash, owner, principal):
+def create_credential(instance, sequence, newest_seen, secret_hash, owner, principal):
     return (
         _head(14, instance, sequence, newest_seen, principal=principal)
         + b"\x01"
@@ -324,10 +324,10 @@ def peer_ping(correlation):
     return frame(PING, struct.pack("<Q?", correlation, False))
 
 
-def forwarded_command(correlation, command, principal, token_id):
-    """Encodes the command of a client with a bearer token, as a follower forwards it."""
+def forwarded_command(correlation, command, principal, credential_id):
+    """Encodes the command of a client with a credential, as a follower forwards it."""
     fields = struct.pack("<QIBB", correlation, 10_000, COMMAND, len(principal)) + principal
-    return frame(FORWARDED_REQUEST, fields + struct.pack("<QQ", token_id, 0) + bytes(2) + command)
+    return frame(FORWARDED_REQUEST, fields + struct.pack("<QQ", credential_id, 0) + bytes(2) + command)
 
 
 def _leader(reader):

@@ -112,7 +112,7 @@ def interrupts(client):
 
 def hold(client, name):
     with client.lease(name) as lease:
-        return lease.token
+        return lease.credential
 
 
 def forks(client):
@@ -160,15 +160,15 @@ def records(client):
     assert error_of(end_own_lease).reason == "revoked"
 
 
-def identities(_, folder, token_file, stranger, plain_endpoint):
+def identities(_, folder, credential_file, stranger, plain_endpoint):
     """Connects with TLS, and names each mistake."""
     endpoint, admin = sys.argv[2], f"{folder}/admin-ana"
     hold(leasehold.Client(endpoint, tls=admin), "python/certificate")
-    with leasehold.Client(endpoint, tls=admin, bearer_token_file=token_file).lease("python/token") as lease:
+    with leasehold.Client(endpoint, tls=admin, credential_file=credential_file).lease("python/credential") as lease:
         lease.save(bytes(16 << 10))
         assert lease.reload() == bytes(16 << 10)
     for client, words in (
-        (leasehold.Client(endpoint, tls=admin, bearer_token_file=token_file), "denied"),
+        (leasehold.Client(endpoint, tls=admin, credential_file=credential_file), "denied"),
         (leasehold.Client(endpoint, tls=folder), "unauthenticated"),
         (leasehold.Client(endpoint, tls=stranger), "untrusted_node"),
         (leasehold.Client(endpoint.replace("https", "http")), "tls_required"),

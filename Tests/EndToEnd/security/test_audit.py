@@ -68,15 +68,15 @@ def test_history_names_the_holder_and_who_revoked_its_lease(node, worker):
 def test_refused_connections_are_counted_in_at_most_one_line_per_second(node):
     context, began = tls_context(node.cluster.client_identity("worker")), boot_time()
     for _ in range(20):
-        code = refusal(node.client_address, tls=context, token=WRONG.encode())
-        assert code == "authentication", "refusal of a wrong token"
+        code = refusal(node.client_address, tls=context, credential=WRONG.encode())
+        assert code == "authentication", "refusal of a wrong credential"
     wait_for(
         lambda: sum(line["count"] for line in lines_of(node, "connect")) == 20, 20, "20 refused connections in the audit log"
     )
     lines = lines_of(node, "connect")
     assert len(lines) <= boot_time() - began + 1, f"more than one line per second: {lines}"
     for line in lines:
-        assert "index" not in line and line["address"] == "127.0.0.1" and "token" in line["note"], f"unexpected line {line}"
+        assert "index" not in line and line["address"] == "127.0.0.1" and "credential" in line["note"], f"unexpected line {line}"
 
 
 def test_denied_request_has_a_line_without_an_index(node, worker):
@@ -138,14 +138,14 @@ def audited(module_stage, certs):
     admin.value(None, "rights", "set", write_rules(module_stage, "client/worker hold jobs/\n"))
     admin.value(None, "rights", "block", "client/eve")
     admin.value(None, "rights", "unblock", "client/eve")
-    token = admin.value(None, "token", "create", "client/cron")["id"]
+    credential = admin.value(None, "credential", "create", "client/cron")["id"]
     rotating = cluster.running[0]
     os.rename(path_of(rotating), path_of(rotating) + ".1")
     rotating.process.send_signal(signal.SIGHUP)
     leader.start()
     cluster.ready()
     cluster.agree()
-    admin.value(None, "token", "revoke", token)
+    admin.value(None, "credential", "revoke", credential)
     fourth = cluster.join(4)
     wait_for(lambda: len(admin.value(None, "member", "list")["members"]) == 4, 30, "the fourth member")
     admin.value(None, "settings", "set", "automation", "0")
@@ -158,7 +158,7 @@ def audited(module_stage, certs):
         wait_for(lambda: "jobs/last" in str(lines_of(node, "grant")), 20, f"the last grant in the audit log of node {node.id}")
     logs = {node.id: text_lines(node) for node in cluster.running}
     cluster.stop()
-    return types.SimpleNamespace(logs=logs, entries=[json.loads(line) for line in indexed(logs[1])], token=token)
+    return types.SimpleNamespace(logs=logs, entries=[json.loads(line) for line in indexed(logs[1])], credential=credential)
 
 
 def use_leases(admin, worker):
@@ -219,8 +219,8 @@ def test_every_change_has_a_line(audited):
         ("add_member", "4", "learner"),
         ("remove_member", "4", None),
         ("unblock", "client/eve", None),
-        ("create_token", audited.token, "client/cron"),
-        ("revoke_token", audited.token, None),
+        ("create_credential", audited.credential, "client/cron"),
+        ("revoke_credential", audited.credential, None),
         ("grant", "jobs/last", None),
     ):
         assert expected in found, f"no audit line says {expected}: {sorted(map(str, found))}"

@@ -12,7 +12,7 @@ import sys
 import pytest
 
 from harness import libraries, processes
-from harness.access import new_token
+from harness.access import new_credential
 from harness.certificates import AUTHORITY, concatenate, issue, reason, signer, uris
 from harness.client import Connection
 from harness.cluster import Cluster
@@ -238,7 +238,7 @@ class PublicSite(Site):
         trust(self.browser, self.root)
         super().__init__(company, "public", http_tls=self.web)
         self.cluster.start()
-        self.token = new_token(self.line, "client/worker")[1]
+        self.credential = new_credential(self.line, "client/worker")[1]
         gateway, self.gateway_log = f"127.0.0.1:{free_base() + 1}", pathlib.Path(stage.directory, "gateway.log")
         identity = company.identity(
             "gateway", [company.issuing], uris(b"leasehold:client/gateway"), "extendedKeyUsage=clientAuth"
@@ -251,7 +251,7 @@ class PublicSite(Site):
             wait_for(lambda: reachable(address, tls=self.browser), 20, f"HTTP at {address}")
 
     def caller(self, address):
-        return Caller(address, tls=self.browser, token=self.token)
+        return Caller(address, tls=self.browser, credential=self.credential)
 
 
 @pytest.fixture(scope="module")

@@ -121,14 +121,14 @@ def test_guessed_request_ids_and_claim_ids_do_not_affect_their_owner(node):
             assert victim.ask(wire.COMMAND, command, 10)["status"]["state"] == "holding", "state of the victim's claim"
 
 
-def test_retry_of_token_create_creates_no_second_token(node):
+def test_retry_of_credential_create_creates_no_second_credential(node):
     secret, admin, identity = b"leasehold_" + b"s" * 43, node.cluster.admin, node.cluster.identity
     with connect(node, identity) as first:
-        command = wire.create_token(7, 1, first.welcome["log_time"], hashlib.sha256(secret).digest(), VICTIM, b"admin/ana")
+        command = wire.create_credential(7, 1, first.welcome["log_time"], hashlib.sha256(secret).digest(), VICTIM, b"admin/ana")
         first.send(wire.request(1, wire.COMMAND, command))
-        tokens = wait_for(lambda: admin.value(None, "token", "list"), 20, "the new token")
+        credentials = wait_for(lambda: admin.value(None, "credential", "list"), 20, "the new credential")
     with connect(node, identity) as second:
         answer = second.ask(wire.COMMAND, command, 10)
     assert (answer["kind"], wire.code_of(answer)) == ("outcome", None), "response to the retry"
-    assert admin.value(None, "token", "list") == tokens, "tokens after the retry"
-    Connection(node.client_address, tls=identity, token=secret, timeout=10).close()
+    assert admin.value(None, "credential", "list") == credentials, "credentials after the retry"
+    Connection(node.client_address, tls=identity, credential=secret, timeout=10).close()

@@ -7,7 +7,7 @@ import types
 import pytest
 
 from harness import processes, wire
-from harness.access import new_token, refusal, set_rules, watch, write_rules
+from harness.access import new_credential, refusal, set_rules, watch, write_rules
 from harness.certificates import AUTHORITY, concatenate, issue, signer, uris
 from harness.client import Closed, Connection
 from harness.command_line import check_documented
@@ -95,9 +95,9 @@ def test_denial_advises_no_rule_that_is_useless_or_too_wide(without_rules):
     assert "rights grant client/worker read PREFIX" in error
 
 
-def test_http_denial_names_the_principal_of_a_bearer_token(without_rules):
-    _, secret = new_token(without_rules.admin, "client/prometheus")
-    caller = Caller(without_rules.nodes[1].http_address, tls=without_rules.identity, token=secret)
+def test_http_denial_names_the_principal_of_a_credential(without_rules):
+    _, secret = new_credential(without_rules.admin, "client/prometheus")
+    caller = Caller(without_rules.nodes[1].http_address, tls=without_rules.identity, credential=secret)
     assert "leasehold rights grant client/prometheus hold" in caller.post("acquire", 403, name="a")["message"]
     assert "process_open_fds" in caller.get("/metrics")
 
@@ -429,15 +429,15 @@ def test_file_from_before_the_last_change_is_refused(stage, admin):
 
 @pytest.fixture(scope="module")
 def backup(module_stage):
-    """A snapshot with RULES, a block and a bearer token."""
+    """A snapshot with RULES, a block and a credential."""
     cluster = SecureCluster(module_stage, "saved", nodes=1)
     cluster.start()
     set_rules(module_stage, cluster.admin, RULES)
-    token = cluster.admin.value(None, "token", "create", "client/worker", "--note", "in the backup")
+    credential = cluster.admin.value(None, "credential", "create", "client/worker", "--note", "in the backup")
     cluster.admin.value(None, "rights", "block", "client/stolen")
     path = f"{module_stage.directory}/rights.snapshot"
     cluster.admin.value(None, "snapshot", "save", path)
-    return types.SimpleNamespace(path=path, token=token)
+    return types.SimpleNamespace(path=path, credential=credential)
 
 
 @pytest.fixture
@@ -457,15 +457,15 @@ def test_restore_of_rules_without_tls_says_what_to_do(backup, copy):
     assert "--drop-rights" in error["message"], f"the message does not say what to do: {error['message']}"
 
 
-def test_restore_lists_rules_blocks_and_tokens(backup, copy):
+def test_restore_lists_rules_blocks_and_credentials(backup, copy):
     text = copy.line("").table(*restore(backup, copy))
-    for part in ("spiffe://company/*", "client/stolen", f'{backup.token["id"]} client/worker "in the backup"', "are lost"):
+    for part in ("spiffe://company/*", "client/stolen", f'{backup.credential["id"]} client/worker "in the backup"', "are lost"):
         assert part in text, f"the restore does not list {part!r}: {text}"
 
 
 def test_restore_can_drop_the_rules(backup, copy):
     value = copy.line("").value(None, *restore(backup, copy, "--drop-rights", has_tls=False))
-    assert (value["rules"], value["tokens"]) == ([], [backup.token["id"]]), "rules and tokens with --drop-rights"
+    assert (value["rules"], value["credentials"]) == ([], [backup.credential["id"]]), "rules and credentials with --drop-rights"
     copy.identity = copy.options["tls"] = None
     copy.declare(1)
     copy.start()
@@ -479,18 +479,20 @@ def test_restore_without_rights_opens_nothing(backup, copy):
         line.failure(77, "denied", "acquire", "jobs/a")
 
 
-def test_restore_can_drop_the_tokens(backup, copy):
-    value = copy.line("").value(None, *restore(backup, copy, "--drop-tokens"))
-    assert (bool(value["rules"]), value["tokens"]) == (True, []), "rules and tokens with --drop-tokens"
+def test_restore_can_drop_the_credentials(backup, copy):
+    value = copy.line("").value(None, *restore(backup, copy, "--drop-credentials"))
+    assert (bool(value["rules"]), value["credentials"]) == (True, []), "rules and credentials with --drop-credentials"
     copy.start()
-    assert copy.admin.value(None, "token", "list") == [], "tokens of a cluster that was restored with --drop-tokens"
+    assert copy.admin.value(None, "credential", "list") == [], (
+        "credentials of a cluster that was restored with --drop-credentials"
+    )
 
 
-def test_restored_cluster_has_rules_tokens_and_additional_blocks(backup, copy):
+def test_restored_cluster_has_rules_credentials_and_additional_blocks(backup, copy):
     value = copy.line("").value(None, *restore(backup, copy, "--block", "client/web", "--block", "admin/eve"))
     assert value["blocked"] == ["admin/eve", "client/stolen", "client/web"], "blocks of the restored cluster"
     node = copy.start()
     shown = copy.admin.value(None, "rights", "show")
     assert (shown["rules"], shown["blocked"]) == (value["rules"], value["blocked"]), "rules and blocks after the restore"
     assert len(shown["rules"]) == RULE_COUNT, "number of rules after the restore"
-    Connection(node.client_address, tls=copy.identity, token=backup.token["secret"].encode(), timeout=10).close()
+    Connection(node.client_address, tls=copy.identity, credential=backup.credential["secret"].encode(), timeout=10).close()

@@ -41,7 +41,7 @@ def block(command):
     return blocks[0]
 
 
-def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
+def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_credential(stage):
     """A folder stands for each machine."""
     create, copy, serve, init = (line.split("#")[0].strip() for line in block("cert create").splitlines())
     cluster = DeclaredCluster(stage, machines=3)
@@ -58,7 +58,9 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_token(stage):
         node.start(tls=machine + found[1])
     shell(stage, init.replace(",".join(hosts), cluster.endpoints))
     cluster.ready()
-    script = "".join(block(command) for command in ("export LEASEHOLD_TLS", "rights set", "token create", "--bearer-token-file"))
+    script = "".join(
+        block(command) for command in ("export LEASEHOLD_TLS", "rights set", "credential create", "--credential-file")
+    )
     shell(stage, script, LEASEHOLD_ENDPOINTS=cluster.endpoints)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=f"{stage.directory}/certs/client-worker")
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]

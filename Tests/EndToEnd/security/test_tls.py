@@ -179,8 +179,8 @@ def test_only_tls_needs_openssl(binary, plain, identity):
     with_tls.failure(69, "tls_unavailable", "get", "a")
 
 
-def test_bearer_token_needs_openssl(plain):
-    assert refusal(plain.client_address, token=b"a") == "tls_unavailable", "refusal without OpenSSL"
+def test_credential_needs_openssl(plain):
+    assert refusal(plain.client_address, credential=b"a") == "tls_unavailable", "refusal without OpenSSL"
 
 
 def test_no_log_and_no_data_file_contains_a_private_key(cluster, identity, unacceptable):

@@ -70,7 +70,7 @@ enum Fixtures {
                             RightsRule(principal: "*", right: .read, prefix: ""),
                         ], replacing: 0))),
             Command(header, .changeRights(.block("client/a"))), Command(header, .changeRights(.unblock("client/a"))),
-            Command(header, .changeBearerTokens(.revoke(BearerTokenID(7)))),
+            Command(header, .changeCredentials(.revoke(CredentialID(7)))),
         ] + recordWrites.map { Command(header, .writeRecord($0)) }
 
     private static let recordWrites = [
@@ -123,8 +123,8 @@ enum Fixtures {
             .renewed, .cancelled(.ended(claim: ClaimID(7))), .cancelled(.remembered),
             .cancelled(.hadEnded(claim: ClaimID(8), .expired)), .cancelled(.nothing), .updated(claim: ClaimID(9)),
             .settingsChanged, .quarantineEnded(remaining: .seconds(3)),
-            .rightsChanged(version: 4), .rightsUnchanged(version: 5), .bearerToken(.created(BearerTokenID(6))),
-            .bearerToken(.revoked(at: LogIndex(7))), .bearerToken(.unknown), .bearerToken(.limitReached),
+            .rightsChanged(version: 4), .rightsUnchanged(version: 5), .credential(.created(CredentialID(6))),
+            .credential(.revoked(at: LogIndex(7))), .credential(.unknown), .credential(.limitReached),
         ]
 
     static let page = LeaseViewPage(

@@ -56,11 +56,11 @@ struct SnapshotCommandTests {
         }
         if !rules.isEmpty {
             let administrator = ClientInstance(10)
-            let secret = try #require(unsafe BearerTokenHash([UInt8](repeating: 7, count: 32).span.bytes))
+            let secret = try #require(unsafe CredentialHash([UInt8](repeating: 7, count: 32).span.bytes))
             let changes: [(UInt64, (RequestHeader) -> Command)] = [
                 (4, { Command($0, .changeRights(.setRules(rules, replacing: 0))) }),
                 (5, { Command($0, .changeRights(.block("client/eve"))) }),
-                (6, { Command($0, .changeBearerTokens(.create(secret, principal: "client/cron", note: "billing"))) }),
+                (6, { Command($0, .changeCredentials(.create(secret, principal: "client/cron", note: "billing"))) }),
             ]
             for (index, command) in changes {
                 let request = RequestID(instance: administrator, sequence: RequestSequence(index))
@@ -162,7 +162,7 @@ struct SnapshotCommandTests {
         #expect(
             json.hasSuffix(
                 #""old_cluster": "00000000000000070000000000000008", "old_last": 3, "old_wall_time_ms": 1750000000000, "#
-                    + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "tokens": []}"#))
+                    + #""proposed_quarantine_ms": 60000, "rules": [], "blocked": [], "credentials": []}"#))
         #expect(restored.table.contains("quarantine   no leases for the first 24h\n"))
 
         let saved = try StoppedNodeBackup(scratch("deep/1"), to: scratch("g"), takesUncommitted: false)
@@ -193,11 +193,11 @@ struct SnapshotCommandTests {
         let itself = RestoredRights(usesTLS: true, blocked: ["node/127.0.0.1"])
         #expect(throws: CommandError.self) { try restore("itself", itself) }
         let kept = try restore("kept", RestoredRights(usesTLS: true, blocked: ["client/late"]))
-        let list = "client/worker hold jobs/\n# blocked: client/eve\n# blocked: client/late\nThese bearer tokens"
+        let list = "client/worker hold jobs/\n# blocked: client/eve\n# blocked: client/late\nThese credentials"
         #expect(kept.table.contains(list))
-        #expect(kept.table.contains("These bearer tokens are valid in the new cluster:\n6 client/cron \"billing\"\n"))
-        let dropped = try restore("dropped", RestoredRights(dropsRules: true, dropsTokens: true))
-        #expect(text(dropped.jsonFields).hasSuffix(#""rules": [], "blocked": ["client/eve"], "tokens": []}"#))
+        #expect(kept.table.contains("These credentials are valid in the new cluster:\n6 client/cron \"billing\"\n"))
+        let dropped = try restore("dropped", RestoredRights(dropsRules: true, dropsCredentials: true))
+        #expect(text(dropped.jsonFields).hasSuffix(#""rules": [], "blocked": ["client/eve"], "credentials": []}"#))
     }
 
     @Test func existingFilesAndDirectoriesAreNotOverwritten() throws {

@@ -112,7 +112,7 @@ struct SecureLoopTests {
         #expect(reason.contains("node/1"))
     }
 
-    @Test func newCredentialsApplyToNewConnections() throws {
+    @Test func newCertificatesApplyToNewConnections() throws {
         let loopback = try LoopbackConnections(over: .tls)
         let (near, far) = try loopback.open()
         let authority = try TestAuthority(name: "next CA")

@@ -113,8 +113,9 @@ enum ArticleCode {
         print(client.holder)
     }
 
-    static func bearerTokens() throws {
-        let client = try LeaseClient(endpoints: endpoints, tls: .folder("trust"), bearerToken: .file("worker.token"))
+    static func credentials() throws {
+        let client = try LeaseClient(
+            endpoints: endpoints, tls: .folder("trust"), credential: .file("worker.credential"))
         print(client.holder)
     }
 

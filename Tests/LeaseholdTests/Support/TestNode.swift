@@ -215,7 +215,7 @@ private struct RunningNode: ~Copyable {
                 case .close(let connection): loop.close(connection)
                 case .dial(let node, _): replica.dialFailed(node, now: SystemClocks.now)
                 case .disk(let effect): perform(effect)
-                case .raiseOutputLimit, .hashBearerToken, .logRefusal, .recordSeenCluster, .log, .stop: break
+                case .raiseOutputLimit, .hashCredential, .logRefusal, .recordSeenCluster, .log, .stop: break
                 }
             }
             replica.clearEffects()

@@ -9,7 +9,7 @@ import Testing
 struct PropertyTests {
     static let scenarios =
         LogScenarios.scenarios + ClaimScenarios.scenarios + QueueScenarios.scenarios + LeaderScenarios.scenarios
-        + WatchScenarios.scenarios + AuditScenarios.scenarios + BearerTokenScenarios.scenarios
+        + WatchScenarios.scenarios + AuditScenarios.scenarios + CredentialScenarios.scenarios
     static let contradictions = scenarios.filter { $0.property != nil }
 
     @Test(arguments: contradictions) func violationsAreFound(story: CheckScenario) {

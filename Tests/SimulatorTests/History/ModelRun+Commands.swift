@@ -51,7 +51,7 @@ extension ModelRun {
     private mutating func rights() -> Command {
         var header = header()
         if !random.chance(1, in: 8) { header.principal = "admin/q" }
-        if random.chance(1, in: 4) { return Command(header, .changeBearerTokens(bearerTokenChange())) }
+        if random.chance(1, in: 4) { return Command(header, .changeCredentials(credentialChange())) }
         if random.chance(1, in: 5) {
             let principal = ["client/p", "cn/r"][random.integer(in: 0...1)]
             return Command(header, .changeRights(random.chance(1, in: 3) ? .block(principal) : .unblock(principal)))
@@ -80,10 +80,10 @@ extension ModelRun {
         return Command(header, .changeRights(.setRules(lists[random.integer(in: 0...2)], replacing: version)))
     }
 
-    private mutating func bearerTokenChange() -> BearerTokenChange {
-        if let known = model.bearerTokens.last, random.chance(1, in: 3) { return .revoke(BearerTokenID(known.id)) }
-        let secret = [UInt8](repeating: UInt8(random.below(4)), count: BearerTokenHash.byteCount)
-        guard let hash = BearerTokenHash(secret.span.bytes) else { return .revoke(BearerTokenID(1)) }
+    private mutating func credentialChange() -> CredentialChange {
+        if let known = model.credentials.last, random.chance(1, in: 3) { return .revoke(CredentialID(known.id)) }
+        let secret = [UInt8](repeating: UInt8(random.below(4)), count: CredentialHash.byteCount)
+        guard let hash = CredentialHash(secret.span.bytes) else { return .revoke(CredentialID(1)) }
         let principal = ["client/p", "client/q", "admin/q"][random.integer(in: 0...2)]
         return .create(hash, principal: principal, note: "n", ttl: secret[0] == 0 ? .seconds(1) : nil)
     }
@@ -278,7 +278,7 @@ extension ModelRun {
         case .writeRecord(var write):
             write.flags += 1
             return Command(header, .writeRecord(write))
-        case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeBearerTokens, .forgetJob:
+        case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeCredentials, .forgetJob:
             return command
         }
     }

@@ -252,7 +252,7 @@ extension ModelRun {
         case .jobForgotten: coverage.note("job forgotten")
         case .quarantineEnded: coverage.note("quarantine ended")
         case .rightsChanged, .rightsUnchanged: coverage.note("rights")
-        case .bearerToken: coverage.note("bearer token")
+        case .credential: coverage.note("credential")
         case .recordWritten: coverage.note("record")
         case .refused(let error): coverage.note(error.code)
         case nil: break

@@ -32,9 +32,9 @@ type Config struct {
 	// TLSFolder contains ca.crt, and optionally tls.crt and tls.key. They are read for each connection. The default
 	// is LEASEHOLD_TLS. Without a folder, https uses the authorities of the system.
 	TLSFolder string
-	// BearerTokenFile contains a bearer token. It is read for each request, and sent only over TLS or to this
+	// CredentialFile contains a credential. It is read for each request, and sent only over TLS or to this
 	// machine. The default is LEASEHOLD_CREDENTIAL_FILE.
-	BearerTokenFile string
+	CredentialFile string
 	// Holder is the label under which others see this client. The default is "host:pid".
 	Holder string
 	// RequestTimeout limits each request with all its retries. It is at least 1 ms. The default is 10 s.
@@ -51,7 +51,7 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 		getenv = func(string) string { return "" }
 	}
 	c.TLSFolder = cmp.Or(c.TLSFolder, getenv("LEASEHOLD_TLS"))
-	c.BearerTokenFile = cmp.Or(c.BearerTokenFile, getenv("LEASEHOLD_CREDENTIAL_FILE"))
+	c.CredentialFile = cmp.Or(c.CredentialFile, getenv("LEASEHOLD_CREDENTIAL_FILE"))
 	c.RequestTimeout = cmp.Or(c.RequestTimeout, defaultTimeout)
 	if c.Holder == "" {
 		host, _ := os.Hostname()
@@ -72,8 +72,8 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	switch {
 	case len(c.Endpoints) > maxEndpoints:
 		return c, newError(ErrUsage, "there are %d endpoints; give at most %d", len(c.Endpoints), maxEndpoints)
-	case secretPattern.MatchString(c.BearerTokenFile):
-		return c, newError(ErrUsage, "a bearer token was given as a path; save it in a file, and name that file")
+	case secretPattern.MatchString(c.CredentialFile):
+		return c, newError(ErrUsage, "a credential was given as a path; save it in a file, and name that file")
 	case c.RequestTimeout < 0:
 		return c, newError(ErrUsage, "the request timeout must not be negative")
 	case !utf8.ValidString(c.Holder):

@@ -13,26 +13,26 @@ import (
 	"syscall"
 )
 
-const maxBearerTokenBytes = 4096
+const maxCredentialBytes = 4096
 
-// secretPattern recognizes a bearer token that is given as a path. An error about that file would reveal it in logs.
+// secretPattern recognizes a credential that is given as a path. An error about that file would reveal it in logs.
 var secretPattern = regexp.MustCompile(`^\s*leasehold_[\w-]{43}\s*$`)
 
-func readBearerToken(path string) (string, *Error) {
+func readCredential(path string) (string, *Error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return "", fileError("the bearer token", err)
+		return "", fileError("the credential", err)
 	}
 	defer file.Close()
-	content, err := io.ReadAll(io.LimitReader(file, maxBearerTokenBytes))
+	content, err := io.ReadAll(io.LimitReader(file, maxCredentialBytes))
 	if err != nil {
-		return "", fileError("the bearer token", err)
+		return "", fileError("the credential", err)
 	}
-	token := strings.TrimSpace(string(content))
-	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r < '!' || r > '~' }) {
-		return "", newError(ErrCertificateInvalid, "%s does not contain a bearer token", path)
+	credential := strings.TrimSpace(string(content))
+	if credential == "" || strings.ContainsFunc(credential, func(r rune) bool { return r < '!' || r > '~' }) {
+		return "", newError(ErrCertificateInvalid, "%s does not contain a credential", path)
 	}
-	return token, nil
+	return credential, nil
 }
 
 // loadTLSConfig reads a TLS folder. Without one, the result trusts the authorities of the system.

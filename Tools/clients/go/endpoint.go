@@ -27,9 +27,9 @@ const (
 // waits behind another, and they ignore proxies in the environment. A transport repeats some requests by itself after
 // a pooled connection has failed. That is safe, because a change keeps its request ID.
 type endpoint struct {
-	url       *url.URL
-	baseURL   string
-	tokenFile string
+	url            *url.URL
+	baseURL        string
+	credentialFile string
 	// Renewals have connections of their own, which other requests cannot take.
 	general, renewals *http.Transport
 	// isReported is set from a warning about this endpoint until its next success.
@@ -82,11 +82,11 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		}
 	}
 	return &endpoint{
-		url:       u,
-		baseURL:   u.String() + "/leasehold/v1/",
-		tokenFile: config.BearerTokenFile,
-		general:   newTransport(),
-		renewals:  newTransport(),
+		url:            u,
+		baseURL:        u.String() + "/leasehold/v1/",
+		credentialFile: config.CredentialFile,
+		general:        newTransport(),
+		renewals:       newTransport(),
 	}
 }
 
@@ -124,15 +124,15 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 	}
 	req.Header = m.header
 	req.Header.Set("User-Agent", "leasehold-go/"+Version)
-	if e.tokenFile != "" {
+	if e.credentialFile != "" {
 		if !e.isPrivate() {
-			return nil, newError(ErrTLSRequired, "others could read the bearer token on its way to %s; use https", e.url)
+			return nil, newError(ErrTLSRequired, "others could read the credential on its way to %s; use https", e.url)
 		}
-		token, failure := readBearerToken(e.tokenFile)
+		credential, failure := readCredential(e.credentialFile)
 		if failure != nil {
 			return nil, failure
 		}
-		req.Header.Set("Authorization", "Bearer "+token)
+		req.Header.Set("Authorization", "Bearer "+credential)
 	}
 	resp, err := roundTrip(e.transport(m), req)
 	if err != nil {

@@ -21,7 +21,7 @@ const (
 	ErrQuotaExceeded          Code = "quota_exceeded"           // A quota is used up.
 	ErrOverloaded             Code = "overloaded"               // A limit of the cluster is reached. Try again.
 	ErrDenied                 Code = "denied"                   // No rule allows the request.
-	ErrUnauthenticated        Code = "unauthenticated"          // The cluster refuses the certificate or the token.
+	ErrUnauthenticated        Code = "unauthenticated"          // The cluster refuses the certificate or the credential.
 	ErrUsage                  Code = "usage"                    // An argument or a setting is invalid.
 	ErrNameInvalid            Code = "name_invalid"             // A name has 1 to 255 bytes of printable UTF-8.
 	ErrHolderInvalid          Code = "holder_invalid"           // The same applies to the label of the holder.
@@ -45,10 +45,10 @@ const (
 	ErrTooManyNames       Code = "too_many_names"      // [Client.WithLeases] got more than 100 names.
 	ErrStopped            Code = "stopped"             // The client was closed.
 	ErrMoved              Code = "moved"               // The cause of a context: the partition goes to another worker.
-	ErrTLSRequired        Code = "tls_required"        // The node or the bearer token needs TLS.
+	ErrTLSRequired        Code = "tls_required"        // The node or the credential needs TLS.
 	ErrTLSNotSpoken       Code = "tls_not_spoken"      // The node does not use TLS.
 	ErrUntrustedNode      Code = "untrusted_node"      // The certificate of the node is not trusted.
-	ErrCertificateInvalid Code = "certificate_invalid" // The TLS folder or the file with the token cannot be used.
+	ErrCertificateInvalid Code = "certificate_invalid" // The TLS folder or the file with the credential cannot be used.
 )
 
 // Error returns the code.

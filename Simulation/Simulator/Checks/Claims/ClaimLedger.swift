@@ -24,8 +24,8 @@ final class ClaimLedger {
     /// Who may do what after the last entry.
     var rights = RightsModel()
     var endedRuns = EndedRuns()
-    /// All bearer tokens.
-    var bearerTokens = BearerTokenLedger()
+    /// All credentials.
+    var credentials = CredentialLedger()
     /// The result of the last entry.
     private(set) var output = ApplyOutput()
     /// True once the machine met a command that it does not know. Nothing is checked after that.
@@ -207,10 +207,10 @@ final class ClaimLedger {
         case .settings, .changeRights:
             guard let command else { return }
             checkAdministration(command, settings, (machine.settings, machine.rights), entry, &findings)
-        case .changeBearerTokens(let change):
-            guard case .bearerToken = output.outcome else { return }
-            checkRight(of: command?.header.principal, .administer, "", entry, "changes the bearer tokens", &findings)
-            bearerTokens.record(change, output.outcome, at: entry.index, now: findings.now, wall: header.wallTime)
+        case .changeCredentials(let change):
+            guard case .credential = output.outcome else { return }
+            checkRight(of: command?.header.principal, .administer, "", entry, "changes the credentials", &findings)
+            credentials.record(change, output.outcome, at: entry.index, now: findings.now, wall: header.wallTime)
         default: break
         }
     }
@@ -233,7 +233,7 @@ final class ClaimLedger {
             return
         }
         let header = command.header
-        bearerTokens.checkCommand(of: header, entry, &findings)
+        credentials.checkCommand(of: header, entry, &findings)
         if header.request.instance == Intruder.instance { findings.countEvaluation(of: 29) }
         guard header.request.instance == Intruder.instance, header.principal != Intruder.principal else { return }
         findings.add(

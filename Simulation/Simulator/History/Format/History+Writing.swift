@@ -228,7 +228,7 @@ extension Outcome {
         case .quarantineEnded(let remaining): return [field("is", "quarantine"), field("remaining", remaining)]
         case .rightsChanged(let version), .rightsUnchanged(let version):
             return [field("is", "rights"), field("version", version)]
-        case .bearerToken: return [field("is", "bearerToken")]
+        case .credential: return [field("is", "credential")]
         case .recordWritten(let version, _, _): return [field("is", "record"), field("version", version)]
         }
     }

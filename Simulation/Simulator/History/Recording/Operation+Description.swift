@@ -106,7 +106,7 @@ extension Operation.Output: CustomStringConvertible {
         case .jobForgotten: "job forgotten"
         case .quarantineEnded: "quarantine ended"
         case .rightsChanged, .rightsUnchanged: "rights changed"
-        case .bearerToken(let outcome): "bearer token \(outcome)"
+        case .credential(let outcome): "credential \(outcome)"
         }
     }
 

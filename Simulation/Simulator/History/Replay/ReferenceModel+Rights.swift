@@ -41,7 +41,7 @@ extension ReferenceModel {
             return isUnknown ? need(.manage, "") : need(.manage, end.claim)
         case .writeRecord(let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
         case .forgetJob(let name): return need(.manage, name)
-        case .settings, .quota, .endQuarantine, .changeBearerTokens: return need(.administer, "")
+        case .settings, .quota, .endQuarantine, .changeCredentials: return need(.administer, "")
         case .changeRights:
             let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)
             return isAdministrator ? nil : .denied(principal: who, .administer, name: "")
@@ -78,28 +78,28 @@ extension ReferenceModel {
         return .rightsChanged(version: rights.version)
     }
 
-    /// Creates or revokes a bearer token.
-    mutating func changeBearerTokens(_ change: BearerTokenChange, by creator: String) -> Outcome {
+    /// Creates or revokes a credential.
+    mutating func changeCredentials(_ change: CredentialChange, by creator: String) -> Outcome {
         switch change {
         case .create(let hash, let principal, _, let ttl):
-            guard ttl.map(Limits.bearerTokenTTL.contains) ?? true else { return .refused(.malformed) }
+            guard ttl.map(Limits.credentialTTL.contains) ?? true else { return .refused(.malformed) }
             guard principal.hasPrefix("client/") else { return .refused(.malformed) }
-            if let known = bearerTokens.first(where: { $0.hash == hash }) {
+            if let known = credentials.first(where: { $0.hash == hash }) {
                 let isSame = known.principal == principal
-                return isSame ? .bearerToken(.created(BearerTokenID(known.id))) : .refused(.malformed)
+                return isSame ? .credential(.created(CredentialID(known.id))) : .refused(.malformed)
             }
             let second = wallTime.rawValue / 1_000_000_000
             let lastSecond = ttl.map { (wallTime + $0).rawValue / 1_000_000_000 } ?? .max
-            bearerTokens.removeAll { $0.lastSecond < second }
-            guard bearerTokens.count < Limits.bearerTokens else { return .bearerToken(.limitReached) }
+            credentials.removeAll { $0.lastSecond < second }
+            guard credentials.count < Limits.credentials else { return .credential(.limitReached) }
             let rule = RightsRule(principal: principal, right: .hold, prefix: "")
             if creator.isEmpty, rights.version == 0, !rights.rules.contains(rule) { rights.rules.append(rule) }
-            bearerTokens.append((index.rawValue, hash, principal, lastSecond))
-            return .bearerToken(.created(BearerTokenID(index.rawValue)))
+            credentials.append((index.rawValue, hash, principal, lastSecond))
+            return .credential(.created(CredentialID(index.rawValue)))
         case .revoke(let id):
-            let count = bearerTokens.count
-            bearerTokens.removeAll { $0.id == id.rawValue }
-            return .bearerToken(bearerTokens.count < count ? .revoked(at: index) : .unknown)
+            let count = credentials.count
+            credentials.removeAll { $0.id == id.rawValue }
+            return .credential(credentials.count < count ? .revoked(at: index) : .unknown)
         }
     }
 }

@@ -48,7 +48,7 @@ extension ReferenceModel {
     /// The weight of the state of one principal, or of all.
     func stateBytes(of principal: String? = nil) -> Int {
         func counts(_ owner: String) -> Bool { principal.map { $0 == owner } ?? true }
-        var sum = principal == nil ? 1_024 * bearerTokens.count : 0
+        var sum = principal == nil ? 1_024 * credentials.count : 0
         for claim in claims where counts(claim.principal) { sum += weight(of: claim) }
         for delay in lockDelays where counts(delay.principal) {
             sum += 384 + padded(delay.name, delay.holder, delay.principal) + (delay.budget == nil ? 0 : 512)
@@ -97,7 +97,7 @@ extension ReferenceModel {
         case .update, .transfer: return reserveLimit
         case .renew, .release, .complete, .cancel: return stateLimit
         case .forgetJob: return administers ? .max : reserveLimit
-        case .forceEnd, .settings, .quota, .endQuarantine, .changeRights, .changeBearerTokens:
+        case .forceEnd, .settings, .quota, .endQuarantine, .changeRights, .changeCredentials:
             return administers ? .max : stateLimit
         case .writeRecord(let write):
             if write.content == nil { return renewalLimit }
@@ -111,7 +111,7 @@ extension ReferenceModel {
 
     private func fits(_ weight: Int, of principal: String, under limit: Int) -> Bool {
         // No item weighs 20,000 bytes. This saves the sums in most runs.
-        let others = claims.count + lockDelays.count + records.count + jobs.count + bearerTokens.count
+        let others = claims.count + lockDelays.count + records.count + jobs.count + credentials.count
         let count = instances.reduce(others) { $0 + 1 + $1.requests.count }
         if weight <= 0 || (count + 1) * 20_000 <= limit / 2 { return true }
         let total = stateBytes() + weight

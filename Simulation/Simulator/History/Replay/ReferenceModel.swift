@@ -137,8 +137,8 @@ struct ReferenceModel {
     var rights = RightsModel()
     /// Limits of claims under a prefix, in byte order.
     var quotas: [(prefix: String, limit: UInt32, countedThrough: String?)] = []
-    /// The bearer tokens.
-    var bearerTokens: [(id: UInt64, hash: BearerTokenHash, principal: String, lastSecond: UInt64)] = []
+    /// The credentials.
+    var credentials: [(id: UInt64, hash: CredentialHash, principal: String, lastSecond: UInt64)] = []
     /// Leases that this entry has granted. Each may be granted once per entry.
     var grantedByEntry: Set<String> = []
     /// Events of this entry.
@@ -222,7 +222,7 @@ struct ReferenceModel {
         case .complete(let claim): return complete(claim, header)
         case .endQuarantine: return endQuarantine()
         case .changeRights(let change): return changeRights(change)
-        case .changeBearerTokens(let change): return changeBearerTokens(change, by: command.header.principal)
+        case .changeCredentials(let change): return changeCredentials(change, by: command.header.principal)
         case .cancel(let request): return cancel(request, header)
         case .update(let request): return update(request, header)
         case .settings(let changes): return changeSettings(changes)
@@ -254,7 +254,7 @@ struct ReferenceModel {
         }
         var reserve: UInt64 = 0
         switch command.operation {
-        case .settings, .changeRights, .changeBearerTokens: reserve = Limits.operatorReserve
+        case .settings, .changeRights, .changeCredentials: reserve = Limits.operatorReserve
         default: break
         }
         let isWithoutRights = known == nil && holdsNothing(principal)
@@ -397,7 +397,7 @@ extension Command {
         switch operation {
         case .release, .complete, .cancel, .forceEnd: true
         case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
-            .changeBearerTokens, .writeRecord, .forgetJob:
+            .changeCredentials, .writeRecord, .forgetJob:
             false
         }
     }

@@ -103,7 +103,7 @@ extension ClientMultiplexer {
             if slot < channels.count { channels[slot] = channel } else { channels.append(channel) }
             carriers[carrier].handshakeCount += 1
             carriers[carrier].needsPing = true
-            cores[dial.client].connected(dial.endpoint, id, credential: clients[dial.client].credential, now: now)
+            cores[dial.client].connected(dial.endpoint, id, proof: clients[dial.client].proof, now: now)
             schedule.schedule(dial.client)
         }
         if count > 0 { carriers[carrier].dials.removeFirst(count) }

@@ -5,8 +5,8 @@ package import LeaseholdWire
 /// Runs the clients of a gateway over a few connections, without I/O.
 ///
 /// Each identity has a client. Where that client would dial a node, it gets a channel in a connection that all of them
-/// share. The node checks the credential of each channel, and treats it as a connection of its own. The gateway's own
-/// client has no credential. It gets real connections, and never a channel.
+/// share. The node checks the proof of each channel, and treats it as a connection of its own. The gateway's own
+/// client has no proof. It gets real connections, and never a channel.
 ///
 ///     client of identity A ── channel 1 ──┐
 ///     client of identity B ── channel 2 ──┴── shared connection ──► node
@@ -29,7 +29,7 @@ package struct ClientMultiplexer {
 
     struct Client {
         /// Nil for the gateway's own client.
-        let credential: ClientCredential?
+        let proof: IdentityProof?
         let generation: Int
         /// How many effects of the core have been performed in this turn.
         var performedEffects = 0
@@ -82,15 +82,15 @@ package struct ClientMultiplexer {
     // MARK: Clients
 
     /// Runs a client at the next unused index, or in place of one that has shut down and had its last turn.
-    /// - Parameter credential: For whom the client acts. Nil only for the gateway's own client.
-    package mutating func start(_ core: ClientCore, at index: Int, as credential: ClientCredential?) {
-        precondition((credential == nil) == (index == Self.own), "no caller gets the identity of the gateway")
+    /// - Parameter proof: For whom the client acts. Nil only for the gateway's own client.
+    package mutating func start(_ core: ClientCore, at index: Int, as proof: IdentityProof?) {
+        precondition((proof == nil) == (index == Self.own), "no caller gets the identity of the gateway")
         if index < cores.count {
             let generation = clients[index].generation + 1
-            (cores[index], clients[index]) = (core, Client(credential: credential, generation: generation))
+            (cores[index], clients[index]) = (core, Client(proof: proof, generation: generation))
         } else {
             cores.append(core)
-            clients.append(Client(credential: credential, generation: 0))
+            clients.append(Client(proof: proof, generation: 0))
         }
         schedule.schedule(index)
     }

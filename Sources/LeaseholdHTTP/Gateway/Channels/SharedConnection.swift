@@ -142,7 +142,7 @@ struct SharedConnection {
     }
 
     /// Whether the first frame shows that the node can serve clients. Nil if it does not tell, for example because it
-    /// refuses an identity for its credential, its share or its request.
+    /// refuses an identity for its proof, its share or its request.
     private static func isServed(by frames: RawSpan) throws(ByteDecodingError) -> Bool? {
         guard case .frame(let header, let range, _) = FrameParser.next(in: frames) else { return nil }
         let body = frames.extracting(range)

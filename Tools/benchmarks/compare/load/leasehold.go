@@ -36,7 +36,7 @@ func newNative(to server, holder string) locker {
 	hello := little.AppendUint16(little.AppendUint16(n.beginFrame(frameHello), nativeVersion), nativeVersion)
 	hello = append(hello, make([]byte, 16)...) // any cluster
 	hello = little.AppendUint64(hello, n.instance)
-	hello = append(hello, make([]byte, 5)...) // no bearer token, no extensions
+	hello = append(hello, make([]byte, 5)...) // no credential, no extensions
 	n.logTime = little.Uint64(n.roundTrip(hello, frameWelcome)[60:])
 	return n
 }

@@ -26,7 +26,7 @@ from ._options import FOREVER, LossHandler, capacity_of, lease_options, work_opt
 from ._partitions import GroupRun
 from ._runtime import Runtime, current_runtime
 from ._session import Command, Session, random_id
-from ._settings import find_credentials, find_endpoints
+from ._settings import find_endpoints, find_identity_files
 from ._watch import Watch
 from ._work import Campaign, JobCall
 
@@ -46,7 +46,7 @@ class BaseClient:
         endpoints: str | Sequence[str] | None = None,
         *,
         tls: str | os.PathLike[str] | None = None,
-        bearer_token_file: str | os.PathLike[str] | None = None,
+        credential_file: str | os.PathLike[str] | None = None,
         holder: str | None = None,
         timeout: float = 10.0,
     ) -> None:
@@ -56,12 +56,12 @@ class BaseClient:
             separated by commas. The default is `LEASE_HTTP_ENDPOINTS`, then `LEASEHOLD_ENDPOINTS`, then `leasehold dev`.
         tls: A folder with `ca.crt`, and `tls.crt` and `tls.key` if this client has a certificate. The default is
             `LEASEHOLD_TLS`.
-        bearer_token_file: A file with the secret from `leasehold token create`. The default is
+        credential_file: A file with the secret from `leasehold credential create`. The default is
             `LEASEHOLD_CREDENTIAL_FILE`.
         holder: The label that others see as the holder. The default is the name of the machine and the process ID.
         timeout: Seconds for each request with all its retries, without the time in the queue.
         """
-        self._credentials = find_credentials(tls, bearer_token_file, self._variables())
+        self._credentials = find_identity_files(tls, credential_file, self._variables())
         self._endpoints = find_endpoints(endpoints, self._credentials.tls_folder is not None, self._variables())
         self.timeout = check_seconds(timeout, "timeout")
         self._holder = holder and check_text(holder, "holder")

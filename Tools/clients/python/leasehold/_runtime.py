@@ -30,7 +30,7 @@ from ._core.http import Endpoint
 from ._core.messages import Abort, Attempt, Changed, Completed, Effect, Lost, Notice, Overdue, Response
 from ._core.requests import Instance
 from ._log import BackgroundLog
-from ._transport import Credentials, Transport
+from ._transport import IdentityFiles, Transport
 
 #: For how many seconds the end of the process waits for releases, cancels and log messages.
 _EXIT_SECONDS = 1.1
@@ -43,7 +43,7 @@ class CoreHost(Protocol):
 
     core: Core
     endpoints: list[Endpoint]
-    credentials: Credentials
+    identity_files: IdentityFiles
     instance: Instance
     tickets: set[Any]
 
@@ -299,7 +299,7 @@ class Runtime:
         if isinstance(effect, Attempt):
             if self.is_current and not effect.is_aborted:
                 endpoint = session.endpoints[effect.endpoint]
-                self._transport.send(effect, endpoint, session.credentials, session.handle_end)
+                self._transport.send(effect, endpoint, session.identity_files, session.handle_end)
         elif isinstance(effect, Abort):
             self._transport.abort(effect.attempt)
         elif isinstance(effect, Completed):

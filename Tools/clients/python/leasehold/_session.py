@@ -17,7 +17,7 @@ from ._core.http import Endpoint
 from ._core.messages import Attempt, Completed, Response
 from ._core.requests import Instance
 from ._runtime import Runtime
-from ._transport import Credentials
+from ._transport import IdentityFiles
 
 Value = TypeVar("Value")
 #: Runs on the thread of the runtime, with the core, a ticket to complete and the time.
@@ -56,8 +56,8 @@ Ticket = Union[ThreadTicket, TaskTicket]
 class Session:
     """A client in one process. Each way to wait has a form for threads, and one for tasks."""
 
-    def __init__(self, runtime: Runtime, endpoints: Sequence[Endpoint], credentials: Credentials) -> None:
-        self.runtime, self.credentials = runtime, credentials
+    def __init__(self, runtime: Runtime, endpoints: Sequence[Endpoint], identity_files: IdentityFiles) -> None:
+        self.runtime, self.identity_files = runtime, identity_files
         #: In random order, so that clients spread over the nodes, also when one fails. Programs can seed `random`.
         self.endpoints = random.SystemRandom().sample(endpoints, len(endpoints))
         #: Whether new calls and activities are refused.
@@ -66,7 +66,7 @@ class Session:
         self.tickets: set[Ticket] = set()
         # With one instance for all clients, a request to a silent cluster would keep others from forgetting answers.
         self.instance = runtime.instances.setdefault(
-            (frozenset(map(str, endpoints)), credentials), Instance(random_id())
+            (frozenset(map(str, endpoints)), identity_files), Instance(random_id())
         )
         self.core = self.create_core()
 

@@ -9,7 +9,7 @@ from typing import Mapping, Sequence
 
 from ._arguments import check_text
 from ._core.http import Endpoint
-from ._transport import Credentials
+from ._transport import IdentityFiles
 
 _LOCAL_ENDPOINTS = "127.0.0.1:7601,127.0.0.1:7602,127.0.0.1:7603"
 _DEFAULT_CLIENT_PORT = 7401
@@ -17,15 +17,15 @@ _DEFAULT_CLIENT_PORT = 7401
 _HTTP_PORT_OFFSET = 200
 
 
-def find_credentials(
-    tls: str | os.PathLike[str] | None, bearer_token_file: str | os.PathLike[str] | None, variables: Mapping[str, str]
-) -> Credentials:
+def find_identity_files(
+    tls: str | os.PathLike[str] | None, credential_file: str | os.PathLike[str] | None, variables: Mapping[str, str]
+) -> IdentityFiles:
     """Returns absolute paths: the files are read later, possibly after a change of the working directory."""
-    paths = tls or variables.get("LEASEHOLD_TLS"), bearer_token_file or variables.get("LEASEHOLD_CREDENTIAL_FILE")
+    paths = tls or variables.get("LEASEHOLD_TLS"), credential_file or variables.get("LEASEHOLD_CREDENTIAL_FILE")
     # An error about that file would reveal the secret in logs.
     if re.fullmatch(r"leasehold_[\w-]{43}", str(paths[1]).strip()):
-        raise ValueError("a bearer token was given as a path; save it in a file, and name that file")
-    return Credentials(*(str(pathlib.Path(path).absolute()) if path else None for path in paths))
+        raise ValueError("a credential was given as a path; save it in a file, and name that file")
+    return IdentityFiles(*(str(pathlib.Path(path).absolute()) if path else None for path in paths))
 
 
 def find_endpoints(

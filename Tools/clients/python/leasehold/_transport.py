@@ -44,11 +44,11 @@ _SOCKET_FAILURES = {
 }
 
 
-class Credentials(NamedTuple):
+class IdentityFiles(NamedTuple):
     """The files that identify a client."""
 
     tls_folder: str | None
-    bearer_token_file: str | None
+    credential_file: str | None
 
 
 class _Exchange:
@@ -58,12 +58,12 @@ class _Exchange:
         self,
         attempt: Attempt,
         endpoint: Endpoint,
-        credentials: Credentials,
+        identity_files: IdentityFiles,
         on_end: Callable[[Attempt, Response | LeaseholdError], None],
     ) -> None:
-        self.attempt, self.endpoint, self.credentials, self.on_end = attempt, endpoint, credentials, on_end
+        self.attempt, self.endpoint, self.identity_files, self.on_end = attempt, endpoint, identity_files, on_end
         #: Exchanges with the same key can use the same connections.
-        self.key = (endpoint.host, endpoint.port, endpoint.is_encrypted, credentials.tls_folder)
+        self.key = (endpoint.host, endpoint.port, endpoint.is_encrypted, identity_files.tls_folder)
         self.output = b""
         self.parser = ResponseParser(accepts_stream=attempt.receiver is not None)
         self.addresses: list[Any] = []
@@ -106,22 +106,23 @@ class Transport:
         self,
         attempt: Attempt,
         endpoint: Endpoint,
-        credentials: Credentials,
+        identity_files: IdentityFiles,
         on_end: Callable[[Attempt, Response | LeaseholdError], None],
     ) -> None:
         """Begins an attempt. Calls `on_end` once unless it is aborted, and before that with each part of a stream."""
-        exchange = self._exchanges[attempt] = _Exchange(attempt, endpoint, credentials, on_end)
-        path = credentials.bearer_token_file
+        exchange = self._exchanges[attempt] = _Exchange(attempt, endpoint, identity_files, on_end)
+        path = identity_files.credential_file
         if path is None:
             self._find_connection(exchange, None)
         elif endpoint.is_private:
-            self._look_up(("token", path), functools.partial(_read_bearer_token, path), exchange, self._find_connection)
+            self._look_up(
+                ("credential", path), functools.partial(_read_credential, path), exchange, self._find_connection
+            )
         else:
             self._end(
                 exchange,
                 LeaseholdError(
-                    "tls_required",
-                    f"the bearer token was not sent to {endpoint}, where others could read it: use https",
+                    "tls_required", f"the credential was not sent to {endpoint}, where others could read it: use https"
                 ),
             )
 
@@ -206,8 +207,8 @@ class Transport:
         else:
             run()
 
-    def _find_connection(self, exchange: _Exchange, bearer_token: str | None) -> None:
-        exchange.output = exchange.endpoint.encode(exchange.attempt, bearer_token)
+    def _find_connection(self, exchange: _Exchange, credential: str | None) -> None:
+        exchange.output = exchange.endpoint.encode(exchange.attempt, credential)
         endpoint, idle = exchange.endpoint, self._idle.get(exchange.key)
         while idle and exchange.attempt.needs_new_connection:
             self._close(idle[0])
@@ -216,7 +217,7 @@ class Transport:
             connection.exchange = exchange
             self._advance(connection, exchange)
         elif endpoint.is_encrypted:
-            folder = exchange.credentials.tls_folder
+            folder = exchange.identity_files.tls_folder
             load = self._load_default_context if folder is None else functools.partial(_load_context, folder)
             self._look_up(("tls", folder), load, exchange, self._find_addresses)
         else:
@@ -399,15 +400,15 @@ def _file_error(path: str, failure: Exception | None, expected: str) -> Leasehol
     return LeaseholdError("certificate_invalid", f"{path} {problem}")
 
 
-def _read_bearer_token(path: str) -> str:
+def _read_credential(path: str) -> str:
     try:
         with open(path, "rb") as file:
-            token = file.read(4096).strip()
+            credential = file.read(4096).strip()
     except OSError as failure:
-        raise _file_error(path, failure, "a bearer token") from None
-    if not re.fullmatch(rb"[!-~]+", token):
-        raise _file_error(path, None, "a bearer token")
-    return token.decode()
+        raise _file_error(path, failure, "a credential") from None
+    if not re.fullmatch(rb"[!-~]+", credential):
+        raise _file_error(path, None, "a credential")
+    return credential.decode()
 
 
 def _load_context(folder: str) -> ssl.SSLContext:

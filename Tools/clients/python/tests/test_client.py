@@ -443,19 +443,19 @@ class ErrorTests(ClientTest):
 
     def test_unusable_credentials_are_named(self):
         with tempfile.TemporaryDirectory() as folder:
-            token = pathlib.Path(folder, "token")
-            token.write_text("two\nlines")
+            credential = pathlib.Path(folder, "credential")
+            credential.write_text("two\nlines")
             for client, message in (
-                (Client(self.endpoint, bearer_token_file=f"{token}s"), "tokens does not exist"),
-                (Client(self.endpoint, bearer_token_file=token), "token does not contain a bearer token"),
+                (Client(self.endpoint, credential_file=f"{credential}s"), "credentials does not exist"),
+                (Client(self.endpoint, credential_file=credential), "credential does not contain a credential"),
                 (Client("https://127.0.0.1:1", tls=folder), "ca.crt does not exist"),
-                (Client("http://127.example.com", bearer_token_file=token), "was not sent.*tls_required"),
+                (Client("http://127.example.com", credential_file=credential), "was not sent.*tls_required"),
             ):
                 self.assertRaisesRegex(LeaseholdError, message, client.get, "a")
 
-    def test_bearer_token_is_read_for_each_request(self):
+    def test_credential_is_read_for_each_request(self):
         with tempfile.NamedTemporaryFile() as file:
-            client = Client(self.endpoint, bearer_token_file=file.name)
+            client = Client(self.endpoint, credential_file=file.name)
             for secret in ("first", "second"):
                 pathlib.Path(file.name).write_text(secret + "\n")
                 client.get("a")

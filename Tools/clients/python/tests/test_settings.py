@@ -2,7 +2,7 @@
 
 import pytest
 
-from leasehold._settings import find_credentials, find_endpoints
+from leasehold._settings import find_endpoints, find_identity_files
 
 
 @pytest.mark.parametrize(
@@ -46,11 +46,11 @@ def test_tls_folder_excludes_an_endpoint_without_tls():
 
 
 def test_argument_takes_precedence_and_an_empty_variable_is_missing():
-    assert find_credentials("/a", None, {"LEASEHOLD_TLS": "/b", "LEASEHOLD_CREDENTIAL_FILE": ""}) == ("/a", None)
+    assert find_identity_files("/a", None, {"LEASEHOLD_TLS": "/b", "LEASEHOLD_CREDENTIAL_FILE": ""}) == ("/a", None)
 
 
 def test_secret_given_as_a_path_is_not_repeated():
     secret = "leasehold_" + "x" * 43
     with pytest.raises(ValueError, match="save it in a file") as failure:
-        find_credentials(None, None, {"LEASEHOLD_CREDENTIAL_FILE": secret + "\n"})
+        find_identity_files(None, None, {"LEASEHOLD_CREDENTIAL_FILE": secret + "\n"})
     assert secret not in str(failure.value)

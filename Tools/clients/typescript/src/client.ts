@@ -76,7 +76,7 @@ export class ClusterClient {
   #closed: Promise<void> | undefined;
 
   constructor(options: ClientOptions = {}, environment: Record<string, string | undefined> = process.env) {
-    checkOptions(options, ["endpoints", "tls", "bearerTokenFile", "timeoutMs", "holder", "onWarning"]);
+    checkOptions(options, ["endpoints", "tls", "credentialFile", "timeoutMs", "holder", "onWarning"]);
     const settings = resolveSettings(options, environment);
     // Clients spread over the nodes, also when one fails.
     const endpoints = shuffled(settings.endpoints).map((url) => new HTTPEndpoint(url, settings));

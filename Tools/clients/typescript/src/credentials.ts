@@ -20,10 +20,10 @@ function read(path: string): string {
   }
 }
 
-export function readBearerToken(path: string): string {
-  const token = read(path).trim();
-  if (!/^[!-~]{1,4096}$/.test(token)) throw unusable(path, "it must contain one bearer token");
-  return token;
+export function readCredential(path: string): string {
+  const credential = read(path).trim();
+  if (!/^[!-~]{1,4096}$/.test(credential)) throw unusable(path, "it must contain one credential");
+  return credential;
 }
 
 /** A folder from `leasehold cert`. */

@@ -3,7 +3,7 @@ import https from "node:https";
 import type { Socket } from "node:net";
 import tls from "node:tls";
 import type { ErrorCode } from "./codes.js";
-import { CertificateFolder, readBearerToken } from "./credentials.js";
+import { CertificateFolder, readCredential } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
 import { keepingAddresses } from "./lookup.js";
 import { messageOf } from "./policy.js";
@@ -48,14 +48,14 @@ export class HTTPEndpoint implements Endpoint {
   readonly address: string;
   readonly #url: URL;
   readonly #isSecure: boolean;
-  readonly #bearerTokenFile: string | undefined;
+  readonly #credentialFile: string | undefined;
   readonly #agent: http.Agent;
 
   constructor(url: URL, settings: Settings) {
     this.address = url.href.slice(0, -1);
     this.#url = url;
     this.#isSecure = url.protocol === "https:";
-    this.#bearerTokenFile = settings.bearerTokenFile;
+    this.#credentialFile = settings.credentialFile;
     // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
     const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS, lookup: keepingAddresses() };
     this.#agent = this.#isSecure ? secureAgent(options, settings.tls) : new http.Agent(options);
@@ -103,14 +103,14 @@ export class HTTPEndpoint implements Endpoint {
   }
 
   #request({ method, path, headers }: Message): http.ClientRequest {
-    const file = this.#bearerTokenFile;
+    const file = this.#credentialFile;
     return (this.#isSecure ? https : http).request({
       agent: this.#agent,
       host: this.#url.hostname.replace(/^\[|\]$/g, ""),
       port: this.#url.port,
       method,
       path: `${this.#url.pathname}leasehold/v1/${path}`,
-      headers: file ? { ...headers, Authorization: `Bearer ${readBearerToken(file)}` } : headers,
+      headers: file ? { ...headers, Authorization: `Bearer ${readCredential(file)}` } : headers,
     });
   }
 

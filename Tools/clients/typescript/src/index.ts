@@ -17,7 +17,7 @@ export interface Client extends Pick<ClusterClient, keyof ClusterClient> {}
 export const Client: {
   /**
    * Creates a client. It connects at its first call.
-   * @throws `TypeError` or `RangeError` for a wrong setting; `tls_required` if a bearer token would travel unencrypted.
+   * @throws `TypeError` or `RangeError` for a wrong setting; `tls_required` if a credential would travel unencrypted.
    */
   new (options?: ClientOptions): Client;
   readonly prototype: Client;

@@ -12,15 +12,15 @@ export interface Settings {
   /** Each path ends with a slash. */
   readonly endpoints: readonly URL[];
   readonly tls: string | undefined;
-  readonly bearerTokenFile: string | undefined;
+  readonly credentialFile: string | undefined;
 }
 
 export function resolveSettings(options: ClientOptions, environment: Record<string, string | undefined>): Settings {
   const tls = options.tls || environment.LEASEHOLD_TLS || undefined;
-  const bearerTokenFile = options.bearerTokenFile || environment.LEASEHOLD_CREDENTIAL_FILE || undefined;
+  const credentialFile = options.credentialFile || environment.LEASEHOLD_CREDENTIAL_FILE || undefined;
   // An error about that file would reveal the secret in logs.
-  if (/^\s*leasehold_[\w-]{43}\s*$/.test(bearerTokenFile ?? "")) {
-    throw new TypeError("a bearer token was given as a path; save it in a file, and name that file");
+  if (/^\s*leasehold_[\w-]{43}\s*$/.test(credentialFile ?? "")) {
+    throw new TypeError("a credential was given as a path; save it in a file, and name that file");
   }
   const given = options.endpoints ?? (environment.LEASE_HTTP_ENDPOINTS || undefined);
   const addresses =
@@ -32,10 +32,10 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
   const plain = endpoints.find((url) => url.protocol === "http:");
   if (tls && plain) throw new TypeError(`${plain} would not use the TLS folder; use https://, or name no TLS folder`);
   const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
-  if (bearerTokenFile && exposed) {
-    throw new LeaseholdError("tls_required", `the bearer token would be sent to ${exposed} unencrypted; use https://`);
+  if (credentialFile && exposed) {
+    throw new LeaseholdError("tls_required", `the credential would be sent to ${exposed} unencrypted; use https://`);
   }
-  return { endpoints, tls, bearerTokenFile };
+  return { endpoints, tls, credentialFile };
 }
 
 function split(list: string | readonly string[]): string[] {

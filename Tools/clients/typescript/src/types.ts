@@ -19,8 +19,8 @@ export interface ClientOptions {
   endpoints?: string | readonly string[] | undefined;
   /** A folder with `ca.crt`, and optionally `tls.crt` and `tls.key`, read for each connection. Default: `LEASEHOLD_TLS`. */
   tls?: string | undefined;
-  /** A file with a bearer token, read for each request. Default: `LEASEHOLD_CREDENTIAL_FILE`. */
-  bearerTokenFile?: string | undefined;
+  /** A file with a credential, read for each request. Default: `LEASEHOLD_CREDENTIAL_FILE`. */
+  credentialFile?: string | undefined;
   /** The time for one request with all its retries. Default: 10,000. */
   timeoutMs?: number | undefined;
   /** The label that others see as the holder, 1 to 255 bytes. Default: `HOST:PID`. */

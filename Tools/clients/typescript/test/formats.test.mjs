@@ -36,8 +36,8 @@ test("endpoints come from the options, then from the environment", () => {
   }
 });
 
-test("a bearer token never travels unencrypted", () => {
-  const resolve = (endpoints) => resolveSettings({ endpoints, bearerTokenFile: "token" }, {});
+test("a credential never travels unencrypted", () => {
+  const resolve = (endpoints) => resolveSettings({ endpoints, credentialFile: "credential" }, {});
   assert.throws(() => resolve("127.0.0.1.example.com:7601"), { code: "tls_required" });
   resolve("127.0.0.1:7601,https://example.com");
 });

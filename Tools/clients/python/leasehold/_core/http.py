@@ -50,14 +50,14 @@ class Endpoint:
     def __str__(self) -> str:
         return self._text
 
-    def encode(self, attempt: Attempt, bearer_token: str | None) -> bytes:
+    def encode(self, attempt: Attempt, credential: str | None) -> bytes:
         """Returns the bytes of a request."""
         lines = [f"{attempt.method} {self._prefix}/leasehold/v1/{attempt.path} HTTP/1.1", f"Host: {self._authority}"]
         # Without this field, a proxy may use any compression.
         lines.append("Accept-Encoding: identity")
         lines += [f"{name}: {value}" for name, value in attempt.fields.items()]
-        if bearer_token:
-            lines.append(f"Authorization: Bearer {bearer_token}")
+        if credential:
+            lines.append(f"Authorization: Bearer {credential}")
         if attempt.method != "GET" or attempt.body is not None:
             lines.append(f"Content-Length: {len(attempt.body or b'')}")
         return "\r\n".join([*lines, "", ""]).encode() + (attempt.body or b"")

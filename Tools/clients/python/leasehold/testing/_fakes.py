@@ -15,7 +15,7 @@ from .._core.tenure import Tenure
 from .._lease import AsyncPartition, BaseLease, Partition
 from .._runtime import current_runtime, wake_listeners
 from .._session import Session
-from .._transport import Credentials
+from .._transport import IdentityFiles
 
 
 class _Fake(BaseLease):
@@ -33,7 +33,7 @@ class _Fake(BaseLease):
         hold, tenure = Hold([name], options), Tenure(name, "1", token, options.ttl, math.inf)
         hold.claims, hold.tenures = [Claim(options)], [tenure]
         tenure.record = None if record is None else check_bytes(record, "record")
-        BaseLease.__init__(self, Session(current_runtime(), [], Credentials(None, None)), hold)
+        BaseLease.__init__(self, Session(current_runtime(), [], IdentityFiles(None, None)), hold)
         self._number = number
         #: The last value from `update`.
         self.value: bytes | None = None

@@ -1,28 +1,28 @@
 package import LeaseholdBase
 
-package enum BearerTokenChange: Hashable, Sendable {
-    /// Creates a token for a client. The caller keeps the secret. Another token with the same hash and principal is
-    /// returned instead, so that the command can be repeated. Without a TTL, the token never expires.
-    case create(BearerTokenHash, principal: String, note: String, ttl: Nanoseconds? = nil)
-    /// Ends a token. Leases that are held through it run to their deadlines.
-    case revoke(BearerTokenID)
+package enum CredentialChange: Hashable, Sendable {
+    /// Creates a credential for a client. The caller keeps the secret. Another credential with the same hash and principal is
+    /// returned instead, so that the command can be repeated. Without a TTL, the credential never expires.
+    case create(CredentialHash, principal: String, note: String, ttl: Nanoseconds? = nil)
+    /// Ends a credential. Leases that are held through it run to their deadlines.
+    case revoke(CredentialID)
 }
 
-/// A ``BearerTokenChange`` read in place.
-package enum BearerTokenChangeView: ~Escapable {
-    case create(BearerTokenHash, principal: RawSpan, note: RawSpan, ttl: Nanoseconds?)
-    case revoke(BearerTokenID)
+/// A ``CredentialChange`` read in place.
+package enum CredentialChangeView: ~Escapable {
+    case create(CredentialHash, principal: RawSpan, note: RawSpan, ttl: Nanoseconds?)
+    case revoke(CredentialID)
 
     @_lifetime(copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         switch try reader.byte() {
         case let action where action == 1 || action == 3:
             let ttl = action == 3 ? Nanoseconds(Int64(bitPattern: try reader.uint64())) : nil
-            let hash = try BearerTokenHash(decoding: &reader)
+            let hash = try CredentialHash(decoding: &reader)
             let (principalBytes, noteBytes) = (Int(try reader.uint16()), Int(try reader.uint16()))
             let principal = try reader.slice(principalBytes)
             self = .create(hash, principal: principal, note: try reader.slice(noteBytes), ttl: ttl)
-        case 2: self = .revoke(BearerTokenID(try reader.uint64()))
+        case 2: self = .revoke(CredentialID(try reader.uint64()))
         default: throw .invalid
         }
     }
@@ -30,7 +30,7 @@ package enum BearerTokenChangeView: ~Escapable {
     var validationError: LeaseError? {
         switch self {
         case .create(_, let principal, let note, let ttl):
-            if let ttl, !Limits.bearerTokenTTL.contains(ttl) { return .malformed }
+            if let ttl, !Limits.credentialTTL.contains(ttl) { return .malformed }
             let isValid = Principal.Kind(of: principal) == .client && note.byteCount <= Limits.noteBytes
             return isValid && note.isPrintableText ? nil : .malformed
         case .revoke(let id): return id.rawValue > 0 ? nil : .malformed
@@ -39,9 +39,9 @@ package enum BearerTokenChangeView: ~Escapable {
 }
 
 /// Layout: action 1 (1 create, 2 revoke), then either hash 32, principal length 2, note length 2, principal, note; or
-/// token 8. Action 3 is like 1, with TTL 8 before the hash.
-extension BearerTokenChange {
-    init(_ view: borrowing BearerTokenChangeView) {
+/// credential 8. Action 3 is like 1, with TTL 8 before the hash.
+extension CredentialChange {
+    init(_ view: borrowing CredentialChangeView) {
         switch view {
         case .create(let hash, let principal, let note, let ttl):
             self = .create(hash, principal: Text.string(principal), note: Text.string(note), ttl: ttl)

@@ -4,29 +4,29 @@ import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
 
-/// A client that identifies itself with new, known, revoked and unknown bearer tokens, at every node in turn.
+/// A client that identifies itself with new, known, revoked and unknown credentials, at every node in turn.
 ///
-/// It reconnects as soon as a token is created. After a revocation it continues to send commands, in case a node does
-/// not know about it yet. Its commands show through which token they were sent.
-final class BearerTokenClient: SimulatedProcess {
-    /// The principal of its tokens. It is never blocked.
-    static let principal = "client/token"
-    /// The principal of its certificate, which the tokens replace.
+/// It reconnects as soon as a credential is created. After a revocation it continues to send commands, in case a node does
+/// not know about it yet. Its commands show through which credential they were sent.
+final class CredentialClient: SimulatedProcess {
+    /// The principal of its credentials. It is never blocked.
+    static let principal = "client/credential"
+    /// The principal of its certificate, which the credentials replace.
     static let certificate = "client/certificate"
-    /// The client instance for an unknown token. The ID of a token is added to it.
+    /// The client instance for an unknown credential. The ID of a credential is added to it.
     private static let firstInstance: UInt64 = 0xBEA << 40
 
-    /// A connection to a node, with the token that the client has sent.
+    /// A connection to a node, with the credential that the client has sent.
     private struct Session {
         var connection: ConnectionID
         var node: SimulatedNode
         /// Number of starts of the node.
         var nodeStartCount: Int
-        /// Nil for an unknown token.
-        var token: BearerTokenID?
-        /// The last entry that was committed when the token was sent.
+        /// Nil for an unknown credential.
+        var credential: CredentialID?
+        /// The last entry that was committed when the credential was sent.
         var committed: LogIndex
-        /// Whether the node has accepted the token.
+        /// Whether the node has accepted the credential.
         var isOpen = false
         var unread: [UInt8] = []
     }
@@ -37,30 +37,30 @@ final class BearerTokenClient: SimulatedProcess {
     private var isDialing = false
     private var nextActionAt = MonotonicTime.zero
     private var actionCount: UInt64 = 0
-    /// The delay of the next command through a revoked token.
+    /// The delay of the next command through a revoked credential.
     private var lateDelay = firstLateDelay
-    /// Whether a token was created or revoked since the last action.
-    private var hasTokenChanged = false
+    /// Whether a credential was created or revoked since the last action.
+    private var hasCredentialChanged = false
     private var hasStopped = false
 
     private static let firstLateDelay = Nanoseconds.milliseconds(1)
 
     init(processIndex: Int, choices: SeededChoices, clock: SimulatedClock) {
         self.choices = choices
-        super.init(processIndex: processIndex, label: "the client with bearer tokens", clock: clock)
+        super.init(processIndex: processIndex, label: "the client with credentials", clock: clock)
     }
 
-    /// The client instance of commands through a token.
-    static func instance(for token: BearerTokenID?) -> ClientInstance {
-        ClientInstance(firstInstance + (token?.rawValue ?? 0))
+    /// The client instance of commands through a credential.
+    static func instance(for credential: CredentialID?) -> ClientInstance {
+        ClientInstance(firstInstance + (credential?.rawValue ?? 0))
     }
 
     override var deadline: MonotonicTime { hasStopped ? .never : nextActionAt }
 
-    /// A token was created or revoked.
-    func handleTokenChange(_ world: World) {
+    /// A credential was created or revoked.
+    func handleCredentialChange(_ world: World) {
         guard !hasStopped else { return }
-        (hasTokenChanged, nextActionAt, lateDelay) = (true, .zero, Self.firstLateDelay)
+        (hasCredentialChanged, nextActionAt, lateDelay) = (true, .zero, Self.firstLateDelay)
         world.scheduleTurn(self)
     }
 
@@ -79,18 +79,18 @@ final class BearerTokenClient: SimulatedProcess {
         random = choices.randomSource(.work, processIndex << 8 | 0xFE, choiceKey, actionCount)
         nextActionAt = now + .milliseconds(Int64(random.integer(in: 1...1_000)))
         act(world, now)
-        hasTokenChanged = false
+        hasCredentialChanged = false
     }
 
     private func act(_ world: World, _ now: MonotonicTime) {
         if let session {
-            let token = session.token.flatMap { world.checks.claims.bearerTokens[$0] }
-            if session.isOpen, token?.revocation != nil, lateDelay < .seconds(1) {
+            let credential = session.credential.flatMap { world.checks.claims.credentials[$0] }
+            if session.isOpen, credential?.revocation != nil, lateDelay < .seconds(1) {
                 nextActionAt = now + lateDelay
                 lateDelay = lateDelay * 2
                 return sendCommand(session, world)
             }
-            guard hasTokenChanged || random.chance(1, in: 3) else {
+            guard hasCredentialChanged || random.chance(1, in: 3) else {
                 if session.isOpen { sendCommand(session, world) }
                 return
             }
@@ -114,7 +114,7 @@ final class BearerTokenClient: SimulatedProcess {
         case .dialed(_, let connection, _):
             isDialing = false
             guard !hasStopped else { return world.close(from: processIndex, connection) }
-            sendToken(over: connection, world)
+            sendCredential(over: connection, world)
         case .dialFailed: isDialing = false
         case .received(let connection, let arrived):
             guard let bytes = world.read(processIndex, connection, arrived, unconsumed: 0),
@@ -128,23 +128,23 @@ final class BearerTokenClient: SimulatedProcess {
         }
     }
 
-    private func sendToken(over connection: ConnectionID, _ world: World) {
+    private func sendCredential(over connection: ConnectionID, _ world: World) {
         guard let (link, side) = world.network.endpoint(of: processIndex, connection) else { return }
         let node = world.nodes[world.network.links[link].sides[1 - side].process]
-        let ledger = world.checks.claims.bearerTokens
-        let own = ledger.tokens.filter { $0.principal == Self.principal }
-        let token: BearerTokenLedger.Token?
+        let ledger = world.checks.claims.credentials
+        let own = ledger.entries.filter { $0.principal == Self.principal }
+        let credential: CredentialLedger.Entry?
         switch random.below(6) {
-        case 0, 1: token = nil
-        case 2 where !own.isEmpty: token = own[random.integer(in: 0...own.count - 1)]
-        default: token = ledger.newest(of: Self.principal)
+        case 0, 1: credential = nil
+        case 2 where !own.isEmpty: credential = own[random.integer(in: 0...own.count - 1)]
+        default: credential = ledger.newest(of: Self.principal)
         }
         session = Session(
-            connection: connection, node: node, nodeStartCount: node.startCount, token: token?.id,
+            connection: connection, node: node, nodeStartCount: node.startCount, credential: credential?.id,
             committed: world.checks.committedIndex)
-        let unknown = [UInt8](repeating: UInt8(truncatingIfNeeded: actionCount), count: BearerTokenHash.byteCount)
+        let unknown = [UInt8](repeating: UInt8(truncatingIfNeeded: actionCount), count: CredentialHash.byteCount)
         var bytes: [UInt8] = []
-        ClientHello(instance: Self.instance(for: token?.id), credential: .bearerToken(token?.secret ?? unknown))
+        ClientHello(instance: Self.instance(for: credential?.id), proof: .credential(credential?.secret ?? unknown))
             .encodeFrame(into: &bytes)
         world.send(from: processIndex, connection, bytes)
     }
@@ -155,7 +155,8 @@ final class BearerTokenClient: SimulatedProcess {
         let header = ClientRequestHeader(
             correlation: CorrelationID(actionCount), timeout: .seconds(1), operation: .command)
         let start = header.begin(in: &bytes, isForwardable: true)
-        let request = RequestID(instance: Self.instance(for: session.token), sequence: RequestSequence(actionCount))
+        let request = RequestID(
+            instance: Self.instance(for: session.credential), sequence: RequestSequence(actionCount))
         let requestHeader = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: LogTime(world.checks.claims.logTime),
             principal: Self.principal)
@@ -184,20 +185,20 @@ final class BearerTokenClient: SimulatedProcess {
     private func handleRefusal(_ error: ConnectionErrorMessage, _ world: World) {
         guard let session, error.code == .authentication else { return }
         let isSameProcess = session.node.startCount == session.nodeStartCount
-        world.checks.claims.bearerTokens.checkRefusal(
-            of: session.token, by: session.node.label,
+        world.checks.claims.credentials.checkRefusal(
+            of: session.credential, by: session.node.label,
             applied: isSameProcess ? session.node.running?.inPlace { $0.appliedIndex } : nil,
             committed: session.committed, wall: session.node.highestWallTime, &world.findings)
     }
 }
 
 extension World {
-    /// Adds and starts the client with bearer tokens, if the plan has them.
-    func addBearerTokenClient() {
-        guard plan.identities?.bearerTokenInterval != nil else { return }
-        let client = BearerTokenClient(
+    /// Adds and starts the client with credentials, if the plan has them.
+    func addCredentialClient() {
+        guard plan.identities?.credentialInterval != nil else { return }
+        let client = CredentialClient(
             processIndex: processes.count, choices: choices, clock: clock(of: processes.count))
-        bearerTokenClient = client
+        credentialClient = client
         addAndStart(client)
     }
 }

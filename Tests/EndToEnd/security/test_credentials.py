@@ -1,4 +1,4 @@
-"""Bearer tokens identify clients that have no certificate."""
+"""Credentials identify clients that have no certificate."""
 
 import contextlib
 import os
@@ -11,7 +11,7 @@ import time
 import pytest
 
 from harness import network, processes, wire
-from harness.access import WRONG, new_token, refusal, watch
+from harness.access import WRONG, new_credential, refusal, watch
 from harness.client import Closed, Connection
 from harness.cluster import Cluster
 from harness.command_line import CommandLine, check_documented
@@ -23,7 +23,7 @@ from harness.workload import SDKLoad
 
 
 def start(stage, **options):
-    cluster = SecureCluster(stage, "tokens", **options)
+    cluster = SecureCluster(stage, "credentials", **options)
     os.makedirs(trust_of(cluster))
     shutil.copy(f"{cluster.certs}/ca.crt", trust_of(cluster))
     cluster.start()
@@ -37,80 +37,84 @@ def trust_of(cluster):
 
 @pytest.fixture(scope="module")
 def cluster(module_stage):
-    return start(module_stage, http=True, audit=f"{module_stage.directory}/tokens/{{id}}.audit")
+    return start(module_stage, http=True, audit=f"{module_stage.directory}/credentials/{{id}}.audit")
 
 
 @pytest.fixture
 def secret(cluster):
-    """A new token of client/worker, which all nodes know."""
-    _, secret = new_token(cluster.admin)
+    """A new credential of client/worker, which all nodes know."""
+    _, secret = new_credential(cluster.admin)
     cluster.agree()
     return secret
 
 
-def token_file(stage, text):
-    descriptor, path = tempfile.mkstemp(".token", dir=stage.directory)
+def credential_file(stage, text):
+    descriptor, path = tempfile.mkstemp(".credential", dir=stage.directory)
     with open(descriptor, "w", encoding="utf-8") as file:
         file.write(text + "\n")
     return path
 
 
 def client(cluster, secret, endpoints=None):
-    """A command line that uses a token and no certificate."""
-    return cluster.line(trust_of(cluster), endpoints, LEASEHOLD_CREDENTIAL_FILE=token_file(cluster.stage, secret))
+    """A command line that uses a credential and no certificate."""
+    return cluster.line(trust_of(cluster), endpoints, LEASEHOLD_CREDENTIAL_FILE=credential_file(cluster.stage, secret))
 
 
 def decided(ask):
-    """Repeats a question while its code is `not_ready`. A node cannot judge an unknown token during an election."""
+    """Repeats a question while its code is `not_ready`. A node cannot judge an unknown credential during an election."""
     return wait_for(lambda: (code := ask()) != "not_ready" and [code], 30, "a node that has a leader")[0]
 
 
 def verdict(node, secret):
-    """The code with which a node refuses a token; None if it accepts it."""
-    return decided(lambda: refusal(node.client_address, tls=trust_of(node.cluster), token=secret.encode()))
+    """The code with which a node refuses a credential; None if it accepts it."""
+    return decided(lambda: refusal(node.client_address, tls=trust_of(node.cluster), credential=secret.encode()))
 
 
-# Valid tokens
+# Valid credentials
 
 
-def test_new_token_identifies_its_client_at_every_node(cluster):
-    _, secret = new_token(cluster.admin)
+def test_new_credential_identifies_its_client_at_every_node(cluster):
+    _, secret = new_credential(cluster.admin)
     worker = client(cluster, secret)
     claim = worker.value(None, "acquire", "jobs/new", "--ttl", "1h")["claim"]
     for node in cluster.running:
-        assert verdict(node, secret) is None, "refusal of a new token"
+        assert verdict(node, secret) is None, "refusal of a new credential"
     worker.value(None, "renew", "jobs/new", "--claim", claim)
 
 
-def test_swift_library_works_with_a_token(cluster, secret):
+def test_swift_library_works_with_a_credential(cluster, secret):
     SDKLoad(client(cluster, secret), "cycle").start().finish()
 
 
 def test_list_has_the_principal_the_creator_and_the_note(cluster):
-    identifier, _ = new_token(cluster.admin)
-    listed = [token for token in check_documented(cluster.admin, "token list") if token["id"] == identifier]
+    identifier, _ = new_credential(cluster.admin)
+    listed = [credential for credential in check_documented(cluster.admin, "credential list") if credential["id"] == identifier]
     expected = [("client/worker", "admin/ana", "for a test")]
-    assert [(token["principal"], token["creator"], token["note"]) for token in listed] == expected, "listed tokens"
+    assert [(credential["principal"], credential["creator"], credential["note"]) for credential in listed] == expected, (
+        "listed credentials"
+    )
 
 
-def test_client_cannot_manage_tokens(cluster):
-    identifier, secret = new_token(cluster.admin)
+def test_client_cannot_manage_credentials(cluster):
+    identifier, secret = new_credential(cluster.admin)
     for words in (["create", "client/a"], ["list"], ["revoke", identifier]):
-        client(cluster, secret).failure(77, "denied", "token", *words)
+        client(cluster, secret).failure(77, "denied", "credential", *words)
 
 
 @pytest.mark.parametrize("principal", ["admin/ana", "node/127.0.0.1", "worker", "cn/a", "client/*", "client/a manage"])
-def test_only_clients_get_tokens(cluster, principal):
-    cluster.admin.failure(64, "usage", "token", "create", principal)
+def test_only_clients_get_credentials(cluster, principal):
+    cluster.admin.failure(64, "usage", "credential", "create", principal)
 
 
-def test_token_expires_on_open_connections_and_for_new_ones(cluster):
-    created = cluster.admin.value(None, "token", "create", "client/worker", "--ttl", "4s")
+def test_credential_expires_on_open_connections_and_for_new_ones(cluster):
+    created = cluster.admin.value(None, "credential", "create", "client/worker", "--ttl", "4s")
     node, secret = cluster.nodes[1], created["secret"]
-    connection = Connection(node.client_address, tls=trust_of(cluster), token=secret.encode(), timeout=10)
-    caller = Caller(node.http_address, tls=trust_of(cluster), token=secret)
+    connection = Connection(node.client_address, tls=trust_of(cluster), credential=secret.encode(), timeout=10)
+    caller = Caller(node.http_address, tls=trust_of(cluster), credential=secret)
     caller.get(f"{API}leases/a")
-    (listed,) = [token for token in cluster.admin.value(None, "token", "list") if token["id"] == created["id"]]
+    (listed,) = [
+        credential for credential in cluster.admin.value(None, "credential", "list") if credential["id"] == created["id"]
+    ]
     assert 4_000 <= listed["expires_at_ms"] - listed["created_at_ms"] <= 5_000, "lifetime in the list"
     with pytest.raises(Closed):
         while True:
@@ -122,41 +126,41 @@ def test_token_expires_on_open_connections_and_for_new_ones(cluster):
 
 
 @pytest.mark.nightly
-def test_holder_and_watch_continue_with_a_replaced_token_when_the_old_one_expires(cluster, secret):
-    worker = client(cluster, cluster.admin.value(None, "token", "create", "client/worker", "--ttl", "8s")["secret"])
+def test_holder_and_watch_continue_with_a_replaced_credential_when_the_old_one_expires(cluster, secret):
+    worker = client(cluster, cluster.admin.value(None, "credential", "create", "client/worker", "--ttl", "8s")["secret"])
     holder = processes.start([worker.binary, "run", "jobs/rotated", "--ttl", "5s", "--", "sleep", "16"], env=worker.environment)
     watching = watch(worker, "jobs/rotated")
-    os.replace(token_file(cluster.stage, secret), worker.environment["LEASEHOLD_CREDENTIAL_FILE"])
+    os.replace(credential_file(cluster.stage, secret), worker.environment["LEASEHOLD_CREDENTIAL_FILE"])
     assert holder.wait(40) == 0, "exit status of the holder"
     assert '"released"' in watching.stdout.readline(), "next event of the watch"
 
 
-# Wrong tokens
+# Wrong credentials
 
 
 def test_error_does_not_repeat_a_secret_that_was_given_as_a_path(cluster):
-    status, output, error = cluster.admin.run("list", "--bearer-token-file", WRONG)
+    status, output, error = cluster.admin.run("list", "--credential-file", WRONG)
     assert status == 78 and "save it in a file" in error and WRONG not in output + error
 
 
-def test_every_node_refuses_a_wrong_token(cluster):
+def test_every_node_refuses_a_wrong_credential(cluster):
     client(cluster, WRONG).failure(77, "unauthenticated", "list")
     for node in cluster.running:
-        assert verdict(node, WRONG) == "authentication", "refusal of a wrong token"
+        assert verdict(node, WRONG) == "authentication", "refusal of a wrong credential"
 
 
-def test_every_node_refuses_a_client_without_certificate_or_token(cluster):
+def test_every_node_refuses_a_client_without_certificate_or_credential(cluster):
     for address in cluster.addresses:
-        assert refusal(address, tls=trust_of(cluster)) == "authentication", "refusal without a certificate or token"
+        assert refusal(address, tls=trust_of(cluster)) == "authentication", "refusal without a certificate or credential"
 
 
-def test_empty_or_missing_token_file_is_an_error(cluster, secret):
+def test_empty_or_missing_credential_file_is_an_error(cluster, secret):
     client(cluster, "").failure(78, "certificate_invalid", "list")
-    client(cluster, secret).failure(78, "certificate_invalid", "list", "--bearer-token-file", "/nowhere")
+    client(cluster, secret).failure(78, "certificate_invalid", "list", "--credential-file", "/nowhere")
 
 
 def check_no_secret(secret, text):
-    assert secret[len("leasehold_") : -1] not in text, f"an output contains the secret of a bearer token: {text}"
+    assert secret[len("leasehold_") : -1] not in text, f"an output contains the secret of a credential: {text}"
 
 
 def refusal_of(node, secret, data):
@@ -169,25 +173,25 @@ def refusal_of(node, secret, data):
     return wire.read_connection_error(body)["code"]
 
 
-def send_malformed_tokens(cluster, secret):
+def send_malformed_credentials(cluster, secret):
     node, valid = cluster.leader(), secret.encode()
-    for token in (b"", valid[:-1], valid + b"\n", valid + b"\0", b"\xff" + valid, valid.ljust(4_096, b"x")):
-        code = decided(lambda: refusal_of(node, secret, wire.client_hello(7, method=1, credentials=token)))
-        assert code == "authentication", f"refusal of a malformed token of {len(token)} bytes"
+    for credential in (b"", valid[:-1], valid + b"\n", valid + b"\0", b"\xff" + valid, valid.ljust(4_096, b"x")):
+        code = decided(lambda: refusal_of(node, secret, wire.client_hello(7, method=1, proof=credential)))
+        assert code == "authentication", f"refusal of a malformed credential of {len(credential)} bytes"
 
 
 def send_malformed_hellos(cluster, secret):
     node, valid = cluster.leader(), secret.encode()
     for data in (
-        wire.client_hello(7, method=1, credentials=valid.ljust(4_097, b"x")),
+        wire.client_hello(7, method=1, proof=valid.ljust(4_097, b"x")),
         wire.frame(wire.CLIENT_HELLO, valid),
         valid,
-        *(wire.client_hello(7, method=method, credentials=valid) for method in (0, 2, 9)),
+        *(wire.client_hello(7, method=method, proof=valid) for method in (0, 2, 9)),
     ):
         refusal_of(node, secret, data)
 
 
-def send_misplaced_tokens_over_http(cluster, secret):
+def send_misplaced_credentials_over_http(cluster, secret):
     for path, fields, status in (
         (f"{API}leases?token={secret}", {}, 401),
         (f"{API}leases?token={secret}", {"Authorization": f"Bearer {secret}"}, 400),
@@ -196,22 +200,22 @@ def send_misplaced_tokens_over_http(cluster, secret):
         (f"{API}leases", {"Authorization": f"Bearer {secret}", "X_Consul_Token": WRONG}, 400),
     ):
         found, value = Caller(cluster.leader().http_address, tls=trust_of(cluster)).ask("GET", path, **fields)
-        assert found == status, f"status of a request with a misplaced token in {list(fields) or 'the URL'}"
+        assert found == status, f"status of a request with a misplaced credential in {list(fields) or 'the URL'}"
         check_no_secret(secret, str(value))
 
 
-def use_damaged_token_files(cluster, secret):
+def use_damaged_credential_files(cluster, secret):
     for text in (f"{secret}x", f"{secret} {secret}", secret * 100):
         status, output, error = client(cluster, text).run("list")
-        assert status in (77, 78), f"a damaged token file leads to exit status {status}"
+        assert status in (77, 78), f"a damaged credential file leads to exit status {status}"
         check_no_secret(secret, output + error)
 
 
-MISTAKES = [send_malformed_tokens, send_malformed_hellos, send_misplaced_tokens_over_http, use_damaged_token_files]
+MISTAKES = [send_malformed_credentials, send_malformed_hellos, send_misplaced_credentials_over_http, use_damaged_credential_files]
 
 
 @pytest.mark.parametrize("mistake", MISTAKES)
-def test_damaged_or_misplaced_token_is_refused_and_not_repeated(cluster, secret, mistake):
+def test_damaged_or_misplaced_credential_is_refused_and_not_repeated(cluster, secret, mistake):
     mistake(cluster, secret)
 
 
@@ -225,12 +229,12 @@ def test_no_output_file_or_process_shows_a_secret(stage, cluster, secret):
     def audit():
         return "".join(path.read_text() for path in pathlib.Path(cluster.directory).glob("*.audit"))
 
-    wait_for(lambda: all(word in audit() for word in ("create_token", '"connect"')), 20, "tokens in the audit log")
-    for words in (["status"], ["token", "list"]):
+    wait_for(lambda: all(word in audit() for word in ("create_credential", '"connect"')), 20, "credentials in the audit log")
+    for words in (["status"], ["credential", "list"]):
         check_no_secret(secret, admin.table(*words) + str(admin.value(None, *words)))
     for node in cluster.running:
         check_no_secret(secret, Caller(node.http_address, tls=cluster.identity).get("/metrics"))
-    backup = f"{stage.directory}/tokens.snapshot"
+    backup = f"{stage.directory}/credentials.snapshot"
     admin.value(None, "snapshot", "save", backup)
     watching = watch(worker, "jobs/secret")
     texts = [f"/proc/{watching.pid}/cmdline", f"/proc/{watching.pid}/environ", backup]
@@ -241,24 +245,26 @@ def test_no_output_file_or_process_shows_a_secret(stage, cluster, secret):
         with contextlib.suppress(FileNotFoundError):
             content = pathlib.Path(path).read_bytes()
             for part in (secret[len("leasehold_") : -1], WRONG):
-                assert part.encode() not in content, f"{path} contains the secret of a bearer token"
+                assert part.encode() not in content, f"{path} contains the secret of a credential"
 
 
 # Revocation
 
 
-def test_unknown_token_cannot_be_revoked(cluster):
-    cluster.admin.failure(64, "bearer_token_unknown", "token", "revoke", "999999999")
+def test_unknown_credential_cannot_be_revoked(cluster):
+    cluster.admin.failure(64, "bearer_token_unknown", "credential", "revoke", "999999999")
 
 
 def test_revocation_ends_the_connections_at_all_nodes(cluster):
-    identifier, secret = new_token(cluster.admin)
+    identifier, secret = new_credential(cluster.admin)
     cluster.agree()
-    connections = [Connection(address, tls=trust_of(cluster), token=secret.encode(), timeout=10) for address in cluster.addresses]
+    connections = [
+        Connection(address, tls=trust_of(cluster), credential=secret.encode(), timeout=10) for address in cluster.addresses
+    ]
     for connection in connections:
         code = decided(lambda: wire.code_of(connection.ask(wire.WATCH, wire.watch_body(b"jobs/"), 10)))
         assert code is None, "refusal of a watch"
-    result = check_documented(cluster.admin, "token revoke", identifier)
+    result = check_documented(cluster.admin, "credential revoke", identifier)
     assert result["unconfirmed_nodes"] == [], "nodes that have not confirmed the revocation"
     for connection in connections:
         while (frame := connection.receive(10))[0] != wire.CONNECTION_ERROR:
@@ -268,14 +274,14 @@ def test_revocation_ends_the_connections_at_all_nodes(cluster):
         with contextlib.suppress(Closed), contextlib.closing(connection):
             pytest.fail(f"a connection continues after its end: {connection.receive(10)}")
     for node in cluster.running:
-        assert verdict(node, secret) == "authentication", "refusal of a revoked token"
+        assert verdict(node, secret) == "authentication", "refusal of a revoked credential"
 
 
-def test_lease_of_a_revoked_token_runs_to_its_deadline(cluster):
-    identifier, secret = new_token(cluster.admin)
+def test_lease_of_a_revoked_credential_runs_to_its_deadline(cluster):
+    identifier, secret = new_credential(cluster.admin)
     worker = client(cluster, secret)
     claim = worker.value(None, "acquire", "jobs/kept", "--ttl", "1h")["claim"]
-    cluster.admin.value(None, "token", "revoke", identifier)
+    cluster.admin.value(None, "credential", "revoke", identifier)
     worker.failure(77, "unauthenticated", "renew", "jobs/kept", "--claim", claim)
     assert cluster.admin.value(None, "get", "jobs/kept")["holders"][0]["claim"] == claim, "holder after the revocation"
 
@@ -283,18 +289,18 @@ def test_lease_of_a_revoked_token_runs_to_its_deadline(cluster):
 # Nodes that lag
 
 
-def test_node_that_was_stopped_accepts_a_new_token_and_refuses_a_revoked_one(stage):
+def test_node_that_was_stopped_accepts_a_new_credential_and_refuses_a_revoked_one(stage):
     cluster = start(stage)
     leader = cluster.leader()
     follower, other = (node for node in cluster.running if node is not leader)
-    old, old_secret = new_token(cluster.admin, "client/old")
+    old, old_secret = new_credential(cluster.admin, "client/old")
     assert verdict(follower, old_secret) is None, "refusal before the stop"
     # The stopped node comes last, so that it does not use up the timeout of the revocation.
     admin = cluster.line(cluster.identity, ",".join(node.client_address for node in (leader, other, follower)))
     os.kill(follower.pid, signal.SIGSTOP)
     try:
-        _, secret = new_token(admin, "client/new")
-        result = admin.value(None, "token", "revoke", old, "--timeout", "4s")
+        _, secret = new_credential(admin, "client/new")
+        result = admin.value(None, "credential", "revoke", old, "--timeout", "4s")
         assert result["unconfirmed_nodes"] == [follower.id], "nodes that have not confirmed the revocation"
     finally:
         os.kill(follower.pid, signal.SIGCONT)
@@ -304,16 +310,16 @@ def test_node_that_was_stopped_accepts_a_new_token_and_refuses_a_revoked_one(sta
     assert status in (76, 77), error
     cluster.agree()
     revoked.failure(77, "unauthenticated", "acquire", "jobs/stolen")
-    assert verdict(follower, secret) is None, "refusal of a new token"
-    assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked token"
+    assert verdict(follower, secret) is None, "refusal of a new credential"
+    assert admin.value(None, "get", "jobs/stolen")["holders"] == [], "holders with a revoked credential"
 
 
-def test_leader_checks_the_token_of_a_forwarded_command_again(stage):
+def test_leader_checks_the_credential_of_a_forwarded_command_again(stage):
     """The test acts as a follower that lags."""
     # With a long timeout, the leader stays on a busy machine.
     cluster = start(stage, election_timeout="2s")
-    (valid, _), (old, _) = (new_token(cluster.admin) for _ in range(2))
-    cluster.admin.value(None, "token", "revoke", old)
+    (valid, _), (old, _) = (new_credential(cluster.admin) for _ in range(2))
+    cluster.admin.value(None, "credential", "revoke", old)
     leader = cluster.ready()
     follower = next(node for node in cluster.running if node is not leader)
     sender = follower.status(10)
@@ -331,29 +337,31 @@ def test_leader_checks_the_token_of_a_forwarded_command_again(stage):
     assert held == ["jobs/forwarded-2"], "leases of forwarded commands"
 
 
-def test_without_a_leader_known_tokens_work_and_unknown_ones_are_not_called_wrong(stage):
+def test_without_a_leader_known_credentials_work_and_unknown_ones_are_not_called_wrong(stage):
     cluster = start(stage)
-    _, secret = new_token(cluster.admin, "client/known")
+    _, secret = new_credential(cluster.admin, "client/known")
     cluster.agree()
     node, *others = cluster.running
     address, trust = node.client_address, trust_of(cluster)
-    assert verdict(node, secret) is None, "refusal of a known token"
+    assert verdict(node, secret) is None, "refusal of a known credential"
     for other in others:
         other.kill()
-    wait_for(lambda: refusal(address, tls=trust, token=WRONG.encode()) == "not_ready", 30, "the refusal not_ready")
-    assert refusal(address, tls=trust, token=secret.encode()) is None, "refusal of a known token without a leader"
+    wait_for(lambda: refusal(address, tls=trust, credential=WRONG.encode()) == "not_ready", 30, "the refusal not_ready")
+    assert refusal(address, tls=trust, credential=secret.encode()) is None, "refusal of a known credential without a leader"
 
 
-def test_without_tls_a_token_works_only_over_loopback(namespace, stage):
+def test_without_tls_a_credential_works_only_over_loopback(namespace, stage):
     cluster = Cluster(stage, "open", nodes=1)
     port = cluster.nodes[1].client_address.split(":")[1]
     node = cluster.start(listen_client=f"0.0.0.0:{port}", insecure=True)
     assert " warning unprotected " in node.said(), "the node does not warn that it is unprotected"
-    _, secret = new_token(CommandLine(stage.binary, node.client_address))
-    worker = CommandLine(stage.binary, node.client_address, LEASEHOLD_TLS="", LEASEHOLD_CREDENTIAL_FILE=token_file(stage, secret))
+    _, secret = new_credential(CommandLine(stage.binary, node.client_address))
+    worker = CommandLine(
+        stage.binary, node.client_address, LEASEHOLD_TLS="", LEASEHOLD_CREDENTIAL_FILE=credential_file(stage, secret)
+    )
     worker.value(None, "acquire", "jobs/local")
     address = f"{network.ADDRESS}:{port}"
-    assert refusal(address, token=secret.encode()) == "tls_required", "refusal of a token in plaintext"
-    wait_for(lambda: "leasehold token revoke" in node.said(), 20, "the advice to revoke the token")
+    assert refusal(address, credential=secret.encode()) == "tls_required", "refusal of a credential in plaintext"
+    wait_for(lambda: "leasehold credential revoke" in node.said(), 20, "the advice to revoke the credential")
     error = worker.failure(78, "tls_required", "list", "--endpoints", address)
-    assert "nothing was sent" in error["message"], f"the client may have sent its token: {error['message']}"
+    assert "nothing was sent" in error["message"], f"the client may have sent its credential: {error['message']}"

@@ -1,11 +1,11 @@
 internal import CLeaseholdTLS
 package import LeaseholdBase
 
-/// A client's bearer token, from a file. It follows changes of the file.
+/// A client's credential, from a file. It follows changes of the file.
 ///
-/// A token is never in an argument or an environment variable, because other processes can read these.
-package struct BearerTokenFile: Sendable {
-    /// The largest token in bytes, as the protocol allows.
+/// A credential is never in an argument or an environment variable, because other processes can read these.
+package struct CredentialFile: Sendable {
+    /// The largest credential in bytes, as the protocol allows.
     private static var maxBytes: Int { 4_096 }
 
     /// How every secret begins.
@@ -13,21 +13,21 @@ package struct BearerTokenFile: Sendable {
     private static var secretBytes: Int { 53 }
 
     private let path: String
-    private var token: [UInt8]
+    private var credential: [UInt8]
     private let reader = BoundedWait<[UInt8]>()
 
-    /// Reads a token. A byte order mark, and whitespace at the end, are ignored.
+    /// Reads a credential. A byte order mark, and whitespace at the end, are ignored.
     package init(_ path: String) throws(TLSError) {
         self.path = path
-        token = try Self.read(path)
+        credential = try Self.read(path)
     }
 
-    /// Returns the token for the next connection. Reads the file again. A file that cannot be used is ignored: it may be in
+    /// Returns the credential for the next connection. Reads the file again. A file that cannot be used is ignored: it may be in
     /// the middle of a change.
     /// - Parameter timeout: How long to wait for a file that hangs. Nil: a moment.
     package mutating func nextConnection(timeout: Nanoseconds? = nil) -> [UInt8] {
-        if let changed = reader.run(timeout: timeout, { [path] in try? Self.read(path) }) { token = changed }
-        return token
+        if let changed = reader.run(timeout: timeout, { [path] in try? Self.read(path) }) { credential = changed }
+        return credential
     }
 
     private static func read(_ path: String) throws(TLSError) -> [UInt8] {
@@ -41,28 +41,28 @@ package struct BearerTokenFile: Sendable {
             }
             throw .invalidFile(
                 path: secretPrefix + "…",
-                reason: "this looks like a bearer token, not like a path; save it in a file, and name that file")
+                reason: "this looks like a credential, not like a path; save it in a file, and name that file")
         }
         guard bytes.count <= maxBytes else {
-            throw .invalidFile(path: path, reason: "a bearer token has at most \(maxBytes) bytes")
+            throw .invalidFile(path: path, reason: "a credential has at most \(maxBytes) bytes")
         }
         if bytes.starts(with: "\u{FEFF}".utf8) { bytes.removeFirst(3) }
         while let last = bytes.last, last <= 0x20 { bytes.removeLast() }
         guard !bytes.isEmpty, bytes.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
             throw .invalidFile(
-                path: path, reason: "it contains no bearer token; leasehold token create makes one")
+                path: path, reason: "it contains no credential; leasehold credential create makes one")
         }
         return bytes
     }
 }
 
-extension BearerTokenHash {
-    /// Hashes a bearer token with SHA-256. Loads OpenSSL.
-    package init(of token: RawSpan) throws(TLSError) {
+extension CredentialHash {
+    /// Hashes a credential with SHA-256. Loads OpenSSL.
+    package init(of credential: RawSpan) throws(TLSError) {
         try TLSLibrary.load()
         var hash = [UInt8](repeating: 0, count: Self.byteCount)
-        let result = unsafe token.withUnsafeBytes { unsafe leasehold_sha256($0.baseAddress, $0.count, &hash) }
-        guard result == 0, let value = unsafe BearerTokenHash(hash.span.bytes) else {
+        let result = unsafe credential.withUnsafeBytes { unsafe leasehold_sha256($0.baseAddress, $0.count, &hash) }
+        guard result == 0, let value = unsafe CredentialHash(hash.span.bytes) else {
             throw .failed("OpenSSL cannot compute SHA-256")
         }
         self = value

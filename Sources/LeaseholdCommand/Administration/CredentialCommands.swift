@@ -5,24 +5,24 @@ internal import LeaseholdClientCore
 internal import LeaseholdSystem
 internal import LeaseholdWire
 
-/// Commands for bearer tokens, which identify clients without a certificate.
+/// Commands for credentials, which identify clients without a certificate.
 extension Subcommand {
-    static let tokenCreate = Subcommand(
-        name: "token create",
+    static let credentialCreate = Subcommand(
+        name: "credential create",
         parameters: [.required("PRINCIPAL")],
         flags: [
-            .value("ttl", "DURATION", "how long the token is valid, such as 90d (default: until it is revoked)"),
-            .value("note", "TEXT", "what the token is for; at most 255 bytes"),
+            .value("ttl", "DURATION", "how long the credential is valid, such as 90d (default: until it is revoked)"),
+            .value("note", "TEXT", "what the credential is for; at most 255 bytes"),
         ] + Flag.client,
         summary: "Create a secret that a client uses instead of a certificate.",
         details: """
             The secret is printed once, and cannot be shown again. Save it in a file that only the client can read. Anyone who
-            has it can act as the client. Only administrators can create bearer tokens.
+            has it can act as the client. Only administrators can create credentials.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold token create client/worker --note "billing cron" > worker.token
-            leasehold list --bearer-token-file worker.token
+            leasehold credential create client/worker --note "billing cron" > worker.credential
+            leasehold list --credential-file worker.credential
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let (principal, note) = (arguments.positionals[0], arguments.text("note") ?? "")
@@ -30,52 +30,55 @@ extension Subcommand {
         guard Principal(principal)?.kind == .client, !principal.utf8.contains(where: "* ".utf8.contains) else {
             throw CommandError(
                 .usage,
-                "a bearer token identifies a client such as client/worker, not '\(principal)'; administrators need a "
+                "a credential identifies a client such as client/worker, not '\(principal)'; administrators need a "
                     + "certificate")
         }
         guard note.utf8.count <= Limits.noteBytes, printable(note) == note else {
             throw CommandError(.usage, "--note takes up to \(Limits.noteBytes) bytes without control characters")
         }
         let ttl = try arguments.duration("ttl")
-        guard ttl.map(Limits.bearerTokenTTL.contains) ?? true else {
-            throw CommandError(.usage, "--ttl takes 1s to 3650d; leave it out for a token that never expires")
+        guard ttl.map(Limits.credentialTTL.contains) ?? true else {
+            throw CommandError(.usage, "--ttl takes 1s to 3650d; leave it out for a credential that never expires")
         }
-        let secret = try newBearerToken()
-        let hash: BearerTokenHash
-        do throws(TLSError) { hash = try unsafe BearerTokenHash(of: Array(secret.utf8).span.bytes) } catch {
+        let secret = try newCredential()
+        let hash: CredentialHash
+        do throws(TLSError) { hash = try unsafe CredentialHash(of: Array(secret.utf8).span.bytes) } catch {
             throw CommandError(error)
         }
         var session = try ClientSession(arguments)
-        let outcome = try session.changeBearerTokens(.create(hash, principal: principal, note: note, ttl: ttl))
+        let outcome = try session.changeCredentials(.create(hash, principal: principal, note: note, ttl: ttl))
         guard case .created(let id) = outcome else {
             throw CommandError(
                 .overloaded,
-                "there are already \(Limits.bearerTokens) bearer tokens: revoke some with leasehold token revoke"
-                    + (DialCredentials.folder == nil
+                "there are already \(Limits.credentials) credentials: revoke some with leasehold credential revoke"
+                    + (DialCertificates.folder == nil
                         ? ". Or \(Limits.rules) clients have had one, which is the limit without TLS" : ""))
         }
         let result = JSON.object([
             ("id", .decimalString(id.rawValue)), ("principal", .string(principal)), ("secret", .string(secret)),
         ])
-        try arguments.output.write(result, done: "bearer token \(id) was created") { "\(secret)\n" }
+        try arguments.output.write(result, done: "credential \(id) was created") { "\(secret)\n" }
         return 0
     }
 
-    static let tokenList = Subcommand(
-        name: "token list",
+    static let credentialList = Subcommand(
+        name: "credential list",
         flags: Flag.client,
-        summary: "Show the bearer tokens, without their secrets.",
+        summary: "Show the credentials, without their secrets.",
         prerequisite: "while leasehold dev runs",
-        example: "leasehold token list"
+        example: "leasehold credential list"
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
-        let tokens = try session.readBearerTokens()
-        let values = tokens.map { token in
+        let credentials = try session.readCredentials()
+        let values = credentials.map { credential in
             JSON.object([
-                ("id", .decimalString(token.id.rawValue)), ("principal", .string(token.principal)),
-                ("note", .string(token.note)), ("creator", .string(token.creator)),
-                ("created_at_ms", .number(token.createdAt.rawValue / 1_000_000)),
-                ("expires_at_ms", token.expiresAt == .never ? .null : .number(token.expiresAt.rawValue / 1_000_000)),
+                ("id", .decimalString(credential.id.rawValue)), ("principal", .string(credential.principal)),
+                ("note", .string(credential.note)), ("creator", .string(credential.creator)),
+                ("created_at_ms", .number(credential.createdAt.rawValue / 1_000_000)),
+                (
+                    "expires_at_ms",
+                    credential.expiresAt == .never ? .null : .number(credential.expiresAt.rawValue / 1_000_000)
+                ),
             ])
         }
         try arguments.output.write(.array(values)) {
@@ -83,57 +86,59 @@ extension Subcommand {
                 .number("id"), .text("principal"), .text("created (UTC)"), .text("expires (UTC)"), .text("creator"),
                 .text("note"),
             ])
-            for token in tokens {
-                let created = calendarTime(token.createdAt)
-                let expires = token.expiresAt == .never ? "never" : calendarTime(token.expiresAt)
-                table.append(["\(token.id)", token.principal, created, expires, token.creator, token.note])
+            for credential in credentials {
+                let created = calendarTime(credential.createdAt)
+                let expires = credential.expiresAt == .never ? "never" : calendarTime(credential.expiresAt)
+                table.append([
+                    "\(credential.id)", credential.principal, created, expires, credential.creator, credential.note,
+                ])
             }
-            return table.isEmpty ? "there are no bearer tokens\n" : table.text
+            return table.isEmpty ? "there are no credentials\n" : table.text
         }
         return 0
     }
 
-    static let tokenRevoke = Subcommand(
-        name: "token revoke",
+    static let credentialRevoke = Subcommand(
+        name: "credential revoke",
         parameters: [.required("ID")],
         flags: Flag.client,
-        summary: "End a bearer token, and the connections that use it.",
+        summary: "End a credential, and the connections that use it.",
         details: """
-            Leases that are held through the token run to their deadlines. The command waits until all nodes that answer refuse
-            the token, and names the others.
+            Leases that are held through the credential run to their deadlines. The command waits until all nodes that answer refuse
+            the credential, and names the others.
             """,
-        prerequisite: "with an ID of leasehold token list",
-        example: "leasehold token revoke 1042"
+        prerequisite: "with an ID of leasehold credential list",
+        example: "leasehold credential revoke 1042"
     ) { (arguments) throws(CommandError) -> Int32 in
         let text = arguments.positionals[0]
         guard let number = UInt64(text), number > 0 else {
-            throw CommandError(.usage, "ID is a number that leasehold token list shows, not '\(text)'")
+            throw CommandError(.usage, "ID is a number that leasehold credential list shows, not '\(text)'")
         }
         var session = try ClientSession(arguments)
-        guard case .revoked(let index) = try session.changeBearerTokens(.revoke(BearerTokenID(number))) else {
+        guard case .revoked(let index) = try session.changeCredentials(.revoke(CredentialID(number))) else {
             throw CommandError(
                 .bearerTokenUnknown,
-                "there is no bearer token \(number), or it was revoked before; leasehold token list shows all")
+                "there is no credential \(number), or it was revoked before; leasehold credential list shows all")
         }
         let others = try nodesBehind(index, at: arguments.endpoints(), within: session.remaining)
         let result = JSON.object([
             ("id", .decimalString(number)), ("unconfirmed_nodes", .array(others.map { .number($0.rawValue) })),
         ])
-        let done = "bearer token \(number) is revoked"
+        let done = "credential \(number) is revoked"
         try arguments.output.write(result, done: done) {
             guard !others.isEmpty else { return "\(done) on all nodes\n" }
             let list = others.map(\.description).joined(separator: ", ")
             return "\(done). No confirmation came from node \(list): until it has caught up, it may answer reads with "
-                + "this token\n"
+                + "this credential\n"
         }
         return 0
     }
 
     /// Generates a secret: a prefix for which scanners can search, and 256 random bits.
-    private static func newBearerToken() throws(CommandError) -> String {
+    private static func newCredential() throws(CommandError) -> String {
         var bits: [UInt8] = []
         for _ in 0..<4 { bits.append(uint64: try CommandError.randomBits()) }
-        return BearerTokenFile.secretPrefix + base64ForURLs(bits)
+        return CredentialFile.secretPrefix + base64ForURLs(bits)
     }
 
     /// Waits until the nodes that answer have applied an entry. Returns the other members.
@@ -162,28 +167,28 @@ package func base64ForURLs(_ bytes: [UInt8]) -> String {
 }
 
 extension ClientSession {
-    fileprivate mutating func changeBearerTokens(
-        _ change: BearerTokenChange
-    ) throws(CommandError) -> BearerTokenOutcome {
-        verificationCommand = "leasehold token list"
+    fileprivate mutating func changeCredentials(
+        _ change: CredentialChange
+    ) throws(CommandError) -> CredentialOutcome {
+        verificationCommand = "leasehold credential list"
         let answer = try perform { (core, now) throws(SubmissionError) in
-            try core.submit(.changeBearerTokens(change), now: now)
+            try core.submit(.changeCredentials(change), now: now)
         }
-        guard case .outcome(.bearerToken(let outcome)) = answer else { throw Self.unexpectedAnswerError(answer) }
+        guard case .outcome(.credential(let outcome)) = answer else { throw Self.unexpectedAnswerError(answer) }
         return outcome
     }
 
-    /// Reads all bearer tokens, page by page.
-    mutating func readBearerTokens() throws(CommandError) -> [BearerToken] {
-        var tokens: [BearerToken] = []
+    /// Reads all credentials, page by page.
+    mutating func readCredentials() throws(CommandError) -> [Credential] {
+        var credentials: [Credential] = []
         while true {
-            let last = tokens.last?.id ?? BearerTokenID(0)
+            let last = credentials.last?.id ?? CredentialID(0)
             let answer = try perform { (core, now) throws(SubmissionError) in
-                try core.getBearerTokens(after: last, now: now)
+                try core.getCredentials(after: last, now: now)
             }
-            guard case .bearerTokens(let page) = answer else { throw Self.unexpectedAnswerError(answer) }
-            tokens += page.tokens
-            guard page.hasMore, !page.tokens.isEmpty else { return tokens }
+            guard case .credentials(let page) = answer else { throw Self.unexpectedAnswerError(answer) }
+            credentials += page.credentials
+            guard page.hasMore, !page.credentials.isEmpty else { return credentials }
         }
     }
 }

@@ -5,41 +5,41 @@ internal import LeaseholdSystem
 ///
 /// `--tls DIR` sets the variable `LEASEHOLD_TLS` of this process. So its child processes use the same identity, and no function
 /// on the way to a connection can forget to pass it on.
-extension DialCredentials {
+extension DialCertificates {
     static var variable: String { ClientVariable.tls.rawValue }
 
     /// The folder that `--tls` or `LEASEHOLD_TLS` names. Nil: none.
     static var folder: String? { ClientVariable.tls.value() }
 
-    /// The credentials in ``folder``. Nil: connect without TLS.
-    static func ofEnvironment() throws(TLSError) -> DialCredentials? {
+    /// The certificates in ``folder``. Nil: connect without TLS.
+    static func ofEnvironment() throws(TLSError) -> DialCertificates? {
         guard let folder else { return nil }
-        return try DialCredentials(folder: folder)
+        return try DialCertificates(folder: folder)
     }
 
     /// Like ``ofEnvironment()``, for functions that report only system errors. The dispatcher has reported any other
     /// problem before. A connection without TLS is never the answer to one.
-    static func required() throws(SystemError) -> DialCredentials? {
+    static func required() throws(SystemError) -> DialCertificates? {
         do throws(TLSError) { return try ofEnvironment() } catch { throw SystemError(call: .open, code: .ioError) }
     }
 }
 
-/// How the commands of this program use a bearer token. `--bearer-token-file FILE` sets the variable.
-extension BearerTokenFile {
-    static var variable: String { ClientVariable.bearerTokenFile.rawValue }
+/// How the commands of this program use a credential. `--credential-file FILE` sets the variable.
+extension CredentialFile {
+    static var variable: String { ClientVariable.credentialFile.rawValue }
 
-    /// The file that `--bearer-token-file` or `LEASEHOLD_CREDENTIAL_FILE` names. Nil: none.
-    static var path: String? { ClientVariable.bearerTokenFile.value() }
+    /// The file that `--credential-file` or `LEASEHOLD_CREDENTIAL_FILE` names. Nil: none.
+    static var path: String? { ClientVariable.credentialFile.value() }
 
-    /// The token in the file at ``path``. Nil: use a certificate, or nothing.
-    static func ofEnvironment() throws(TLSError) -> BearerTokenFile? {
+    /// The credential in the file at ``path``. Nil: use a certificate, or nothing.
+    static func ofEnvironment() throws(TLSError) -> CredentialFile? {
         guard let path else { return nil }
-        return try BearerTokenFile(path)
+        return try CredentialFile(path)
     }
 
     /// Like ``ofEnvironment()``, for functions that report only system errors. The dispatcher has reported any other
     /// problem before.
-    static func required() throws(SystemError) -> BearerTokenFile? {
+    static func required() throws(SystemError) -> CredentialFile? {
         do throws(TLSError) { return try ofEnvironment() } catch { throw SystemError(call: .open, code: .ioError) }
     }
 }

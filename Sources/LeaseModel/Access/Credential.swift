@@ -1,23 +1,23 @@
 package import LeaseholdBase
 
-/// A bearer token: a secret that identifies a client, like a certificate. The state contains only its hash.
-package struct BearerToken: Hashable, Sendable {
-    package var id: BearerTokenID
-    /// The client that the token identifies: always `client/…`, so that a stolen token cannot create others or change
+/// A credential: a secret that identifies a client, like a certificate. The state contains only its hash.
+package struct Credential: Hashable, Sendable {
+    package var id: CredentialID
+    /// The client that the credential identifies: always `client/…`, so that a stolen credential cannot create others or change
     /// rights.
     package var principal: String
-    /// What the token is for: up to 255 bytes of printable text.
+    /// What the credential is for: up to 255 bytes of printable text.
     package var note: String
-    /// The administrator who created the token. Empty in a cluster without identities.
+    /// The administrator who created the credential. Empty in a cluster without identities.
     package var creator: String
-    /// When the token was created, for information only.
+    /// When the credential was created, for information only.
     package var createdAt: WallTime
-    /// When the token expires. Each node compares it with its own clock, as for a certificate. The log clock would
+    /// When the credential expires. Each node compares it with its own clock, as for a certificate. The log clock would
     /// stand still without a leader, and go back with a restore.
     package var expiresAt: WallTime
 
     package init(
-        id: BearerTokenID, principal: String, note: String, creator: String, createdAt: WallTime,
+        id: CredentialID, principal: String, note: String, creator: String, createdAt: WallTime,
         expiresAt: WallTime = .never
     ) {
         self.id = id
@@ -29,15 +29,15 @@ package struct BearerToken: Hashable, Sendable {
     }
 }
 
-/// The result of creating or revoking a bearer token.
-package enum BearerTokenOutcome: Hashable, Sendable {
-    /// There is a token with this hash.
-    case created(BearerTokenID)
-    /// The token was revoked. Nodes that have applied this entry no longer accept it.
+/// The result of creating or revoking a credential.
+package enum CredentialOutcome: Hashable, Sendable {
+    /// There is a credential with this hash.
+    case created(CredentialID)
+    /// The credential was revoked. Nodes that have applied this entry no longer accept it.
     case revoked(at: LogIndex)
-    /// There is no such token. It may have been revoked before.
+    /// There is no such credential. It may have been revoked before.
     case unknown
-    /// There are as many tokens as there may be (``Limits/bearerTokens``). Without TLS, also: as many rules.
+    /// There are as many credentials as there may be (``Limits/credentials``). Without TLS, also: as many rules.
     case limitReached
 
     package func encode(into bytes: inout [UInt8]) {
@@ -56,7 +56,7 @@ package enum BearerTokenOutcome: Hashable, Sendable {
         let result = try reader.byte()
         let index = try reader.uint64()
         switch result {
-        case 1: self = .created(BearerTokenID(index))
+        case 1: self = .created(CredentialID(index))
         case 2: self = .revoked(at: LogIndex(index))
         case 3: self = .unknown
         case 4: self = .limitReached
@@ -65,8 +65,8 @@ package enum BearerTokenOutcome: Hashable, Sendable {
     }
 }
 
-extension BearerToken {
-    /// Whether the state can contain the token.
+extension Credential {
+    /// Whether the state can contain the credential.
     package var isValid: Bool {
         let note = Array(note.utf8)
         let isPrintable = unsafe note.span.bytes.isPrintableText
@@ -74,7 +74,7 @@ extension BearerToken {
             && note.count <= Limits.noteBytes && isPrintable
     }
 
-    /// Appends the encoded token: id 8, created 8, principal length 1, creator length 1, note length 1, principal, creator,
+    /// Appends the encoded credential: id 8, created 8, principal length 1, creator length 1, note length 1, principal, creator,
     /// note, expiration 8.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
@@ -86,7 +86,7 @@ extension BearerToken {
     }
 
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
-        id = BearerTokenID(try reader.uint64())
+        id = CredentialID(try reader.uint64())
         createdAt = WallTime(try reader.uint64())
         let (principalBytes, creatorBytes) = (Int(try reader.byte()), Int(try reader.byte()))
         let noteBytes = Int(try reader.byte())
@@ -97,28 +97,28 @@ extension BearerToken {
     }
 }
 
-/// A part of the list of all bearer tokens, in the order of their IDs.
-package struct BearerTokenPage: Hashable, Sendable {
-    package var tokens: [BearerToken]
-    /// Whether more tokens follow.
+/// A part of the list of all credentials, in the order of their IDs.
+package struct CredentialPage: Hashable, Sendable {
+    package var credentials: [Credential]
+    /// Whether more credentials follow.
     package var hasMore: Bool
 
-    package init(tokens: [BearerToken], hasMore: Bool) {
-        self.tokens = tokens
+    package init(credentials: [Credential], hasMore: Bool) {
+        self.credentials = credentials
         self.hasMore = hasMore
     }
 
-    /// Appends the encoded page: whether more follow 1, count 2, tokens.
+    /// Appends the encoded page: whether more follow 1, count 2, credentials.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(hasMore ? 1 : 0)
-        bytes.append(uint16: UInt16(clamping: tokens.count))
-        for token in tokens.prefix(Int(UInt16.max)) { token.encode(into: &bytes) }
+        bytes.append(uint16: UInt16(clamping: credentials.count))
+        for credential in credentials.prefix(Int(UInt16.max)) { credential.encode(into: &bytes) }
     }
 
     /// Decodes a page.
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         hasMore = try reader.byte() > 0
-        tokens = []
-        for _ in 0..<(try reader.uint16()) { tokens.append(try BearerToken(decoding: &reader)) }
+        credentials = []
+        for _ in 0..<(try reader.uint16()) { credentials.append(try Credential(decoding: &reader)) }
     }
 }

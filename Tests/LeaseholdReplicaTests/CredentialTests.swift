@@ -7,7 +7,7 @@ import Raft
 import Testing
 
 /// How a node identifies clients by their credentials.
-@Suite struct BearerTokenTests {
+@Suite struct CredentialTests {
     private let administrator = ConnectionID(slot: 3, generation: 1)
 
     /// A node with an administrator.
@@ -18,19 +18,19 @@ import Testing
         return node
     }
 
-    private func hash(_ secret: UInt8) throws -> BearerTokenHash {
-        let bytes = [UInt8](repeating: secret, count: BearerTokenHash.byteCount)
-        let hash = BearerTokenHash(bytes.span.bytes)
+    private func hash(_ secret: UInt8) throws -> CredentialHash {
+        let bytes = [UInt8](repeating: secret, count: CredentialHash.byteCount)
+        let hash = CredentialHash(bytes.span.bytes)
         return try #require(hash)
     }
 
-    private func change(_ change: BearerTokenChange, sequence: UInt64, _ node: inout SingleNode) throws -> Outcome {
+    private func change(_ change: CredentialChange, sequence: UInt64, _ node: inout SingleNode) throws -> Outcome {
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
             principal: "admin/ana")
         node.client = administrator
-        node.receiveFromClient(node.frame(Command(header, .changeBearerTokens(change)), correlation: 7))
+        node.receiveFromClient(node.frame(Command(header, .changeCredentials(change)), correlation: 7))
         node.runTurn()
         return try #require(try node.takeResponses().first).outcome().0
     }
@@ -57,8 +57,8 @@ import Testing
 
     /// Connects a client with credentials.
     private func connect(
-        _ slot: Int, _ method: AuthenticationMethod, _ credentials: [UInt8] = [], as principal: Principal? = .anonymous,
-        hash: BearerTokenHash? = nil, _ node: inout SingleNode
+        _ slot: Int, _ method: AuthenticationMethod, _ proof: [UInt8] = [], as principal: Principal? = .anonymous,
+        hash: CredentialHash? = nil, _ node: inout SingleNode
     ) throws -> Answer {
         node.client = ConnectionID(slot: slot, generation: 1)
         node.received.removeAll()
@@ -68,58 +68,58 @@ import Testing
             node.replica.acceptedClient(node.client, withoutIdentity: "no certificate", now: node.now)
         }
         var hello: [UInt8] = []
-        ClientHello(instance: ClientInstance(UInt64(slot)), authentication: method, credentials: credentials)
+        ClientHello(instance: ClientInstance(UInt64(slot)), authentication: method, proofBytes: proof)
             .encodeFrame(into: &hello)
         node.receiveFromClient(hello)
-        if let hash { node.replica.bearerTokenHashed(node.client, hash) }
+        if let hash { node.replica.credentialHashed(node.client, hash) }
         node.runTurn()
         return try answer(&node)
     }
 
-    @Test func tokenIdentifiesItsClientUntilItIsRevoked() throws {
+    @Test func credentialIdentifiesItsClientUntilItIsRevoked() throws {
         var node = try node()
         guard
-            case .bearerToken(.created(let id)) = try change(
+            case .credential(.created(let id)) = try change(
                 .create(try hash(1), principal: "client/worker", note: ""), sequence: 1, &node)
         else {
-            Issue.record("no token was created")
+            Issue.record("no credential was created")
             return
         }
-        #expect(try connect(5, .bearerToken, hash: hash(1), &node) == .identified("client/worker"))
-        #expect(try connect(6, .bearerToken, hash: hash(2), &node) == .refused(.authentication))
-        // The token takes precedence over the certificate, and replaces a missing one.
+        #expect(try connect(5, .credential, hash: hash(1), &node) == .identified("client/worker"))
+        #expect(try connect(6, .credential, hash: hash(2), &node) == .refused(.authentication))
+        // The credential takes precedence over the certificate, and replaces a missing one.
         let other = try #require(Principal("client/other"))
-        #expect(try connect(7, .bearerToken, as: other, hash: hash(1), &node) == .identified("client/worker"))
-        #expect(try connect(8, .bearerToken, as: nil, hash: hash(1), &node) == .identified("client/worker"))
+        #expect(try connect(7, .credential, as: other, hash: hash(1), &node) == .identified("client/worker"))
+        #expect(try connect(8, .credential, as: nil, hash: hash(1), &node) == .identified("client/worker"))
         #expect(try connect(9, .none, as: nil, &node) == .refused(.authentication))
         let before = node.replica.clientConnectionCount
-        guard case .bearerToken(.revoked) = try change(.revoke(id), sequence: 2, &node) else {
-            Issue.record("the token was not revoked")
+        guard case .credential(.revoked) = try change(.revoke(id), sequence: 2, &node) else {
+            Issue.record("the credential was not revoked")
             return
         }
         #expect(node.replica.clientConnectionCount == before - 3)
-        #expect(try connect(10, .bearerToken, hash: hash(1), &node) == .refused(.authentication))
+        #expect(try connect(10, .credential, hash: hash(1), &node) == .refused(.authentication))
     }
 
-    /// The node cannot tell whether the token is wrong or new.
-    @Test func withoutLeaderUnknownTokensAreNotCalledWrong() throws {
+    /// The node cannot tell whether the credential is wrong or new.
+    @Test func withoutLeaderUnknownCredentialsAreNotCalledWrong() throws {
         var node = try node()
         let configuration = node.replica.configuration
         node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
         #expect(!node.replica.isLeader)
-        #expect(try connect(5, .bearerToken, hash: hash(1), &node) == .refused(.notReady))
+        #expect(try connect(5, .credential, hash: hash(1), &node) == .refused(.notReady))
     }
 
-    @Test func laggingNodeCatchesUpBeforeItRefusesAToken() throws {
+    @Test func laggingNodeCatchesUpBeforeItRefusesACredential() throws {
         var scene = try ForwardingTests.Scene()
         scene.sent.removeAll()
         scene.follower.node.client = ConnectionID(slot: 30, generation: 1)
         let client = scene.follower.node.client
         scene.follower.node.replica.accepted(client, on: .client, as: .anonymous, now: scene.follower.node.now)
         scene.give(client) {
-            ClientHello(instance: ClientInstance(3), credential: .bearerToken([1])).encodeFrame(into: &$0)
+            ClientHello(instance: ClientInstance(3), proof: .credential([1])).encodeFrame(into: &$0)
         }
-        scene.follower.node.replica.bearerTokenHashed(client, try hash(1))
+        scene.follower.node.replica.credentialHashed(client, try hash(1))
         scene.turn()
         let next = scene.follower.node.replica.appliedIndex.next
         try scene.answerReadIndex(next)
@@ -144,13 +144,13 @@ import Testing
         #expect(try connect(20, .member, name, as: nil, &node) == .refused(.authentication))
     }
 
-    @Test func eachTokenEndsItsConnectionsWhenItExpires() throws {
+    @Test func eachCredentialEndsItsConnectionsWhenItExpires() throws {
         var node = try node()
         for number in [1, 2] as [UInt8] {
             let ttl = Nanoseconds.seconds(10 * Int64(number))
             _ = try change(
                 .create(try hash(number), principal: "client/a", note: "", ttl: ttl), sequence: UInt64(number), &node)
-            #expect(try connect(4 + Int(number), .bearerToken, hash: hash(number), &node) == .identified("client/a"))
+            #expect(try connect(4 + Int(number), .credential, hash: hash(number), &node) == .identified("client/a"))
         }
         let before = node.replica.clientConnectionCount
         for (seconds, ended) in [(9, 0), (2, 1), (8, 1), (2, 2)] as [(UInt64, Int)] {
@@ -158,6 +158,6 @@ import Testing
             node.runTurn()
             #expect(node.replica.clientConnectionCount == before - ended)
         }
-        #expect(try connect(8, .bearerToken, hash: hash(2), &node) == .refused(.authentication))
+        #expect(try connect(8, .credential, hash: hash(2), &node) == .refused(.authentication))
     }
 }

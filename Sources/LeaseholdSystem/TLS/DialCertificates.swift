@@ -1,8 +1,8 @@
 package import LeaseholdBase
 
-/// The credentials of a client, from a certificate folder. They follow changes of its files.
-package struct DialCredentials: Sendable {
-    /// Nil if the owner replaces the credentials.
+/// The certificates of a client, from a certificate folder. They follow changes of its files.
+package struct DialCertificates: Sendable {
+    /// Nil if the owner replaces the certificates.
     private var folder: CertificateFolder?
     private var context: TLSContext
     private let reader = BoundedWait<CertificateFolder>()
@@ -16,7 +16,7 @@ package struct DialCredentials: Sendable {
         (folder, context) = (files, try TLSContext(files, .dialing, .client))
     }
 
-    /// Creates credentials that never change.
+    /// Creates certificates that never change.
     package init(_ context: TLSContext) { self.context = context }
 
     /// Lets the next connection read the files in any case.
@@ -40,8 +40,8 @@ package struct DialCredentials: Sendable {
     }
 }
 
-/// The credentials of a process that serves HTTP.
-package struct HTTPCredentials: Sendable {
+/// The certificates of a process that serves HTTP.
+package struct HTTPCertificates: Sendable {
     /// For accepted connections of HTTP clients.
     package var accepting: TLSContext
     /// For connections to the client ports of the nodes.

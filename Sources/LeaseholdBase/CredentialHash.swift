@@ -1,7 +1,7 @@
-/// The SHA-256 hash of a bearer token.
+/// The SHA-256 hash of a credential.
 ///
 /// Comparing two hashes takes the same time wherever they differ. So the time reveals nothing about a stored hash.
-public struct BearerTokenHash: Hashable, Sendable {
+public struct CredentialHash: Hashable, Sendable {
     /// The size of a hash in bytes.
     public static let byteCount = 32
 
@@ -30,7 +30,7 @@ public struct BearerTokenHash: Hashable, Sendable {
     }
 
     /// Compares all bytes.
-    public static func == (left: BearerTokenHash, right: BearerTokenHash) -> Bool {
+    public static func == (left: CredentialHash, right: CredentialHash) -> Bool {
         (left.prefix ^ right.prefix) | (left.second ^ right.second) | (left.third ^ right.third)
             | (left.fourth ^ right.fourth) == 0
     }

@@ -77,9 +77,9 @@ final class SocketDriver: GatewayDriver {
 
     func address(of id: ConnectionID) -> String { loop.remoteAddress(of: id) }
 
-    func principal(of id: ConnectionID) throws(HTTPError) -> Principal {
+    func identity(of id: ConnectionID) throws(HTTPError) -> Identity {
         switch loop.identity(of: id) {
-        case .verified(let principal): return principal
+        case .verified(let identity): return identity
         case .unproved(let reason):
             // A separate gateway cannot act for a certificate.
             let alternative = configuration.node == nil ? "" : " or a valid certificate"

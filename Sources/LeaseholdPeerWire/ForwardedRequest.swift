@@ -3,7 +3,7 @@ package import LeaseholdWire
 
 /// A client's request that a follower forwards to the leader, on its own connection to it.
 ///
-///     | correlation u64 | timeout ms u32 | operation u8 | principal length u8 | principal |
+///     | correlation u64 | timeout ms u32 | operation u8 | identity length u8 | identity |
 ///     | credential u64 | acting node u64 | optional fields … | body … |
 ///
 /// The leader sends the response that a client would get, with this correlation ID. A request is forwarded only once.
@@ -16,10 +16,10 @@ package struct ForwardedRequest: ~Escapable {
     /// The operation. Nil if this build does not know it.
     package let operation: RequestOperation?
     /// The client's identity, as authenticated by the follower. Empty without TLS.
-    package let principal: RawSpan
+    package let identity: RawSpan
     /// The credential with which the client has authenticated, or zero. The leader checks that it still exists.
     package let credential: CredentialID
-    /// The node that acts for the client and has named its principal, or zero. The leader checks that it is a member.
+    /// The node that acts for the client and has named its identity, or zero. The leader checks that it is a member.
     package let actingNode: NodeID
     /// The body of the request, as the client sent it.
     package let body: RawSpan
@@ -32,7 +32,7 @@ package struct ForwardedRequest: ~Escapable {
         correlation = CorrelationID(try reader.uint64())
         timeout = try reader.milliseconds()
         operation = RequestOperation(rawValue: try reader.byte())
-        principal = try reader.slice(Int(try reader.byte()))
+        identity = try reader.slice(Int(try reader.byte()))
         credential = CredentialID(try reader.uint64())
         actingNode = NodeID(try reader.uint64())
         try reader.skipOptionalFields()
@@ -40,10 +40,10 @@ package struct ForwardedRequest: ~Escapable {
     }
 
     /// Appends a request as a complete frame.
-    /// - Parameter principal: The client's principal, as this node has verified it, at most 255 bytes.
+    /// - Parameter identity: The client's identity, as this node has verified it, at most 255 bytes.
     /// - Returns: False if the frame would be longer than 1 MiB. Nothing is appended then.
     package static func encodeFrame(
-        _ operation: RequestOperation, body: RawSpan, as principal: RawSpan,
+        _ operation: RequestOperation, body: RawSpan, as identity: RawSpan,
         credential: CredentialID = CredentialID(0), actingNode: NodeID = NodeID(0), correlation: CorrelationID,
         timeout: Nanoseconds, into bytes: inout [UInt8]
     ) -> Bool {
@@ -51,9 +51,9 @@ package struct ForwardedRequest: ~Escapable {
         bytes.append(uint64: correlation.rawValue)
         bytes.append(milliseconds: timeout)
         bytes.append(operation.rawValue)
-        precondition(principal.byteCount <= Principal.maxBytes, "the principal was verified")
-        bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
-        bytes.append(bytes: principal)
+        precondition(identity.byteCount <= Identity.maxBytes, "the identity was verified")
+        bytes.append(UInt8(truncatingIfNeeded: identity.byteCount))
+        bytes.append(bytes: identity)
         bytes.append(uint64: credential.rawValue)
         bytes.append(uint64: actingNode.rawValue)
         bytes.appendNoOptionalFields()

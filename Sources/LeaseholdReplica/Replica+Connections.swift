@@ -14,24 +14,24 @@ extension Replica {
     // MARK: Events of the driver
 
     /// Reports that a connection was accepted.
-    /// - Parameter principal: Who is at the other end, as the driver has verified it: from a certificate, or
-    ///   ``Principal/anonymous`` in plaintext. It is valid for the life of the connection.
+    /// - Parameter identity: Who is at the other end, as the driver has verified it: from a certificate, or
+    ///   ``Identity/anonymous`` in plaintext. It is valid for the life of the connection.
     /// - Parameter sourceHost: The IP address of another node, IPv6 in brackets.
     package mutating func accepted(
-        _ connection: ConnectionID, on listener: ListenerKind, as principal: Principal, from sourceHost: String? = nil,
+        _ connection: ConnectionID, on listener: ListenerKind, as identity: Identity, from sourceHost: String? = nil,
         now: TimeReading
     ) {
         let role: Session.Role = listener == .client ? .newClient : .newPeer
         sessions.insert(
             Session(
-                connection: connection, role: role, principal: principal, sourceHost: sourceHost,
+                connection: connection, role: role, identity: identity, sourceHost: sourceHost,
                 openedAt: now.monotonic))
-        if listener == .client, let reason = connectionLimitReason(for: principal) {
+        if listener == .client, let reason = connectionLimitReason(for: identity) {
             refuseIdentity(connection, .tooManyConnections, reason)
         }
-        if isBlocked(principal) { return refuseBlocked(connection, principal) }
-        if listener == .peer, !principal.mayBePeer {
-            refuseConnection(connection, .authentication, "\(principal) is no node: clients use the client port")
+        if isBlocked(identity) { return refuseBlocked(connection, identity) }
+        if listener == .peer, !identity.mayBePeer {
+            refuseConnection(connection, .authentication, "\(identity) is no node: clients use the client port")
         }
     }
 
@@ -49,11 +49,11 @@ extension Replica {
     }
 
     /// Why a new client cannot stay connected. Nil if it can.
-    /// - Parameter principal: Nil while it is unknown.
-    func connectionLimitReason(for principal: Principal?) -> String? {
+    /// - Parameter identity: Nil while it is unknown.
+    func connectionLimitReason(for identity: Identity?) -> String? {
         let (count, limit) = (sessions.clientCount, configuration.maxClientConnections)
         if count > limit { return "this node has \(limit) clients, as many as --max-clients allows" }
-        switch principal?.kind {
+        switch identity?.kind {
         // Without identities, all clients are one.
         case .anonymous, .administrator, .node, .namedNode, .anyNode: return nil
         case .client, .other, nil: break
@@ -62,9 +62,9 @@ extension Replica {
         if count > limit - reserved {
             return "the last \(reserved) of the \(limit) connections that --max-clients allows are for administrators"
         }
-        let share = configuration.maxConnectionsPerPrincipal ?? max(limit * 3 / 4, 1)
-        guard let principal, sessions.connectionCount(of: principal) > share else { return nil }
-        return "\(principal) has \(share) connections to this node, as many as --max-clients-per-identity allows"
+        let share = configuration.maxConnectionsPerIdentity ?? max(limit * 3 / 4, 1)
+        guard let identity, sessions.connectionCount(of: identity) > share else { return nil }
+        return "\(identity) has \(share) connections to this node, as many as --max-clients-per-identity allows"
     }
 
     /// Reports received bytes: all that have arrived on a connection and were not consumed before.
@@ -107,9 +107,9 @@ extension Replica {
         return bytes.byteCount
     }
 
-    /// The principal at the other end of an accepted connection. Nil until its hello is accepted.
-    package func principal(of connection: ConnectionID) -> Principal? {
-        sessions[connection].flatMap { $0.awaitsHello ? nil : $0.principal }
+    /// The identity at the other end of an accepted connection. Nil until its hello is accepted.
+    package func identity(of connection: ConnectionID) -> Identity? {
+        sessions[connection].flatMap { $0.awaitsHello ? nil : $0.identity }
     }
 
     /// Reports whether a connection is under backpressure: so much is queued on it that the driver reads nothing more
@@ -231,7 +231,7 @@ extension Replica {
     }
 }
 
-extension Principal {
-    /// Whether another node can have this principal. In plaintext it has none.
+extension Identity {
+    /// Whether another node can have this identity. In plaintext it has none.
     fileprivate var mayBePeer: Bool { kind == .anonymous || kind.isNode }
 }

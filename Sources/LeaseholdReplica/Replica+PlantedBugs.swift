@@ -18,7 +18,7 @@ extension Replica {
         } else if let request = try? ListRequest(decoding: body) {
             let (prefix, after) = (request.prefix.copiedBytes, request.after.copiedBytes)
             respondToRead(
-                .list(prefix: prefix, after: after, limit: request.limit, principalsFor: nil), from: requester,
+                .list(prefix: prefix, after: after, limit: request.limit, identitiesFor: nil), from: requester,
                 staleness: .zero)
         }
         return true

@@ -47,8 +47,8 @@ package struct ReplicaConfiguration: Sendable {
     /// Client connections, at most ``ReplicaLimits/clientConnections``. Further ones are closed with
     /// `too_many_connections`.
     package var maxClientConnections = ReplicaLimits.clientConnections
-    /// Client connections of one principal that is no administrator. Nil: three quarters of all.
-    package var maxConnectionsPerPrincipal: Int?
+    /// Client connections of one identity that is no administrator. Nil: three quarters of all.
+    package var maxConnectionsPerIdentity: Int?
     /// The connections that a turn tells about a new leader, and the interrupted requests that it answers.
     package var failoverMessagesPerTurn = 64
     /// How often a leader sends heartbeats.

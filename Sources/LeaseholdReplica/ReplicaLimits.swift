@@ -14,7 +14,7 @@ package enum ReplicaLimits {
     package static let reservedConnections = 64
     /// Connections to and from other nodes. Further ones are closed.
     package static let peerConnections = 128
-    /// Handshakes with an unknown credential or a blocked principal that are being checked, and as many denied
+    /// Handshakes with an unknown credential or a blocked identity that are being checked, and as many denied
     /// watches. Further ones are refused with `not_ready`.
     package static let pendingRefusals = 1_024
     /// Connections beyond the limit on clients that are accepted, so that the node can tell them why it refuses them.
@@ -48,8 +48,8 @@ package enum ReplicaLimits {
 
     // MARK: Channels
 
-    /// Channels within client connections. The connections of one principal get at most three quarters. Further ones
-    /// replace those of a principal with more than twice as many, or are refused with `too_many_connections`.
+    /// Channels within client connections. The connections of one identity get at most three quarters. Further ones
+    /// replace those of an identity with more than twice as many, or are refused with `too_many_connections`.
     package static let channels = 100_000
     /// The channels that one credential may identify within one connection. A gateway needs one. Further ones are
     /// refused with `too_many_connections`.
@@ -72,7 +72,7 @@ package enum ReplicaLimits {
     // MARK: Commands
 
     /// The estimated ``Work`` of unapplied entries, in nanoseconds: this much for urgent commands, and as much for all
-    /// others. One principal gets at most three quarters of each. Further commands are refused with `overloaded`.
+    /// others. One identity gets at most three quarters of each. Further commands are refused with `overloaded`.
     ///
     /// A renewal waits behind all earlier entries, so this bounds its delay. It also bounds their bytes, to less than
     /// consensus accepts.
@@ -94,7 +94,7 @@ package enum ReplicaLimits {
     /// This is the length of the longest renewal that respects the limits of names. Such a command still fits into one
     /// message to a peer, behind other entries. A command that did not fit would never be committed, nor would anything
     /// after it.
-    package static let commandBytes = 64 + Limits.claimsPerRenewal * (12 + Limits.nameBytes + Limits.principalBytes)
+    package static let commandBytes = 64 + Limits.claimsPerRenewal * (12 + Limits.nameBytes + Limits.identityBytes)
     /// Routine renewals wait for others until the last entry with renewals is this old.
     package static let renewalInterval: Nanoseconds = .milliseconds(10)
     /// They stop waiting if no other arrives for this long. Their clients may send the next only after the answer.
@@ -109,7 +109,7 @@ package enum ReplicaLimits {
     // MARK: Reads
 
     /// Reads that wait for a quorum or for their turn. Half of them are reserved for the reads that belong to renewals.
-    /// One principal gets at most three quarters of each half. Further ones are refused with `overloaded`.
+    /// One identity gets at most three quarters of each half. Further ones are refused with `overloaded`.
     package static let pendingReads = 50_000
     /// What a read of a lease costs for each of its claims, in bytes of ``readBytesPerTurn``. Even a short response may
     /// require a scan of all claims.
@@ -121,9 +121,9 @@ package enum ReplicaLimits {
     /// Then confirmed reads wait for the next turn. All responses of a turn may be for one connection, so they must fit
     /// into its output buffer (`ConnectionLimits`) together with stale reads and earlier responses.
     package static let readBytesPerTurn = 1 << 20
-    /// The bytes of responses after which the reads of the next principal get their turn.
+    /// The bytes of responses after which the reads of the next identity get their turn.
     static let readQuantumBytes = 64 << 10
-    /// The bytes of responses to stale reads in one turn. One principal gets three quarters, exceeded by one response at
+    /// The bytes of responses to stale reads in one turn. One identity gets three quarters, exceeded by one response at
     /// most. Further ones are refused with `overloaded`.
     package static let localReadBytesPerTurn = 3 << 19
     /// What a response with the status of the node costs, in bytes of ``localReadBytesPerTurn``.
@@ -135,7 +135,7 @@ package enum ReplicaLimits {
 
     /// The bytes of forwarded requests and their responses. Consensus uses the same connection and must not wait.
     ///
-    /// Half of them are reserved for urgent requests, such as renewals. One principal gets at most three quarters of
+    /// Half of them are reserved for urgent requests, such as renewals. One identity gets at most three quarters of
     /// each half. The leader counts forwarded requests like its own.
     package static let forwardedBytes = 2 << 20
     /// The estimated size of the smallest response, in bytes.
@@ -146,11 +146,11 @@ package enum ReplicaLimits {
     package static let forwardedPageBytes = 64 << 10
     /// A response that has reached this size gets no further record. Its client asks again.
     package static let recordBytesPerResponse = 64 << 10
-    /// The bytes of records in the responses of one turn. One principal gets at most three quarters. Further grants are
+    /// The bytes of records in the responses of one turn. One identity gets at most three quarters. Further grants are
     /// answered without their records, and their clients ask again.
     package static let recordBytesPerTurn = 2 << 20
-    /// The watches of one principal that is not an administrator.
-    package static let watchesPerPrincipal = watches / 4
+    /// The watches of one identity that is not an administrator.
+    package static let watchesPerIdentity = watches / 4
     /// How long a forwarded request waits for its response, even if its client would wait longer.
     package static let forwardingTimeout: Nanoseconds = .seconds(60)
 
@@ -160,7 +160,7 @@ package enum ReplicaLimits {
     package static let watches = 20_000
     /// Requests that follow one waiting claim. A further one replaces the oldest, whose client then asks again.
     package static let followersPerClaim = 4
-    /// New requests that wait for a change of a partition group, in one ``groupFollowerLifetime``. One principal has
+    /// New requests that wait for a change of a partition group, in one ``groupFollowerLifetime``. One identity has
     /// a quarter. Further clients learn of a change when they ask again.
     package static let groupFollowers = 32_768
     /// How long such a request is kept at least.

@@ -33,7 +33,7 @@ package struct ServerConfiguration: Sendable {
     package var publishHTTPCertificates: (@Sendable (HTTPCertificates) -> Void)?
     /// Returns the callers that other threads have refused since the last call. Called like ``publishMetrics``, and
     /// only if that is set.
-    package var takeRefusedCallers: (@Sendable () -> RefusedCallers)?
+    package var takeRefusedClients: (@Sendable () -> RefusedClients)?
     /// Returns why scheduled backups fail, if they do. It must not block.
     package var backupProblem: (@Sendable () -> Problem?)?
 

@@ -12,10 +12,10 @@ extension RaftNode {
     ///     commit anything until the unresponsive voters are back.
     ///   - heardSince: Only voters that responded after this time, and within an election timeout, count as available. A
     ///     caller that retries with the time of its first attempt detects a voter that crashed just before.
-    ///   - principal: The verified identity of the requester, at most 255 bytes. The entry contains it.
+    ///   - identity: The verified identity of the requester, at most 255 bytes. The entry contains it.
     public mutating func proposeMembershipChange(
         _ change: MembershipChange, isForced: Bool = false, heardSince: MonotonicTime = .zero,
-        requestedBy principal: String = "", now: TimeReading
+        requestedBy identity: String = "", now: TimeReading
     ) -> MembershipResult {
         advanceClock(to: now)
         do throws(MembershipRefusal) {
@@ -23,7 +23,7 @@ extension RaftNode {
             let next = try membership.applying(change)
             try checkVoters(of: next, isForced: isForced, heardSince: heardSince)
             marks.hit(next.isJoint ? .jointMembershipEntered : .membersChanged)
-            appendMembership(next, requestedBy: principal, wallTime: now.wall)
+            appendMembership(next, requestedBy: identity, wallTime: now.wall)
             return .appended(log.lastIndex, term)
         } catch {
             marks.hit(.membershipChangeRefused)
@@ -99,9 +99,9 @@ extension RaftNode {
         }
     }
 
-    private mutating func appendMembership(_ next: Membership, requestedBy principal: String = "", wallTime: WallTime) {
+    private mutating func appendMembership(_ next: Membership, requestedBy identity: String = "", wallTime: WallTime) {
         guard let logTime = leaderLogTime else { return }
-        let payload = next.payload(requestedBy: principal)
+        let payload = next.payload(requestedBy: identity)
         let (previous, id, now, timeout) = (membership, id, now, responseTimeout)
         unsafe appendAsLeader(.membership, payload: payload.span.bytes, logTime: logTime, wallTime: wallTime)
         let index = log.lastIndex

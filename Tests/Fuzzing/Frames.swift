@@ -65,9 +65,9 @@ extension FuzzTarget {
             if let position = EventPosition(text) {
                 require(EventPosition("\(position)") == position, "\(position) can be parsed again")
             }
-            if let principal = Principal(input.span.bytes) {
-                require(Principal(principal.description) == principal, "\(principal) can be read again")
-                require(principal.bytes == input, "a principal consists of the bytes that were given")
+            if let identity = Identity(input.span.bytes) {
+                require(Identity(identity.description) == identity, "\(identity) can be read again")
+                require(identity.bytes == input, "an identity consists of the bytes that were given")
             }
             _ = CertificateRequest.isHost(text)
             _ = parseDuration(text)

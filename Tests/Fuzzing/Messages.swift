@@ -104,7 +104,7 @@ extension MessageKind {
             return hello
         },
         MessageKind([
-            ServerHello(cluster: cluster, node: NodeID(1), logTime: LogTime(5), leader: leader, principal: "client/ü")
+            ServerHello(cluster: cluster, node: NodeID(1), logTime: LogTime(5), leader: leader, identity: "client/ü")
         ]) { hello in
             body { hello.encodeFrame(into: &$0) }
         } decode: {
@@ -242,9 +242,9 @@ extension MessageKind {
             bytes {
                 response.metadata.encode(into: &$0)
                 response.page.encode(into: &$0)
-                for principal in response.principals {
-                    $0.append(uint16: UInt16(principal.utf8.count))
-                    $0 += principal.utf8
+                for identity in response.identities {
+                    $0.append(uint16: UInt16(identity.utf8.count))
+                    $0 += identity.utf8
                 }
             }
         } decode: {
@@ -272,10 +272,10 @@ extension MessageKind {
         } decode: {
             try JobsResponse(decoding: $0.span.bytes).page
         },
-        MessageKind([CallerCheckRequest(.certificate(.anonymous), needsRights: true)]) { request in
+        MessageKind([IdentityCheckRequest(.certificate(.anonymous), needsRights: true)]) { request in
             bytes { request.encode(into: &$0) }
         } decode: {
-            try CallerCheckRequest(decoding: $0.span.bytes)
+            try IdentityCheckRequest(decoding: $0.span.bytes)
         },
         MessageKind([bytes { metadata.encode(into: &$0) } + tenure]) {
             _ = try? CredentialsResponse(decoding: $0.span.bytes)
@@ -480,9 +480,9 @@ extension MessageKind {
         },
         MessageKind([
             body {
-                let (request, principal): ([UInt8], [UInt8]) = ([1, 2, 3], Array("client/a".utf8))
+                let (request, identity): ([UInt8], [UInt8]) = ([1, 2, 3], Array("client/a".utf8))
                 _ = ForwardedRequest.encodeFrame(
-                    .get, body: request.span.bytes, as: principal.span.bytes, correlation: CorrelationID(5),
+                    .get, body: request.span.bytes, as: identity.span.bytes, correlation: CorrelationID(5),
                     timeout: .seconds(1), into: &$0)
             }
         ]) {

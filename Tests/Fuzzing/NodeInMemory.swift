@@ -89,10 +89,10 @@ struct NodeInMemory {
         runTurn()
     }
 
-    mutating func connect(_ slot: Int, on listener: ListenerKind, as principal: Principal) {
+    mutating func connect(_ slot: Int, on listener: ListenerKind, as identity: Identity) {
         close(slot)
         isConnected[slot] = true
-        replica.accepted(id(slot), on: listener, as: principal, now: now)
+        replica.accepted(id(slot), on: listener, as: identity, now: now)
         runTurn()
     }
 

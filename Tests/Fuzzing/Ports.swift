@@ -15,7 +15,7 @@ extension FuzzTarget {
         case connectNode, greetAsNode, consensus, snapshot, forward, acceptDial, greetAsDialed
     }
 
-    private static let principals = ["", "client/a", "admin/a", "node/2", "spiffe://a/b"].compactMap { Principal($0) }
+    private static let identities = ["", "client/a", "admin/a", "node/2", "spiffe://a/b"].compactMap { Identity($0) }
 
     private static func run(_ input: [UInt8], _ kinds: [Step]) -> NodeInMemory {
         var (steps, node) = (Scenario(input), NodeInMemory.prepared)
@@ -23,7 +23,7 @@ extension FuzzTarget {
             let kind = kinds[Int(steps.byte()) % kinds.count]
             let slot = Int(steps.byte()) % NodeInMemory.slots
             switch kind {
-            case .connect: node.connect(slot, on: .client, as: principals[Int(steps.byte()) % principals.count])
+            case .connect: node.connect(slot, on: .client, as: identities[Int(steps.byte()) % identities.count])
             case .greet: node.greet(slot, isClient: true)
             case .request:
                 let operation = RequestOperation.allCases[Int(steps.byte()) % RequestOperation.allCases.count]
@@ -35,7 +35,7 @@ extension FuzzTarget {
             case .pause: node.wait(milliseconds: steps.number())
             case .close: node.close(slot)
             case .backpressure: node.setBackpressure(slot, steps.byte() & 1 == 1)
-            case .connectNode: node.connect(slot, on: .peer, as: principals[Int(steps.byte()) % principals.count])
+            case .connectNode: node.connect(slot, on: .peer, as: identities[Int(steps.byte()) % identities.count])
             case .greetAsNode: node.greet(slot, isClient: false)
             case .consensus:
                 let kind: FrameKind = steps.byte() & 1 == 0 ? .raftMessage : .raftAppendEntries
@@ -62,13 +62,13 @@ extension FuzzTarget {
     /// An administrator changes the rights of a client that watches.
     private static var changingRights: [UInt8] {
         let changes: [RightsChange] = [
-            .setRules([RightsRule(principal: "client/*", right: .read, prefix: "jobs/")], replacing: 0),
+            .setRules([RightsRule(identity: "client/*", right: .read, prefix: "jobs/")], replacing: 0),
             .setRules([], replacing: 0), .block("client/a"),
         ]
         let commands = changes.enumerated().map { index, change in
             let id = RequestID.of(9, UInt64(index) + 20)
             let header = RequestHeader(
-                request: id, lowestUnanswered: id.sequence, newestSeen: .zero, principal: "admin/a")
+                request: id, lowestUnanswered: id.sequence, newestSeen: .zero, identity: "admin/a")
             return request(.command, Command(header, .changeRights(change)).bytes, 1)
         }
         let watch = bytes { WatchRequest.encode(.prefix("jobs/"), after: nil, into: &$0) }

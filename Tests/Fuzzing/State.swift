@@ -7,8 +7,8 @@ extension FuzzTarget {
     static let state: TestLog = {
         var log = TestLog.varied
         let rules = [
-            RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
-            RightsRule(principal: "*", right: .manage, prefix: ""),
+            RightsRule(identity: "client/*", right: .hold, prefix: "jobs/"),
+            RightsRule(identity: "*", right: .manage, prefix: ""),
         ]
         log.apply(Command(log.header(), .changeRights(.setRules(rules, replacing: 0))))
         log.apply(Command(log.header(), .changeRights(.block("client/eve"))))
@@ -90,7 +90,7 @@ extension FuzzTarget {
             } catch {}
         })
 
-    /// Encoded rights, then a principal, a right and a name.
+    /// Encoded rights, then an identity, a right and a name.
     static let rights = FuzzTarget(
         name: "rights",
         seeds: {
@@ -104,12 +104,12 @@ extension FuzzTarget {
             let encoded = steps.field()
             var reader = ByteReader(encoded.span.bytes)
             guard let rights = try? ClusterRights(decoding: &reader) else { return }
-            let principal = steps.field()
+            let identity = steps.field()
             guard let right = Right(rawValue: steps.byte() % 6) else { return }
             let name = steps.rest()
             require(
-                rights.allows(principal.span.bytes, right, name.span.bytes)
-                    == isAllowed(principal, right, name, by: rights), "\(principal) \(right) \(name) \(rights.rules)")
+                rights.allows(identity.span.bytes, right, name.span.bytes)
+                    == isAllowed(identity, right, name, by: rights), "\(identity) \(right) \(name) \(rights.rules)")
             let again = bytes { rights.encode(into: &$0) }
             reader = ByteReader(again.span.bytes)
             require((try? ClusterRights(decoding: &reader)) == rights, "\(rights) can be decoded again")
@@ -117,18 +117,18 @@ extension FuzzTarget {
 
     /// Decides like ``ClusterRights/allows(_:_:_:)``, one rule after the other.
     private static func isAllowed(
-        _ principal: [UInt8], _ right: Right, _ name: [UInt8], by rights: ClusterRights
+        _ identity: [UInt8], _ right: Right, _ name: [UInt8], by rights: ClusterRights
     ) -> Bool {
-        if principal.isEmpty, rights.version == 0 { return true }
-        guard let kind = Principal(principal.span.bytes)?.kind,
-            !rights.blocked.contains(where: { Array($0.utf8) == principal })
+        if identity.isEmpty, rights.version == 0 { return true }
+        guard let kind = Identity(identity.span.bytes)?.kind,
+            !rights.blocked.contains(where: { Array($0.utf8) == identity })
         else { return false }
         if kind == .administrator { return true }
         if kind.isNode { return false }
         return right != .administer
             && rights.rules.contains { rule in
-                let pattern = Array(rule.principal.utf8)
-                let isMatch = pattern.last == 0x2A ? principal.starts(with: pattern.dropLast()) : principal == pattern
+                let pattern = Array(rule.identity.utf8)
+                let isMatch = pattern.last == 0x2A ? identity.starts(with: pattern.dropLast()) : identity == pattern
                 return isMatch && rule.right.includes(right) && name.starts(with: Array(rule.prefix.utf8))
             }
     }

@@ -10,7 +10,7 @@ private enum Identities {
     static let client = issue(.client, "leasehold:client/worker", by: authority)
     static let node = issue(.server, "leasehold:node/1", by: authority)
 
-    static let principal = Principal("client/worker")
+    static let identity = Identity("client/worker")
     static let dialing = context(client, .dialing)
     static let accepting = context(node, .accepting)
 
@@ -57,7 +57,7 @@ extension FuzzTarget {
             switch first % 4 {
             case 0, 1:
                 guard let own = try? Certificate.parse(first % 4 == 0 ? text(rest) : rest, path: "") else { return }
-                checkPrincipals(own[0], authorities[0], authorities[1])
+                checkIdentities(own[0], authorities[0], authorities[1])
             case 2:
                 let folder = CertificateFolder(
                     path: "", authorities: rest, certificates: client.certificate, key: client.key)
@@ -100,18 +100,17 @@ extension FuzzTarget {
         })
 
     /// Only a Leasehold CA makes nodes, administrators and clients.
-    private static func checkPrincipals(_ own: Certificate, _ authority: Certificate, _ company: Certificate) {
-        if let principal = try? Certificate.principal(ofVerified: [own, authority], authorityKeys: [authority.keyHash])
-        {
-            switch principal.kind {
+    private static func checkIdentities(_ own: Certificate, _ authority: Certificate, _ company: Certificate) {
+        if let identity = try? Certificate.identity(ofVerified: [own, authority], authorityKeys: [authority.keyHash]) {
+            switch identity.kind {
             case .node, .namedNode, .anyNode, .client, .administrator:
-                let name = Array("leasehold:".utf8) + principal.bytes
-                require(own.uris.count { $0 == name } == 1, "\(principal) is the only name of the certificate")
-            case .anonymous, .other: require(false, "a Leasehold CA does not make \(principal)")
+                let name = Array("leasehold:".utf8) + identity.bytes
+                require(own.uris.count { $0 == name } == 1, "\(identity) is the only name of the certificate")
+            case .anonymous, .other: require(false, "a Leasehold CA does not make \(identity)")
             }
         }
-        if let principal = try? Certificate.principal(ofVerified: [own, company], authorityKeys: [authority.keyHash]) {
-            require(principal.kind == .other, "another CA does not make \(principal)")
+        if let identity = try? Certificate.identity(ofVerified: [own, company], authorityKeys: [authority.keyHash]) {
+            require(identity.kind == .other, "another CA does not make \(identity)")
         }
     }
 
@@ -146,7 +145,7 @@ extension FuzzTarget {
             }
             guard isOpen.server else { return }
             let identity = server.identityOfClient()
-            require(identity == Identities.principal.map { .verified($0) }, "damage makes no other client: \(identity)")
+            require(identity == Identities.identity.map { .verified($0) }, "damage makes no other client: \(identity)")
             checkData(from: client, to: server, &damage)
         })
 

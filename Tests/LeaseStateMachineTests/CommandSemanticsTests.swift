@@ -47,12 +47,12 @@ struct CommandSemanticsTests {
         #expect(log.violations == [])
     }
 
-    @Test func renewalMustNameTheRightLeaseAndPrincipal() {
+    @Test func renewalMustNameTheRightLeaseAndIdentity() {
         var log = TestLog()
         log.acquire("a")
         let renewals = [
             Renewal(claimID: ClaimID(1), name: "a"), Renewal(claimID: ClaimID(1), name: "b"),
-            Renewal(claimID: ClaimID(1), principal: "somebody"),
+            Renewal(claimID: ClaimID(1), identity: "somebody"),
         ]
         log.apply(.renew(renewals))
         #expect(

@@ -18,18 +18,18 @@ import Testing
     }
 
     private func change(
-        _ change: CredentialChange, as principal: String = "admin/ana", _ log: inout TestLog
+        _ change: CredentialChange, as identity: String = "admin/ana", _ log: inout TestLog
     ) -> Outcome? {
-        var header = log.header(UInt64(principal.utf8.count) + 1)
-        header.principal = principal
+        var header = log.header(UInt64(identity.utf8.count) + 1)
+        header.identity = identity
         return log.apply(Command(header, .changeCredentials(change)))
     }
 
     private func create(
         _ hash: CredentialHash, for client: String = "client/worker", note: String = "n",
-        as principal: String = "admin/ana", _ log: inout TestLog
+        as identity: String = "admin/ana", _ log: inout TestLog
     ) -> Outcome? {
-        change(.create(hash, principal: client, note: note), as: principal, &log)
+        change(.create(hash, identity: client, note: note), as: identity, &log)
     }
 
     @Test func credentialIsFoundByItsHashUntilItIsRevoked() throws {
@@ -37,13 +37,13 @@ import Testing
         #expect(create(try hash(1), &log) == .credential(.created(CredentialID(1))))
         #expect(create(try hash(2), for: "client/web", &log) == .credential(.created(CredentialID(2))))
         let credential = Credential(
-            id: CredentialID(1), principal: "client/worker", note: "n", creator: "admin/ana", createdAt: .zero)
+            id: CredentialID(1), identity: "client/worker", note: "n", creator: "admin/ana", createdAt: .zero)
         #expect(log.machine.credentials.credential(withHash: try hash(1)) == credential)
         #expect(log.machine.credentials.credential(withHash: try hash(3)) == nil)
         #expect(change(.revoke(CredentialID(1)), &log) == .credential(.revoked(at: LogIndex(3))))
         #expect(log.machine.credentials.credential(withHash: try hash(1)) == nil)
         #expect(change(.revoke(CredentialID(1)), &log) == .credential(.unknown))
-        #expect(log.machine.credentials[CredentialID(2)]?.principal == "client/web" && log.violations == [])
+        #expect(log.machine.credentials[CredentialID(2)]?.identity == "client/web" && log.violations == [])
     }
 
     /// The answer may have been lost, and the secret with it.
@@ -60,7 +60,7 @@ import Testing
             #expect(create(try hash(1), for: other, &log) == .refused(.malformed), "\(other)")
         }
         #expect(create(try hash(1), note: "a\nb", &log) == .refused(.malformed))
-        let denied = LeaseError.denied(principal: "client/worker", .administer, name: "")
+        let denied = LeaseError.denied(identity: "client/worker", .administer, name: "")
         #expect(create(try hash(1), as: "client/worker", &log) == .refused(denied))
         #expect(change(.revoke(CredentialID(1)), as: "client/worker", &log) == .refused(denied))
         // Without rules, a cluster without identities has no other administrators.
@@ -85,7 +85,7 @@ import Testing
     @Test func commandsRoundTrip() throws {
         let header = Fixtures.header
         let command = Command(
-            header, .changeCredentials(.create(try hash(5), principal: "client/é", note: "what for", ttl: .seconds(9)))
+            header, .changeCredentials(.create(try hash(5), identity: "client/é", note: "what for", ttl: .seconds(9)))
         )
         var bytes: [UInt8] = []
         command.encode(into: &bytes)
@@ -94,8 +94,8 @@ import Testing
 
     @Test func expirationIsInSnapshotsAndTheNextCreationRemovesTheCredential() throws {
         var log = log()
-        #expect(change(.create(try hash(1), principal: "client/a", note: "", ttl: .zero), &log) == .refused(.malformed))
-        _ = change(.create(try hash(1), principal: "client/a", note: "", ttl: .milliseconds(1_500)), &log)
+        #expect(change(.create(try hash(1), identity: "client/a", note: "", ttl: .zero), &log) == .refused(.malformed))
+        _ = change(.create(try hash(1), identity: "client/a", note: "", ttl: .milliseconds(1_500)), &log)
         _ = create(try hash(2), &log)
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         log.wallOffset = .seconds(2)
@@ -111,6 +111,6 @@ import Testing
         for last in [2, 3] as [UInt8] { _ = create(try hash(last), for: "client/b", as: "", &log) }
         let rights = try StateMachine(snapshot: log.machine.snapshotBytes()).rights
         #expect(
-            rights.rules == [RightsRule(principal: "client/b", right: .hold, prefix: "")] && rights.areOpenWithoutTLS)
+            rights.rules == [RightsRule(identity: "client/b", right: .hold, prefix: "")] && rights.areOpenWithoutTLS)
     }
 }

@@ -43,17 +43,17 @@ struct HistoryAndQuotaTests {
         #expect([first, second] == past && reader.remaining == 0)
     }
 
-    @Test func historyNamesVerifiedPrincipals() throws {
+    @Test func historyNamesVerifiedIdentities() throws {
         var log = TestLog()
         var (worker, admin) = (log.header(1), log.header(2))
-        (worker.principal, admin.principal) = ("client/worker", "admin/ana")
+        (worker.identity, admin.identity) = ("client/worker", "admin/ana")
         log.apply(Command(worker, .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10)))))
         log.apply(
             Command(
                 admin,
                 .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .revokedNow, by: "Ana", note: "why"))))
         let tenure = try #require(history(log, "a").first)
-        #expect(tenure.principal == "client/worker" && tenure.note == EndNote(by: "admin/ana", note: "Ana: why"))
+        #expect(tenure.identity == "client/worker" && tenure.note == EndNote(by: "admin/ana", note: "Ana: why"))
         let copy = try StateMachine(snapshot: log.machine.snapshotBytes())
         #expect(copy.history(ofLeaseNamed: Array("a".utf8).span.bytes) == [tenure] && copy.digest == log.machine.digest)
         #expect(log.violations == [])

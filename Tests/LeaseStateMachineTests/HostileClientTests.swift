@@ -37,7 +37,7 @@ struct HostileClientTests {
         #expect(log.machine.claimCount == 2 && log.machine.violations() == [])
     }
 
-    @Test func requestsOfPrincipalsWithoutRightsAreNotStored() {
+    @Test func requestsOfIdentitiesWithoutRightsAreNotStored() {
         var log = log()
         let claim = ClaimReference(id: ClaimID(9))
         #expect(log.apply(Command(log.header(of: "cn/a"), .release(claim))) == .refused(.claimUnknown))
@@ -45,17 +45,17 @@ struct HostileClientTests {
             log.apply(Command(log.header(of: "cn/b"), .update(Update(claim: claim, value: []))))
                 == .refused(.claimUnknown))
         let outcome = log.apply(Command(log.header(of: "cn/c"), .cancel(Cancel(target: .of(5, 1), name: "a"))))
-        #expect(outcome == .refused(.denied(principal: "cn/c", .hold, name: "a")))
+        #expect(outcome == .refused(.denied(identity: "cn/c", .hold, name: "a")))
         #expect(log.machine.instanceCount == 0)
     }
 
     @Test func budgetErrorHidesAServiceThatTheCallerMayNotRead() {
         var log = log()
-        let rule = RightsRule(principal: "client/a", right: .hold, prefix: "drain/")
+        let rule = RightsRule(identity: "client/a", right: .hold, prefix: "drain/")
         log.apply(Command(log.header(of: "admin/ana"), .changeRights(.setRules([rule], replacing: 0))))
         log.acquire(.drain(of: "secret"), as: "admin/ana")
-        for (principal, service) in [("client/a", ""), ("admin/ana", "secret")] {
-            let outcome = log.acquire(.named("drain/secret"), as: principal)
+        for (identity, service) in [("client/a", ""), ("admin/ana", "secret")] {
+            let outcome = log.acquire(.named("drain/secret"), as: identity)
             #expect(outcome == .refused(.budgetExceeded(service: service, available: 0, expected: 0)))
         }
     }
@@ -65,19 +65,19 @@ struct HostileClientTests {
         let end = ForcedEnd(claim: ClaimReference(id: ClaimID(9)), mode: .revokedNow, by: "eve")
         let bytes = Command(log.header(of: "client/a"), .forceEnd(end)).bytes
         let error = log.machine.authorizationError(for: try CommandView(bytes.span.bytes))
-        #expect(error == .denied(principal: "client/a", .manage, name: ""))
+        #expect(error == .denied(identity: "client/a", .manage, name: ""))
     }
 }
 
 extension TestLog {
-    fileprivate mutating func header(of principal: String) -> RequestHeader {
+    fileprivate mutating func header(of identity: String) -> RequestHeader {
         var header = header()
-        header.principal = principal
+        header.identity = identity
         return header
     }
 
-    @discardableResult fileprivate mutating func acquire(_ acquire: Acquire, as principal: String) -> Outcome? {
-        apply(Command(header(of: principal), .acquire(acquire)))
+    @discardableResult fileprivate mutating func acquire(_ acquire: Acquire, as identity: String) -> Outcome? {
+        apply(Command(header(of: identity), .acquire(acquire)))
     }
 }
 

@@ -14,30 +14,30 @@ struct JobTests {
         log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: .max).jobs
     }
 
-    @discardableResult private mutating func apply(_ operation: Command.Operation, as principal: String = "")
+    @discardableResult private mutating func apply(_ operation: Command.Operation, as identity: String = "")
         -> Outcome?
     {
         var header = log.header()
-        header.principal = principal
+        header.identity = identity
         return log.apply(Command(header, operation))
     }
 
     /// Acquires the lease of a job, and returns the claim. Nil if the acquire is refused.
     @discardableResult private mutating func start(
-        _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as principal: String = ""
+        _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as identity: String = ""
     ) -> ClaimReference? {
         let job = JobRequest(occurrence, period: period, maxAttempts: maxAttempts, isForced: isForced)
         let acquire = Acquire(name: name, holder: "h\(log.index + 1)", ttl: .seconds(10), wait: .forever, job: job)
-        guard case .acquired(let claim, _) = apply(.acquire(acquire), as: principal) else { return nil }
+        guard case .acquired(let claim, _) = apply(.acquire(acquire), as: identity) else { return nil }
         return ClaimReference(id: claim, name: name)
     }
 
     /// Runs a job with success. Returns false if the run is skipped.
     @discardableResult private mutating func run(
-        _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as principal: String = ""
+        _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as identity: String = ""
     ) -> Bool {
-        guard let claim = start(name, isForced: isForced, period: period, as: principal) else { return false }
-        return apply(.complete(claim), as: principal) == .released(claim: claim.id, .released)
+        guard let claim = start(name, isForced: isForced, period: period, as: identity) else { return false }
+        return apply(.complete(claim), as: identity) == .released(claim: claim.id, .released)
     }
 
     /// Runs a job without success. Returns false if the run is refused.
@@ -169,10 +169,10 @@ struct JobTests {
         #expect(log.events.last == "cancelled b \(try #require(waiter).id)" && jobs.map(\.name) == ["a"])
     }
 
-    @Test mutating func principalWithAFullShareEvictsOnlyItsOwnJobs() throws {
+    @Test mutating func identityWithAFullShareEvictsOnlyItsOwnJobs() throws {
         limitJobs(to: 8)
         apply(
-            .changeRights(.setRules([RightsRule(principal: "*", right: .hold, prefix: "")], replacing: 0)),
+            .changeRights(.setRules([RightsRule(identity: "*", right: .hold, prefix: "")], replacing: 0)),
             as: "admin/a")
         // One name is the beginning of the other.
         run("victim", as: "client/ab")

@@ -161,19 +161,19 @@ struct PartitionGroupTests {
 
     @Test func workerNeedsTheRightToItsWholeGroup() {
         var log = TestLog()
-        func apply(_ operation: Command.Operation, as principal: String) -> Outcome? {
+        func apply(_ operation: Command.Operation, as identity: String) -> Outcome? {
             var header = log.header()
-            header.principal = principal
+            header.identity = identity
             return log.apply(Command(header, operation))
         }
         let rules = [("client/a", "g/members"), ("client/b", "g/")].map {
-            RightsRule(principal: $0, right: .hold, prefix: $1)
+            RightsRule(identity: $0, right: .hold, prefix: $1)
         }
         _ = apply(.changeRights(.setRules(rules, replacing: 0)), as: "admin/a")
         var registration = Acquire(name: "g/members", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)
         registration.worker = GroupWorker(id: WorkerID(1), partitionCount: 4)
         #expect(
-            apply(.acquire(registration), as: "client/a") == .refused(.denied(principal: "client/a", .hold, name: "g/"))
+            apply(.acquire(registration), as: "client/a") == .refused(.denied(identity: "client/a", .hold, name: "g/"))
         )
         #expect(apply(.acquire(registration), as: "client/b") == granted(3))
     }

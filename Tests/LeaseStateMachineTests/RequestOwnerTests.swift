@@ -3,20 +3,20 @@ import LeaseStateMachine
 import LeaseholdBase
 import Testing
 
-/// Request IDs belong to a principal. A client may guess those of others.
+/// Request IDs belong to an identity. A client may guess those of others.
 struct RequestOwnerTests {
     /// A header for request `sequence` of client instance 7.
-    private func header(_ principal: String, _ sequence: UInt64, _ log: TestLog) -> RequestHeader {
+    private func header(_ identity: String, _ sequence: UInt64, _ log: TestLog) -> RequestHeader {
         RequestHeader(
             request: RequestID(instance: ClientInstance(7), sequence: RequestSequence(sequence)),
-            lowestUnanswered: RequestSequence(1), newestSeen: log.machine.logTime, principal: principal)
+            lowestUnanswered: RequestSequence(1), newestSeen: log.machine.logTime, identity: identity)
     }
 
     private func acquire(_ name: String, _ header: RequestHeader) -> Command {
         Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10))))
     }
 
-    @Test func principalsShareNoRequestIDs() {
+    @Test func identitiesShareNoRequestIDs() {
         var log = TestLog()
         let commands = ["client/a", "client/b", ""].map { acquire("jobs" + $0, header($0, 1, log)) }
         for (index, command) in commands.enumerated() { #expect(log.apply(command) == granted(UInt64(index) + 1)) }
@@ -25,13 +25,13 @@ struct RequestOwnerTests {
         #expect(log.machine.instanceCount == 3 && log.violations == [])
     }
 
-    @Test func cancelDoesNotFindAnotherPrincipalsRequest() {
+    @Test func cancelDoesNotFindRequestOfAnotherIdentity() {
         var log = TestLog()
         let target = RequestID(instance: ClientInstance(7), sequence: RequestSequence(2))
         #expect(log.apply(acquire("jobs/a", header("client/a", 2, log))) == granted(1))
         for name in ["", "jobs/a"] {
             var foreign = log.header(9)
-            foreign.principal = "client/b"
+            foreign.identity = "client/b"
             #expect(log.apply(Command(foreign, .cancel(Cancel(target: target, name: name)))) == .cancelled(.remembered))
             // Nor does it block a later one.
             let next = RequestID(instance: ClientInstance(7), sequence: RequestSequence(3))
@@ -39,7 +39,7 @@ struct RequestOwnerTests {
         }
         #expect(log.machine.claimCount == 1)
         guard case .acquired(_, .holding)? = log.apply(acquire("jobs/b", header("client/a", 3, log))) else {
-            Issue.record("another principal has blocked the request")
+            Issue.record("another identity has blocked the request")
             return
         }
         #expect(

@@ -6,10 +6,10 @@ import Testing
 /// Rules that say who may do what.
 struct RightsTests {
     private static let rules = [
-        RightsRule(principal: "client/worker-*", right: .hold, prefix: "jobs/"),
-        RightsRule(principal: "client/web", right: .read, prefix: "services/"),
-        RightsRule(principal: "client/boss", right: .manage, prefix: ""),
-        RightsRule(principal: "*", right: .read, prefix: "public/"),
+        RightsRule(identity: "client/worker-*", right: .hold, prefix: "jobs/"),
+        RightsRule(identity: "client/web", right: .read, prefix: "services/"),
+        RightsRule(identity: "client/boss", right: .manage, prefix: ""),
+        RightsRule(identity: "*", right: .read, prefix: "public/"),
     ]
 
     private func rights(_ rules: [RightsRule]) throws -> ClusterRights {
@@ -19,24 +19,24 @@ struct RightsTests {
         return rights
     }
 
-    private func allows(_ rights: ClusterRights, _ principal: String, _ right: Right, _ name: String) -> Bool {
-        rights.allows(Array(principal.utf8).span.bytes, right, Array(name.utf8).span.bytes)
+    private func allows(_ rights: ClusterRights, _ identity: String, _ right: Right, _ name: String) -> Bool {
+        rights.allows(Array(identity.utf8).span.bytes, right, Array(name.utf8).span.bytes)
     }
 
     @Test(arguments: Right.allCases) func withoutRulesClientsHaveNoRights(right: Right) throws {
-        let principals = ["", "admin/ana", "client/a", "cn/a", "node/2", "node/a", "node", "a"]
-        #expect(principals.filter { allows(ClusterRights(), $0, right, "") } == ["", "admin/ana"])
+        let identities = ["", "admin/ana", "client/a", "cn/a", "node/2", "node/a", "node", "a"]
+        #expect(identities.filter { allows(ClusterRights(), $0, right, "") } == ["", "admin/ana"])
         let emptied = try rights([])
-        #expect(principals.filter { allows(emptied, $0, right, "") } == ["admin/ana"])
+        #expect(identities.filter { allows(emptied, $0, right, "") } == ["admin/ana"])
     }
 
     @Test func backupIsARightOfItsOwn() throws {
-        let rights = try rights(Self.rules + [RightsRule(principal: "client/a", right: .backup, prefix: "")])
+        let rights = try rights(Self.rules + [RightsRule(identity: "client/a", right: .backup, prefix: "")])
         #expect(Right.allCases.filter { allows(rights, "client/a", $0, "") } == [.backup])
         #expect(!allows(rights, "client/boss", .backup, ""))
         let readable = rights.readablePrefixes(of: Array("client/a".utf8).span.bytes, within: RawSpan())
         #expect(readable == ["public/"])
-        #expect(!RightsRule(principal: "client/a", right: .backup, prefix: "jobs/").isValid)
+        #expect(!RightsRule(identity: "client/a", right: .backup, prefix: "jobs/").isValid)
     }
 
     @Test func rulesOnlyAllow() throws {
@@ -52,8 +52,8 @@ struct RightsTests {
             ("node/2", .read, "public/a", false), ("node/a", .read, "public/a", false),
             ("node", .read, "public/a", false),
         ]
-        for (principal, right, name, isAllowed) in cases {
-            #expect(allows(rights, principal, right, name) == isAllowed, "\(principal) \(right) \(name)")
+        for (identity, right, name, isAllowed) in cases {
+            #expect(allows(rights, identity, right, name) == isAllowed, "\(identity) \(right) \(name)")
         }
     }
 
@@ -61,11 +61,11 @@ struct RightsTests {
         var log = log()
         _ = set(
             Self.rules + [
-                RightsRule(principal: "client/w*", right: .read, prefix: "services/a/"),
-                RightsRule(principal: "client/web", right: .hold, prefix: "shop/"),
+                RightsRule(identity: "client/w*", right: .read, prefix: "services/a/"),
+                RightsRule(identity: "client/web", right: .hold, prefix: "shop/"),
             ], &log)
-        func readable(_ principal: String, _ name: String) -> [String]? {
-            let (who, name) = (Array(principal.utf8), Array(name.utf8))
+        func readable(_ identity: String, _ name: String) -> [String]? {
+            let (who, name) = (Array(identity.utf8), Array(name.utf8))
             let error = log.machine.readError(for: who.span.bytes, name: name.span.bytes)
             guard case .denied(_, .read, _, let readable)? = error else { return nil }
             return readable
@@ -83,16 +83,16 @@ struct RightsTests {
             var rights = ClusterRights()
             return rights.setRules(rules, version: 1)
         }
-        let rule = RightsRule(principal: "client/*", right: .hold, prefix: "")
+        let rule = RightsRule(identity: "client/*", right: .hold, prefix: "")
         #expect(isValid(Array(repeating: rule, count: 64)) && !isValid(Array(repeating: rule, count: 65)))
-        // The last rule matches only principals that all others match as well.
-        let exact = RightsRule(principal: "client/a", right: .hold, prefix: "")
+        // The last rule matches only identities that all others match as well.
+        let exact = RightsRule(identity: "client/a", right: .hold, prefix: "")
         #expect(!isValid(Array(repeating: rule, count: 64) + [exact]))
         for pattern in ["", "client/*a", "**", "a\n", String(repeating: "a", count: 256)] {
-            #expect(!isValid([RightsRule(principal: pattern, right: .hold, prefix: "")]), "\(pattern)")
+            #expect(!isValid([RightsRule(identity: pattern, right: .hold, prefix: "")]), "\(pattern)")
         }
-        #expect(!isValid([RightsRule(principal: "a", right: .administer, prefix: "")]))
-        let others = (0..<1_001).map { RightsRule(principal: "client/\($0)", right: .hold, prefix: "") }
+        #expect(!isValid([RightsRule(identity: "a", right: .administer, prefix: "")]))
+        let others = (0..<1_001).map { RightsRule(identity: "client/\($0)", right: .hold, prefix: "") }
         #expect(!isValid(others) && isValid(Array(others.dropLast())))
     }
 
@@ -104,20 +104,20 @@ struct RightsTests {
         return TestLog(settings: settings)
     }
 
-    private func header(_ log: inout TestLog, _ principal: String) -> RequestHeader {
-        var header = log.header(UInt64(principal.utf8.count) + 50)
-        header.principal = principal
+    private func header(_ log: inout TestLog, _ identity: String) -> RequestHeader {
+        var header = log.header(UInt64(identity.utf8.count) + 50)
+        header.identity = identity
         return header
     }
 
-    private func set(_ rules: [RightsRule], as principal: String = "admin/ana", _ log: inout TestLog) -> Outcome? {
+    private func set(_ rules: [RightsRule], as identity: String = "admin/ana", _ log: inout TestLog) -> Outcome? {
         let version = log.machine.rights.version
-        return log.apply(Command(header(&log, principal), .changeRights(.setRules(rules, replacing: version))))
+        return log.apply(Command(header(&log, identity), .changeRights(.setRules(rules, replacing: version))))
     }
 
-    private func acquire(_ name: String, as principal: String, wait: Wait = .none, _ log: inout TestLog) -> Outcome? {
+    private func acquire(_ name: String, as identity: String, wait: Wait = .none, _ log: inout TestLog) -> Outcome? {
         log.apply(
-            Command(header(&log, principal), .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), wait: wait))))
+            Command(header(&log, identity), .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), wait: wait))))
     }
 
     @Test func commandsAreCheckedWhenTheyAreApplied() throws {
@@ -125,18 +125,18 @@ struct RightsTests {
         #expect(set(Self.rules, &log) == .rightsChanged(version: 1))
         #expect(
             acquire("other", as: "client/worker-1", &log)
-                == .refused(.denied(principal: "client/worker-1", .hold, name: "other")))
+                == .refused(.denied(identity: "client/worker-1", .hold, name: "other")))
         #expect(acquire("jobs/a", as: "client/worker-1", &log) == granted(3))
         let claim = ClaimReference(id: ClaimID(3))
         let end = ForcedEnd(claim: claim, mode: .revokedNow, by: "x")
         #expect(
             log.apply(Command(header(&log, "client/worker-2"), .forceEnd(end)))
-                == .refused(.denied(principal: "client/worker-2", .manage, name: "jobs/a")))
+                == .refused(.denied(identity: "client/worker-2", .manage, name: "jobs/a")))
         let setting = [SettingChange(.pulse, 250_000_000)]
-        for principal in ["", "client/boss"] {
+        for identity in ["", "client/boss"] {
             #expect(
-                log.apply(Command(header(&log, principal), .settings(setting)))
-                    == .refused(.denied(principal: principal, .administer, name: "")))
+                log.apply(Command(header(&log, identity), .settings(setting)))
+                    == .refused(.denied(identity: identity, .administer, name: "")))
         }
         #expect(log.apply(Command(header(&log, "admin/ana"), .settings(setting))) == .settingsChanged)
         #expect(
@@ -147,9 +147,9 @@ struct RightsTests {
 
     @Test func onlyAdministratorsChangeRules() {
         var log = log()
-        for principal in ["", "client/a", "node/1"] {
+        for identity in ["", "client/a", "node/1"] {
             #expect(
-                set(Self.rules, as: principal, &log) == .refused(.denied(principal: principal, .administer, name: "")))
+                set(Self.rules, as: identity, &log) == .refused(.denied(identity: identity, .administer, name: "")))
         }
         #expect(set(Self.rules, &log) == .rightsChanged(version: 4))
         // Somebody else has changed the rules since version 0.
@@ -162,13 +162,13 @@ struct RightsTests {
         var log = log()
         #expect(acquire("jobs/a", as: "client/a", &log) == granted(1))
         #expect(acquire("jobs/a", as: "client/b", wait: .forever, &log) == queued(2, at: 1))
-        _ = set([RightsRule(principal: "client/c", right: .hold, prefix: "")], &log)
+        _ = set([RightsRule(identity: "client/c", right: .hold, prefix: "")], &log)
         log.pulse(after: .seconds(4))
-        func renew(_ claim: UInt64, _ principal: String) -> ClaimStatus? {
-            log.apply(.renew([Renewal(claimID: ClaimID(claim), principal: principal)]))
+        func renew(_ claim: UInt64, _ identity: String) -> ClaimStatus? {
+            log.apply(.renew([Renewal(claimID: ClaimID(claim), identity: identity)]))
             return log.output.statuses.first
         }
-        let note = EndNote(by: "rights", note: "no rule allows this principal to hold the lease any more")
+        let note = EndNote(by: "rights", note: "no rule allows this identity to hold the lease any more")
         #expect(renew(1, "client/a") == .ending(.revoked, validFor: .seconds(6), note: note))
         #expect(renew(2, "client/b") == .ended(.revoked, note: note))
         #expect(log.machine.leaseCount == 1)
@@ -182,8 +182,8 @@ struct RightsTests {
             log.apply(Command(header(&log, "admin/ana"), .changeRights(.block("admin/eve"))))
                 == .rightsChanged(version: 0))
         #expect(
-            acquire("a", as: "admin/eve", &log) == .refused(.denied(principal: "admin/eve", .hold, name: "a")))
-        #expect(set([], as: "admin/eve", &log) == .refused(.denied(principal: "admin/eve", .administer, name: "")))
+            acquire("a", as: "admin/eve", &log) == .refused(.denied(identity: "admin/eve", .hold, name: "a")))
+        #expect(set([], as: "admin/eve", &log) == .refused(.denied(identity: "admin/eve", .administer, name: "")))
         _ = set(Self.rules, &log)
         let loaded = try StateMachine(snapshot: log.machine.snapshotBytes())
         #expect(loaded.rights == log.machine.rights && loaded.digest == log.machine.digest)
@@ -196,14 +196,14 @@ struct RightsTests {
 
     // MARK: Waiters without a right
 
-    private func block(_ principal: String, _ log: inout TestLog) {
-        log.apply(Command(header(&log, "admin/ana"), .changeRights(.block(principal))))
+    private func block(_ identity: String, _ log: inout TestLog) {
+        log.apply(Command(header(&log, "admin/ana"), .changeRights(.block(identity))))
     }
 
     @Test func slotGoesToTheFirstWaiterWithTheRight() {
         var log = log()
-        for principal in ["client/a", "client/b", "client/c"] {
-            _ = acquire("jobs/a", as: principal, wait: .forever, &log)
+        for identity in ["client/a", "client/b", "client/c"] {
+            _ = acquire("jobs/a", as: identity, wait: .forever, &log)
         }
         block("client/b", &log)
         log.apply(Command(header(&log, "client/a"), .release(ClaimReference(id: ClaimID(1)))))
@@ -215,7 +215,7 @@ struct RightsTests {
         #expect(log.machine.leaseCount == 0 && log.violations == [])
     }
 
-    /// A blocked principal may have thousands of claims in a queue.
+    /// A blocked identity may have thousands of claims in a queue.
     @Test func entryEndsALimitedNumberOfWaiters() {
         var log = log(expirationsPerEntry: 2)
         #expect(acquire("jobs/a", as: "client/a", &log) == granted(1))
@@ -233,7 +233,7 @@ struct RightsTests {
 
     @Test func leaseIsNotTransferredToAWaiterWithoutRight() {
         var log = log()
-        for principal in ["client/a", "client/b"] { _ = acquire("jobs/a", as: principal, wait: .forever, &log) }
+        for identity in ["client/a", "client/b"] { _ = acquire("jobs/a", as: identity, wait: .forever, &log) }
         block("client/b", &log)
         let transfer = LeaseTransfer(claim: ClaimReference(id: ClaimID(1)), successor: ClaimID(2))
         #expect(log.apply(Command(header(&log, "client/a"), .transfer(transfer))) == .refused(.notWaiting))
@@ -243,10 +243,10 @@ struct RightsTests {
 
     @Test func removalOfAllRulesEndsRights() {
         var log = log()
-        _ = set([RightsRule(principal: "cn/*", right: .hold, prefix: "")], &log)
+        _ = set([RightsRule(identity: "cn/*", right: .hold, prefix: "")], &log)
         #expect(acquire("jobs/a", as: "cn/a", &log) == granted(2))
         _ = set([], &log)
-        log.apply(.renew([Renewal(claimID: ClaimID(2), principal: "cn/a")]))
+        log.apply(.renew([Renewal(claimID: ClaimID(2), identity: "cn/a")]))
         guard case .ending(.revoked, _, _)? = log.output.statuses.first else {
             Issue.record("renewed without a right")
             return

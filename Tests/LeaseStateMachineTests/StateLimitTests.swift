@@ -17,10 +17,10 @@ struct StateLimitTests {
     }
 
     /// Applies a command of a new client instance.
-    @discardableResult private mutating func send(_ operation: Command.Operation, as principal: String = "") -> Outcome?
+    @discardableResult private mutating func send(_ operation: Command.Operation, as identity: String = "") -> Outcome?
     {
         var header = log.header(1_000 + log.index)
-        header.principal = principal
+        header.identity = identity
         return log.apply(Command(header, operation))
     }
 
@@ -36,13 +36,13 @@ struct StateLimitTests {
     }
 
     /// Sends commands until not even a client instance has room.
-    private mutating func fill(as principal: String = "", _ make: (String) -> Command.Operation = { acquire($0) }) {
-        for _ in 0..<200 { send(make("n\(log.index)"), as: principal) }
+    private mutating func fill(as identity: String = "", _ make: (String) -> Command.Operation = { acquire($0) }) {
+        for _ in 0..<200 { send(make("n\(log.index)"), as: identity) }
         #expect(log.output.outcome == full && log.machine.violations() == [])
     }
 
-    private mutating func succeeds(_ operation: Command.Operation, as principal: String = "") -> Bool {
-        if case .refused = send(operation, as: principal) { false } else { true }
+    private mutating func succeeds(_ operation: Command.Operation, as identity: String = "") -> Bool {
+        if case .refused = send(operation, as: identity) { false } else { true }
     }
 
     @Test(arguments: ["claims", "values", "records", "requests", "jobs"])
@@ -62,11 +62,11 @@ struct StateLimitTests {
         #expect(try StateMachine(snapshot: log.machine.snapshotBytes()).stateBytes == log.machine.stateBytes)
     }
 
-    @Test mutating func trap51_principalGetsHalfIncludingItsLockDelays() throws {
+    @Test mutating func trap51_identityGetsHalfIncludingItsLockDelays() throws {
         fill(as: "admin/a") { .acquire(Acquire(name: $0, holder: "h", ttl: .seconds(1), lockDelay: .seconds(60))) }
         log.pulse(after: .seconds(2))
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
-        let largest = try #require(log.machine.largestPrincipal)
+        let largest = try #require(log.machine.largestIdentity)
         #expect(largest.name == "admin/a" && abs(largest.bytes - Self.limit / 2) < 256)
         #expect(send(Self.acquire("a"), as: "admin/a") == full)
         #expect(send(Self.acquire("b"), as: "admin/b") == granted(log.index))
@@ -113,14 +113,14 @@ struct StateLimitTests {
     }
 
     @Test(arguments: [("", 15_000), ("admin/a", 30_000)])
-    mutating func limitCannotBeLoweredBelowTheState(principal: String, tooLow: Int) {
-        send(Self.write("a", 14_000, .acquire(holder: "h", ttl: .seconds(10))), as: principal)
+    mutating func limitCannotBeLoweredBelowTheState(identity: String, tooLow: Int) {
+        send(Self.write("a", 14_000, .acquire(holder: "h", ttl: .seconds(10))), as: identity)
         #expect(send(.settings([SettingChange(.stateBytes, UInt64(tooLow))])) == full)
         #expect(send(.settings([SettingChange(.stateBytes, UInt64(tooLow + 2_000))])) == .settingsChanged)
-        #expect(succeeds(Self.write("a", 14_000, .renew(ClaimID(1), ttl: .seconds(10))), as: principal) == true)
+        #expect(succeeds(Self.write("a", 14_000, .renew(ClaimID(1), ttl: .seconds(10))), as: identity) == true)
     }
 
-    @Test mutating func onePrincipalCannotUseUpTheReserves() {
+    @Test mutating func oneIdentityCannotUseUpTheReserves() {
         send(.settings([SettingChange(.stateBytes, 64 << 10)]))
         send(Self.write("kept", 14_000, .acquire(holder: "h", ttl: .seconds(10))), as: "admin/large")
         log.acquire("lost", ttl: .seconds(1))

@@ -236,7 +236,7 @@ struct MachineTrapTests {
         #expect(log.release(2, 1, name: "b") == .refused(.claimUnknown))
         #expect(log.release(0, 1, name: "a") == .refused(.claimUnknown))
         var header = log.header()
-        header.principal = "other"
+        header.identity = "other"
         #expect(
             log.apply(Command(header, .release(ClaimReference(id: ClaimID(2), name: "a")))) == .refused(.claimUnknown))
         #expect(log.machine.claimCount == 2)

@@ -244,7 +244,7 @@ struct ValidationTests {
         log.acquire("a", ttl: .seconds(86_400))
         let last = RequestHeader(
             request: .of(.max, .max), lowestUnanswered: RequestSequence(.max), newestSeen: LogTime(.max),
-            principal: "p")
+            identity: "p")
         log.apply(Command(last, .acquire(Acquire(name: "b", holder: "h", ttl: .seconds(86_400)))))
         log.apply(Command(last, .release(ClaimReference(id: ClaimID(.max)))))
         log.now = .max

@@ -530,20 +530,20 @@ struct RequestTests {
         let connection = try #require(accepted)
         let node = UInt64((ClientHarness.addresses.firstIndex(of: address) ?? 0) + 1)
         harness.leader = node
-        harness.welcome(connection, node: node, leader: node, principal: "client/worker")
+        harness.welcome(connection, node: node, leader: node, identity: "client/worker")
         return harness
     }
 
-    /// Nodes refuse renewals for any other principal than that of the connection.
-    @Test func renewalsNameThePrincipalThatTheNodeHasVerified() throws {
+    /// Nodes refuse renewals for any other identity than that of the connection.
+    @Test func renewalsNameTheIdentityThatTheNodeHasVerified() throws {
         var harness = try Self.connectedWorker {
-            _ = try $0.core.renew([Renewal(claimID: ClaimID(5), principal: "admin/x")], now: $0.now)
+            _ = try $0.core.renew([Renewal(claimID: ClaimID(5), identity: "admin/x")], now: $0.now)
         }
-        let renewal = Command.Operation.renew([Renewal(claimID: ClaimID(5), principal: "client/worker")])
+        let renewal = Command.Operation.renew([Renewal(claimID: ClaimID(5), identity: "client/worker")])
         #expect(harness.takeRequests().map(\.command) == [renewal])
     }
 
-    @Test func commandsNameThePrincipalThatTheNodeHasVerified() throws {
+    @Test func commandsNameTheIdentityThatTheNodeHasVerified() throws {
         var harness = try Self.connectedWorker { _ = try $0.core.get(name: "jobs/a", now: $0.now) }
         _ = harness.takeRequests()
         let lease = try harness.holding(10, "jobs/a")
@@ -553,10 +553,10 @@ struct RequestTests {
             Issue.record("no acquire was sent")
             return
         }
-        #expect(header.principal == "client/worker")
+        #expect(header.identity == "client/worker")
         harness.runAnsweringPings(.seconds(6))
         let renewals = harness.takeRequests().compactMap(\.command).filter { $0.kind == .renew }
-        let item = Renewal(claimID: ClaimID(10), name: "jobs/a", principal: "client/worker")
+        let item = Renewal(claimID: ClaimID(10), name: "jobs/a", identity: "client/worker")
         #expect(renewals.contains(.renew([item])))
     }
 

@@ -113,10 +113,10 @@ struct RequestFailureTests {
 
     @Test func denialsNameWhatTheCallerMayRead() {
         let readable = (0..<10).map { "p\($0)/" }
-        let error = CommandError(LeaseError.denied(principal: "client/a", .read, name: "", readable: readable))
+        let error = CommandError(LeaseError.denied(identity: "client/a", .read, name: "", readable: readable))
         #expect(error.message.hasPrefix("client/a may not read all leases, but it may read p0/, p1/, "))
         #expect(error.message.contains(", p7/ and 2 others; "))
-        let unknown = CommandError(LeaseError.denied(principal: "", .hold, name: "x"))
+        let unknown = CommandError(LeaseError.denied(identity: "", .hold, name: "x"))
         #expect(unknown.message.contains("no rule allows it; "))
     }
 

@@ -9,7 +9,7 @@ struct RightsFileTests {
     @Test func fileHasARuleInEachLine() throws {
         let file = try RightsFile(
             """
-            # principal           right    names that begin with
+            # identity            right    names that begin with
             client/worker-*       hold     jobs/
 
             client/web\tread\tmy services/\u{20}
@@ -18,9 +18,9 @@ struct RightsFileTests {
         let rules = file.rules
         #expect(
             rules == [
-                RightsRule(principal: "client/worker-*", right: .hold, prefix: "jobs/"),
-                RightsRule(principal: "client/web", right: .read, prefix: "my services/"),
-                RightsRule(principal: "*", right: .read, prefix: ""),
+                RightsRule(identity: "client/worker-*", right: .hold, prefix: "jobs/"),
+                RightsRule(identity: "client/web", right: .read, prefix: "my services/"),
+                RightsRule(identity: "*", right: .read, prefix: ""),
             ])
         var rights = ClusterRights()
         let isValid = rights.setRules(rules, version: 1)
@@ -31,7 +31,7 @@ struct RightsFileTests {
 
     @Test(arguments: ["\r\n", "\r"]) func fileFromAnotherSystemHasTheSameRules(end: String) throws {
         let file = try RightsFile("\u{FEFF}# version 7 of the rules\(end)client/a hold jobs/ \(end)", path: "rules")
-        #expect(file.rules == [RightsRule(principal: "client/a", right: .hold, prefix: "jobs/")] && file.version == 7)
+        #expect(file.rules == [RightsRule(identity: "client/a", right: .hold, prefix: "jobs/")] && file.version == 7)
     }
 
     @Test(arguments: [
@@ -55,9 +55,9 @@ struct RightsFileTests {
         }
         let page = LeasePageResponse(
             metadata: ReadMetadata(index: LogIndex(9)),
-            page: LeaseViewPage(leases: leases, hasMore: false, index: LogIndex(9)), principals: names.map(\.1))
+            page: LeaseViewPage(leases: leases, hasMore: false, index: LogIndex(9)), identities: names.map(\.1))
         var current = ClusterRights()
-        _ = current.setRules([RightsRule(principal: "client/*", right: .hold, prefix: "")], version: 0)
+        _ = current.setRules([RightsRule(identity: "client/*", right: .hold, prefix: "")], version: 0)
         func error(_ text: String) throws -> CommandError? {
             var affected = AffectedHolders(changing: current, to: try RightsFile(text, path: "rules").rules)
             affected.add(page)

@@ -86,7 +86,7 @@ import Testing
                             LeaseError.CurrentHolder(name: "a", holder: "b", token: FencingToken(1), remaining: .zero)))
                 )),
             409, "held"
-        ), (.done(.outcome(.refused(.denied(principal: "", .hold, name: "a")))), 403, "denied"),
+        ), (.done(.outcome(.refused(.denied(identity: "", .hold, name: "a")))), 403, "denied"),
         (.notDone(.unreachable(nil)), 503, "unreachable"), (.unknown, 504, "outcome_unknown"),
         (.notDone(.declined(.nameInvalid)), 400, "name_invalid"), (.done(.outcome(.settingsChanged)), 500, "internal"),
     ])

@@ -7,7 +7,7 @@ import LeaseholdWire
 /// A gateway with TLS, without sockets or a cluster. The test plays the clients, and answers the checks of callers.
 final class GatewayHarness: GatewayDriver {
     struct Connection {
-        let principal: Principal?
+        let identity: Identity?
         var input: ArraySlice<UInt8> = []
         var statuses: [Int] = []
         var unreadBytes = 0
@@ -16,18 +16,18 @@ final class GatewayHarness: GatewayDriver {
 
     private(set) var connections: [Connection] = []
     private(set) var refusals: [String] = []
-    /// The principals that read none of their responses.
-    var silentReaders: [Principal] = []
+    /// The identities that read none of their responses.
+    var silentReaders: [Identity] = []
     var metrics = MetricsPage()
     var now = MonotonicTime(1_000_000_000)
     private var clients: [ClientCore] = []
     private var gateway: GatewayCore?
 
-    init(maxConnections: Int = 10_000, maxCallers: Int = HTTPLimits.callers) {
+    init(maxConnections: Int = 10_000, maxIdentities: Int = HTTPLimits.callers) {
         var settings = GatewaySettings(
             endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "",
             describe: { $0.code })
-        (settings.isInNode, settings.maxConnections, settings.maxCallers) = (true, maxConnections, maxCallers)
+        (settings.isInNode, settings.maxConnections, settings.maxIdentities) = (true, maxConnections, maxIdentities)
         gateway = GatewayCore(settings, client: settings.makeClient(instance: 1, seed: 1, now: now), driver: self)
     }
 
@@ -36,19 +36,19 @@ final class GatewayHarness: GatewayDriver {
         Array("\(line) HTTP/1.1\r\nHost: a\r\n\(fields)Content-Length: \(body.utf8.count)\r\n\r\n\(body)".utf8)
     }
 
-    /// Opens a connection with the certificate of a principal, or without one, and sends bytes. Returns its index.
+    /// Opens a connection with the certificate of an identity, or without one, and sends bytes. Returns its index.
     @discardableResult
-    func connect(_ principal: String?, from host: String = "10.0.0.1", sending bytes: [UInt8] = []) -> Int {
+    func connect(_ identity: String?, from host: String = "10.0.0.1", sending bytes: [UInt8] = []) -> Int {
         let id = ConnectionID(slot: connections.count, generation: 1)
-        connections.append(Connection(principal: principal.flatMap { Principal($0) }, input: bytes[...]))
+        connections.append(Connection(identity: identity.flatMap { Identity($0) }, input: bytes[...]))
         gateway?.accept(id, from: "\(host):\(id.slot)", now)
         if !bytes.isEmpty { gateway?.receive(id, now) }
         return id.slot
     }
 
-    /// Lets the cluster accept principals, so that their next requests need no check.
-    func introduce(_ principals: String...) {
-        for name in principals { connect(name, sending: Self.request("POST /leasehold/v1/renew")) }
+    /// Lets the cluster accept identities, so that their next requests need no check.
+    func introduce(_ identities: String...) {
+        for name in identities { connect(name, sending: Self.request("POST /leasehold/v1/renew")) }
         turn()
         answerChecks(.accepted)
         turn()
@@ -68,11 +68,11 @@ final class GatewayHarness: GatewayDriver {
     var hasWork: Bool { gateway?.deadline == .zero }
 
     /// Answers all checks of callers, and returns their number.
-    @discardableResult func answerChecks(_ status: CallerStatus) -> Int {
-        answerAll(of: 0, with: .callerStatus(status))
+    @discardableResult func answerChecks(_ status: IdentityStatus) -> Int {
+        answerAll(of: 0, with: .identityStatus(status))
     }
 
-    /// Answers all requests of a client, and returns their number. The first principal has the client 1.
+    /// Answers all requests of a client, and returns their number. The first identity has the client 1.
     @discardableResult func answerAll(of index: Int, with answer: RequestAnswer) -> Int {
         // A client that shuts down names its requests.
         var client = exchange(
@@ -108,15 +108,15 @@ final class GatewayHarness: GatewayDriver {
 
     func send(_ bytes: [UInt8], to id: ConnectionID) -> Bool {
         connections[id.slot].statuses.append(Int(String(decoding: bytes[9..<12], as: UTF8.self)) ?? 0)
-        if connections[id.slot].principal.map(silentReaders.contains) == true {
+        if connections[id.slot].identity.map(silentReaders.contains) == true {
             connections[id.slot].unreadBytes += bytes.count
         }
         return true
     }
 
-    func principal(of id: ConnectionID) throws(HTTPError) -> Principal {
-        guard let principal = connections[id.slot].principal else { throw .unauthenticated("no certificate") }
-        return principal
+    func identity(of id: ConnectionID) throws(HTTPError) -> Identity {
+        guard let identity = connections[id.slot].identity else { throw .unauthenticated("no certificate") }
+        return identity
     }
 
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {

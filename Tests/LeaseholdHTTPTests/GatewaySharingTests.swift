@@ -21,8 +21,8 @@ struct GatewaySharingTests {
         #expect(gateway.connections[stranger].statuses == [status, 200])
     }
 
-    @Test(arguments: zip([CallerStatus.refused, .withoutRights(.anonymous), .accepted], [401, 403, 400]))
-    func bodyWaitsUntilItsCallerIsChecked(answer: CallerStatus, status: Int) {
+    @Test(arguments: zip([IdentityStatus.refused, .withoutRights(.anonymous), .accepted], [401, 403, 400]))
+    func bodyWaitsUntilItsCallerIsChecked(answer: IdentityStatus, status: Int) {
         let gateway = GatewayHarness()
         let request = GatewayHarness.request(Self.paths[0], fields: "Authorization: Bearer a\r\n", body: "???")
         let caller = gateway.connect(nil, sending: request)
@@ -34,7 +34,7 @@ struct GatewaySharingTests {
     }
 
     @Test func newCallerReplacesOnlyAnIdleOne() {
-        let gateway = GatewayHarness(maxCallers: 2)
+        let gateway = GatewayHarness(maxIdentities: 2)
         let read = GatewayHarness.request("GET /leasehold/v1/leases/a")
         gateway.introduce("client/busy", "client/idle")
         let callers = ["client/busy", "client/second", "client/third"].map { name in
@@ -134,7 +134,7 @@ struct GatewaySharingTests {
 
     @Test func unreadOutputIsTakenFromTheLargestUser() throws {
         let gateway = GatewayHarness()
-        gateway.silentReaders = ["client/tenant", "client/victim"].compactMap { Principal($0) }
+        gateway.silentReaders = ["client/tenant", "client/victim"].compactMap { Identity($0) }
         // A larger response, such as the live page, is refused at the limit, so no connection would have to be closed.
         try #require(APIRoute.description.text.utf8.count < 64 << 10)
         let pages = Array(repeatElement(GatewayHarness.request("GET /leasehold/v1/openapi.json"), count: 8).joined())

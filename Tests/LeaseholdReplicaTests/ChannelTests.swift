@@ -29,7 +29,7 @@ struct ChannelTests {
             node.allowAllClients()
             try connect(Self.administrator.slot, as: "admin/ana")
             for secret in [1, 2] as [UInt8] {
-                let change = CredentialChange.create(try Self.hash([secret]), principal: "client/\(secret)", note: "")
+                let change = CredentialChange.create(try Self.hash([secret]), identity: "client/\(secret)", note: "")
                 administer(.changeCredentials(change))
                 if case .credential(.created(let id))? = try node.takeResponses().first?.outcome().0 {
                     credentials.append(id)
@@ -44,9 +44,9 @@ struct ChannelTests {
             return try #require(hash)
         }
 
-        mutating func connect(_ slot: Int, as principal: String) throws {
+        mutating func connect(_ slot: Int, as identity: String) throws {
             node.client = ConnectionID(slot: slot, generation: 1)
-            node.connectClient(as: try #require(Principal(principal)))
+            node.connectClient(as: try #require(Identity(identity)))
         }
 
         mutating func administer(_ operation: Command.Operation) {
@@ -54,7 +54,7 @@ struct ChannelTests {
             let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
             let header = RequestHeader(
                 request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
-                principal: "admin/ana")
+                identity: "admin/ana")
             let frame = node.frame(Command(header, operation), correlation: 7)
             _ = node.replica.received(Self.administrator, frame.span.bytes, now: node.now)
             node.runTurn()
@@ -82,7 +82,7 @@ struct ChannelTests {
 
         /// Opens channels for which the gateway, a member, vouches.
         mutating func openAsMember(_ numbers: ClosedRange<UInt64>) {
-            for number in numbers { open(number, Principal("client/1").map { .verifiedByMember($0) }) }
+            for number in numbers { open(number, Identity("client/1").map { .verifiedByMember($0) }) }
         }
 
         /// Opens the channels 1 and 2 with the credentials of these numbers.
@@ -132,7 +132,7 @@ struct ChannelTests {
 
         private static func message(_ kind: FrameKind, _ body: RawSpan) throws -> Message {
             switch kind {
-            case .serverHello: return .identified(try ServerHello(decoding: body).principal)
+            case .serverHello: return .identified(try ServerHello(decoding: body).identity)
             case .connectionError: return .refused(try ConnectionErrorMessage(decoding: body).code)
             case .response: return .response(try ClientResponseView(decoding: body).header.kind)
             default: return .other(kind)
@@ -147,7 +147,7 @@ struct ChannelTests {
         }
     }
 
-    @Test(arguments: ["admin/gateway", "node/1", ""]) func channelNeverGetsThePrincipalOfItsCarrier(gateway: String)
+    @Test(arguments: ["admin/gateway", "node/1", ""]) func channelNeverGetsTheIdentityOfItsCarrier(gateway: String)
         throws
     {
         var scene = try Scene(gateway: gateway)
@@ -155,19 +155,19 @@ struct ChannelTests {
         #expect(try scene.turn() == [1: [.refused(.authentication), .closed]])
     }
 
-    @Test(arguments: ["admin/gateway", "client/gateway", "", "node/1"]) func onlyAMemberAssertsAPrincipal(
+    @Test(arguments: ["admin/gateway", "client/gateway", "", "node/1"]) func onlyAMemberAssertsAnIdentity(
         gateway: String
     ) throws {
         var scene = try Scene(gateway: gateway)
-        scene.open(1, .verifiedByMember(try #require(Principal("admin/bob"))))
+        scene.open(1, .verifiedByMember(try #require(Identity("admin/bob"))))
         let expected: [Message] =
             gateway == "node/1" ? [.identified("admin/bob")] : [.refused(.authentication), .closed]
         #expect(try scene.turn() == [1: expected])
     }
 
-    @Test func assertedPrincipalOfANodeOpensNoChannels() throws {
+    @Test func assertedIdentityOfANodeOpensNoChannels() throws {
         var scene = try Scene(gateway: "node/1")
-        let member = try #require(Principal("node/1"))
+        let member = try #require(Identity("node/1"))
         scene.node.client = ConnectionID(slot: 8, generation: 1)
         scene.node.replica.accepted(scene.node.client, on: .client, as: member, now: scene.node.now)
         var hello: [UInt8] = []
@@ -211,7 +211,7 @@ struct ChannelTests {
             let (configuration, now) = (scene.node.replica.configuration, scene.node.now)
             scene.node.replica = try Replica.open(configuration, disk: &scene.node.disk, seed: 8, now: now)
             try scene.connect(4, as: "admin/gateway")
-            #expect(Principal("client/1").map(scene.node.replica.isBlocked) == true)
+            #expect(Identity("client/1").map(scene.node.replica.isBlocked) == true)
         }
         scene.open(1, .credential([1]))
         #expect(try scene.turn()[1] == [.refused(hasLeader ? .authentication : .notReady), .closed])
@@ -231,7 +231,7 @@ struct ChannelTests {
         WatchRequest.encode(.prefix("jobs/"), after: nil, into: &body)
         for number in [1, 2] as [UInt64] { scene.request(.watch, body, on: number) }
         #expect(try scene.turn() == [1: [.response(.watchStarted)], 2: [.response(.watchStarted)]])
-        let rule = RightsRule(principal: "client/2", right: .read, prefix: "jobs/")
+        let rule = RightsRule(identity: "client/2", right: .read, prefix: "jobs/")
         scene.administer(.changeRights(.setRules([rule], replacing: 0)))
         try scene.expectOnlyFirstEnded(with: [])
         #expect(scene.node.replica.watchCount == 1)

@@ -147,7 +147,7 @@ struct CommandTests {
         #expect(ReplicaLimits.renewalEntryBytes < ReplicaLimits.commandBytes)
         let text = String(repeating: "n", count: 255)
         var bytes: [UInt8] = []
-        Command.renew((1...1_000).map { Renewal(claimID: ClaimID($0), name: text, principal: text) }).encode(
+        Command.renew((1...1_000).map { Renewal(claimID: ClaimID($0), name: text, identity: text) }).encode(
             into: &bytes)
         #expect(bytes.count <= ReplicaLimits.commandBytes)
     }

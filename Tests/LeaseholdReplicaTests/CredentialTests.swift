@@ -14,7 +14,7 @@ import Testing
     private func node() throws -> SingleNode {
         var node = try SingleNode()
         node.client = administrator
-        node.connectClient(as: try #require(Principal("admin/ana")))
+        node.connectClient(as: try #require(Identity("admin/ana")))
         return node
     }
 
@@ -28,7 +28,7 @@ import Testing
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
-            principal: "admin/ana")
+            identity: "admin/ana")
         node.client = administrator
         node.receiveFromClient(node.frame(Command(header, .changeCredentials(change)), correlation: 7))
         node.runTurn()
@@ -47,7 +47,7 @@ import Testing
         node.otherFrames.removeAll()
         _ = try node.takeResponses()
         for (kind, body) in node.otherFrames {
-            if kind == .serverHello { return .identified(try ServerHello(decoding: body.span.bytes).principal) }
+            if kind == .serverHello { return .identified(try ServerHello(decoding: body.span.bytes).identity) }
             if kind == .connectionError {
                 return .refused(try ConnectionErrorMessage(decoding: body.span.bytes).code)
             }
@@ -57,13 +57,13 @@ import Testing
 
     /// Connects a client with credentials.
     private func connect(
-        _ slot: Int, _ method: AuthenticationMethod, _ proof: [UInt8] = [], as principal: Principal? = .anonymous,
+        _ slot: Int, _ method: AuthenticationMethod, _ proof: [UInt8] = [], as identity: Identity? = .anonymous,
         hash: CredentialHash? = nil, _ node: inout SingleNode
     ) throws -> Answer {
         node.client = ConnectionID(slot: slot, generation: 1)
         node.received.removeAll()
-        if let principal {
-            node.replica.accepted(node.client, on: .client, as: principal, now: node.now)
+        if let identity {
+            node.replica.accepted(node.client, on: .client, as: identity, now: node.now)
         } else {
             node.replica.acceptedClient(node.client, withoutIdentity: "no certificate", now: node.now)
         }
@@ -80,7 +80,7 @@ import Testing
         var node = try node()
         guard
             case .credential(.created(let id)) = try change(
-                .create(try hash(1), principal: "client/worker", note: ""), sequence: 1, &node)
+                .create(try hash(1), identity: "client/worker", note: ""), sequence: 1, &node)
         else {
             Issue.record("no credential was created")
             return
@@ -88,7 +88,7 @@ import Testing
         #expect(try connect(5, .credential, hash: hash(1), &node) == .identified("client/worker"))
         #expect(try connect(6, .credential, hash: hash(2), &node) == .refused(.authentication))
         // The credential takes precedence over the certificate, and replaces a missing one.
-        let other = try #require(Principal("client/other"))
+        let other = try #require(Identity("client/other"))
         #expect(try connect(7, .credential, as: other, hash: hash(1), &node) == .identified("client/worker"))
         #expect(try connect(8, .credential, as: nil, hash: hash(1), &node) == .identified("client/worker"))
         #expect(try connect(9, .none, as: nil, &node) == .refused(.authentication))
@@ -132,14 +132,14 @@ import Testing
     @Test func onlyMembersActForOthers() throws {
         var node = try node()
         let name = Array("client/browser".utf8)
-        let member = try #require(Principal("node/1"))
+        let member = try #require(Identity("node/1"))
         #expect(try connect(5, .member, name, as: member, &node) == .identified("client/browser"))
         #expect(try connect(6, .member, [], as: member, &node) == .refused(.malformed))
         // A lagging node may not know a new member yet.
-        #expect(try connect(19, .member, name, as: Principal("node/9"), &node) == .refused(.notReady))
+        #expect(try connect(19, .member, name, as: Identity("node/9"), &node) == .refused(.notReady))
         for (slot, other) in ["client/worker", "admin/ana", ""].enumerated() {
-            let principal = try #require(Principal(other))
-            #expect(try connect(7 + slot, .member, name, as: principal, &node) == .refused(.authentication), "\(other)")
+            let identity = try #require(Identity(other))
+            #expect(try connect(7 + slot, .member, name, as: identity, &node) == .refused(.authentication), "\(other)")
         }
         #expect(try connect(20, .member, name, as: nil, &node) == .refused(.authentication))
     }
@@ -149,7 +149,7 @@ import Testing
         for number in [1, 2] as [UInt8] {
             let ttl = Nanoseconds.seconds(10 * Int64(number))
             _ = try change(
-                .create(try hash(number), principal: "client/a", note: "", ttl: ttl), sequence: UInt64(number), &node)
+                .create(try hash(number), identity: "client/a", note: "", ttl: ttl), sequence: UInt64(number), &node)
             #expect(try connect(4 + Int(number), .credential, hash: hash(number), &node) == .identified("client/a"))
         }
         let before = node.replica.clientConnectionCount

@@ -7,11 +7,11 @@ import Testing
 
 @testable import LeaseholdReplica
 
-/// One principal asks for more than a node can take on.
+/// One identity asks for more than a node can take on.
 struct FloodTests {
     /// A node with an administrator and three clients. Only `tenant` and `victim` have rights.
     private struct Scene {
-        static let principals = ["admin/ana", "client/tenant", "client/victim", "client/nobody"]
+        static let identities = ["admin/ana", "client/tenant", "client/victim", "client/nobody"]
         var node: SingleNode
         private var sequence: UInt64 = 0
 
@@ -19,70 +19,70 @@ struct FloodTests {
             node = try SingleNode(journalBytesMax: 64 << 20) {
                 configure(&$0.admissionLimits)
             }
-            for principal in Self.principals {
-                node.client = connection(of: principal)
-                node.connectClient(as: try #require(Principal(principal)))
+            for identity in Self.identities {
+                node.client = connection(of: identity)
+                node.connectClient(as: try #require(Identity(identity)))
             }
             try allow(["client/tenant", "client/victim"])
         }
 
-        func connection(of principal: String) -> ConnectionID {
-            ConnectionID(slot: 3 + (Self.principals.firstIndex(of: principal) ?? 9), generation: 1)
+        func connection(of identity: String) -> ConnectionID {
+            ConnectionID(slot: 3 + (Self.identities.firstIndex(of: identity) ?? 9), generation: 1)
         }
 
-        mutating func allow(_ principals: [String]) throws {
-            let rules = principals.map { RightsRule(principal: $0, right: .hold, prefix: "") }
+        mutating func allow(_ identities: [String]) throws {
+            let rules = identities.map { RightsRule(identity: $0, right: .hold, prefix: "") }
             let version = node.replica.machine.rights.version
             send(as: "admin/ana") { Command($0, .changeRights(.setRules(rules, replacing: version))) }
             _ = try responses(to: "admin/ana")
         }
 
         /// Delivers a command without ending the turn.
-        mutating func send(as principal: String, _ make: (RequestHeader) -> Command) {
+        mutating func send(as identity: String, _ make: (RequestHeader) -> Command) {
             sequence += 1
             let header = RequestHeader(
                 request: RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence)),
                 lowestUnanswered: RequestSequence(sequence), newestSeen: node.replica.appliedLogTime,
-                principal: principal)
+                identity: identity)
             var body: [UInt8] = []
             make(header).encode(into: &body)
-            send(.command, body, as: principal)
+            send(.command, body, as: identity)
         }
 
-        mutating func send(_ operation: RequestOperation, _ body: [UInt8], as principal: String) {
+        mutating func send(_ operation: RequestOperation, _ body: [UInt8], as identity: String) {
             var frame: [UInt8] = []
             _ = ClientRequestHeader(correlation: CorrelationID(sequence), timeout: .seconds(5), operation: operation)
                 .encodeFrame(body: body.span.bytes, into: &frame)
-            _ = node.replica.received(connection(of: principal), frame.span.bytes, now: node.now)
+            _ = node.replica.received(connection(of: identity), frame.span.bytes, now: node.now)
         }
 
-        mutating func acquire(_ name: String, as principal: String, ttl: Int64 = 60, value: [UInt8] = []) {
-            send(as: principal) {
+        mutating func acquire(_ name: String, as identity: String, ttl: Int64 = 60, value: [UInt8] = []) {
+            send(as: identity) {
                 Command($0, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(ttl), value: value)))
             }
         }
 
-        mutating func renew(_ claim: ClaimID, as principal: String) {
-            send(as: principal) { _ in .renew([Renewal(claimID: claim, principal: principal)]) }
+        mutating func renew(_ claim: ClaimID, as identity: String) {
+            send(as: identity) { _ in .renew([Renewal(claimID: claim, identity: identity)]) }
         }
 
-        /// Runs turns until the node is idle, and returns the responses to one principal.
-        mutating func responses(to principal: String) throws -> [SingleNode.Response] {
-            node.client = connection(of: principal)
+        /// Runs turns until the node is idle, and returns the responses to one identity.
+        mutating func responses(to identity: String) throws -> [SingleNode.Response] {
+            node.client = connection(of: identity)
             repeat { node.runTurn() } while node.replica.deadline <= node.now.monotonic
             #expect(node.replica.violations() == [])
             return try node.takeResponses()
         }
 
-        mutating func claim(_ name: String, as principal: String, ttl: Int64 = 60) throws -> ClaimID {
-            acquire(name, as: principal, ttl: ttl)
-            _ = try responses(to: principal)
+        mutating func claim(_ name: String, as identity: String, ttl: Int64 = 60) throws -> ClaimID {
+            acquire(name, as: identity, ttl: ttl)
+            _ = try responses(to: identity)
             return ClaimID(node.replica.appliedIndex.rawValue)
         }
 
-        /// The refusals of a principal's requests that are waiting to be sent.
-        func refusalCount(of principal: String) -> Int {
-            node.replica.effects.count { if case .send(connection(of: principal), _) = $0 { true } else { false } }
+        /// The refusals of an identity's requests that are waiting to be sent.
+        func refusalCount(of identity: String) -> Int {
+            node.replica.effects.count { if case .send(connection(of: identity), _) = $0 { true } else { false } }
         }
     }
 
@@ -128,20 +128,20 @@ struct FloodTests {
 
     @Test func floodOfRecordsLeavesRoomForOthers() throws {
         var scene = try Scene()
-        var renewals: [(principal: String, renewal: Renewal)] = []
-        for principal in ["client/tenant", "client/victim"] {
+        var renewals: [(identity: String, renewal: Renewal)] = []
+        for identity in ["client/tenant", "client/victim"] {
             let write = RecordWrite(
-                name: principal, content: [UInt8](repeating: 1, count: Limits.recordBytes), version: 0)
-            scene.send(as: principal) { Command($0, .writeRecord(write)) }
-            var renewal = Renewal(claimID: try scene.claim(principal, as: principal), principal: principal)
+                name: identity, content: [UInt8](repeating: 1, count: Limits.recordBytes), version: 0)
+            scene.send(as: identity) { Command($0, .writeRecord(write)) }
+            var renewal = Renewal(claimID: try scene.claim(identity, as: identity), identity: identity)
             renewal.wantsRecord = true
-            renewals.append((principal, renewal))
+            renewals.append((identity, renewal))
         }
-        for ((principal, renewal), count) in zip(renewals, [1_000, 1]) {
-            for _ in 0..<count { scene.send(as: principal) { _ in .renew([renewal]) } }
+        for ((identity, renewal), count) in zip(renewals, [1_000, 1]) {
+            for _ in 0..<count { scene.send(as: identity) { _ in .renew([renewal]) } }
         }
         #expect(try #require(try scene.responses(to: "client/victim").first).body.count > Limits.recordBytes)
-        // A follower reserves room for the record, and reveals its size to no other principal.
+        // A follower reserves room for the record, and reveals its size to no other identity.
         let sizes = try [renewals[0].renewal, Renewal(claimID: renewals[0].renewal.claimID)].map { item -> Int in
             var renewal = item
             var body: [UInt8] = []
@@ -154,8 +154,8 @@ struct FloodTests {
 
     @Test func deniedReadsCountAgainstTheShare() throws {
         var scene = try Scene()
-        let rules = (0..<Limits.rulesPerPrincipal).map {
-            RightsRule(principal: "client/tenant", right: .read, prefix: "\($0)/" + String(repeating: "a", count: 250))
+        let rules = (0..<Limits.rulesPerIdentity).map {
+            RightsRule(identity: "client/tenant", right: .read, prefix: "\($0)/" + String(repeating: "a", count: 250))
         }
         let version = scene.node.replica.machine.rights.version
         scene.send(as: "admin/ana") { Command($0, .changeRights(.setRules(rules, replacing: version))) }
@@ -184,8 +184,8 @@ struct FloodTests {
     @Test func floodOfReadsLeavesRoomForOthers() throws {
         var scene = try Scene { ($0.ordinary.reads, $0.urgent.reads) = (100, 100) }
         for name in ["a", "k8s/n/a"] {
-            for principal in ["client/tenant", "client/nobody"] {
-                for _ in 0..<200 { scene.send(.get, get(name), as: principal) }
+            for identity in ["client/tenant", "client/nobody"] {
+                for _ in 0..<200 { scene.send(.get, get(name), as: identity) }
             }
             scene.send(.get, get(name), as: "client/victim")
         }
@@ -210,7 +210,7 @@ struct FloodTests {
         var scene = try ForwardingTests.Scene()
         let (victim, flooder) = (scene.follower.node.client, ConnectionID(slot: 30, generation: 1))
         scene.follower.node.client = flooder
-        scene.follower.node.connectClient(as: try #require(Principal("client/nobody")))
+        scene.follower.node.connectClient(as: try #require(Identity("client/nobody")))
         var renewal: [UInt8] = []
         Command.renew([Renewal(claimID: ClaimID(1))]).encode(into: &renewal)
         scene.give(flooder) { bytes in
@@ -229,7 +229,7 @@ struct FloodTests {
         #expect(forwarded.count == 1 && responses.isEmpty)
     }
 
-    @Test func heldBackPrincipalIsNamedOnceAndCounted() throws {
+    @Test func heldBackIdentityIsNamedOnceAndCounted() throws {
         var scene = try Scene { $0.ordinary.reads = 4 }
         for _ in 0..<2 {
             for _ in 0..<10 { scene.send(.get, get("a"), as: "client/tenant") }
@@ -243,7 +243,7 @@ struct FloodTests {
             ])
         var page = MetricsPage()
         scene.node.replica.writeMetrics(to: &page, now: scene.node.now)
-        #expect(page.text.contains(#"leasehold_held_back_total{principal="client/tenant"} 14"#))
+        #expect(page.text.contains(#"leasehold_held_back_total{identity="client/tenant"} 14"#))
     }
 
     // MARK: The work of a turn
@@ -267,7 +267,7 @@ struct FloodTests {
         let decoded = CredentialHash(secret.span.bytes)
         let hash = try #require(decoded)
         scene.send(as: "admin/ana") {
-            Command($0, .changeCredentials(.create(hash, principal: "client/victim", note: "")))
+            Command($0, .changeCredentials(.create(hash, identity: "client/victim", note: "")))
         }
         _ = try scene.responses(to: "admin/ana")
         let credential = CredentialID(scene.node.replica.appliedIndex.rawValue)
@@ -293,9 +293,9 @@ struct FloodTests {
         #expect(scene.node.replica.pendingProposalCount < 30)
     }
 
-    // MARK: Principals without rights
+    // MARK: Identities without rights
 
-    @Test func principalWithoutRightsAndClaimsCausesNoEntry() throws {
+    @Test func identityWithoutRightsAndClaimsCausesNoEntry() throws {
         var scene = try Scene()
         let claim = ClaimReference(id: try scene.claim("victim/a", as: "client/victim"))
         let (last, nobody) = (scene.node.replica.raft.lastIndex, "client/nobody")
@@ -314,7 +314,7 @@ struct FloodTests {
         let outcomes = try scene.responses(to: nobody).map { try $0.outcome() }
         #expect(
             outcomes.map(\.0) == [Outcome](repeating: .refused(.claimUnknown), count: 4) + [
-                .refused(.denied(principal: nobody, .hold, name: "a")), .renewed,
+                .refused(.denied(identity: nobody, .hold, name: "a")), .renewed,
             ])
         #expect(outcomes.last?.1 == [.unknown] && scene.node.replica.raft.lastIndex == last)
     }
@@ -335,13 +335,13 @@ struct FloodTests {
     @Test func leaderThatLagsDoesNotCallALiveClaimUnknown() throws {
         var scene = try Scene { $0.applyWorkPerTurn = 1 }
         let version = scene.node.replica.machine.rights.version
-        let rule = RightsRule(principal: "client/*", right: .hold, prefix: "")
+        let rule = RightsRule(identity: "client/*", right: .hold, prefix: "")
         for number in 0..<20 { scene.acquire("tenant/\(number)", as: "client/tenant") }
         scene.send(as: "admin/ana") { Command($0, .changeRights(.setRules([rule], replacing: version))) }
         let header = RequestHeader(
             request: RequestID(instance: ClientInstance(5), sequence: RequestSequence(1)),
             lowestUnanswered: RequestSequence(1), newestSeen: scene.node.replica.appliedLogTime,
-            principal: "client/nobody")
+            identity: "client/nobody")
         var acquire: [UInt8] = []
         Command(header, .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(60)))).encode(into: &acquire)
         // As an earlier leader would have appended it.

@@ -17,7 +17,7 @@ struct RightsTests {
         var node = try SingleNode()
         for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
             node.client = connection
-            node.connectClient(as: try #require(Principal(name)))
+            node.connectClient(as: try #require(Identity(name)))
         }
         return node
     }
@@ -27,7 +27,7 @@ struct RightsTests {
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
-            principal: "admin/ana")
+            identity: "admin/ana")
         return Command(header, .changeRights(change))
     }
 
@@ -45,10 +45,10 @@ struct RightsTests {
         return try LeaseError(decoding: &reader)
     }
 
-    private func list(_ prefix: String, wantsPrincipals: Bool = false) -> [UInt8] {
+    private func list(_ prefix: String, wantsIdentities: Bool = false) -> [UInt8] {
         var body: [UInt8] = []
         ListRequest.encode(
-            prefix: prefix, after: "", limit: 10, stale: true, wantsPrincipals: wantsPrincipals, into: &body)
+            prefix: prefix, after: "", limit: 10, stale: true, wantsIdentities: wantsIdentities, into: &body)
         return body
     }
 
@@ -59,12 +59,12 @@ struct RightsTests {
     }
 
     private func readRule(_ prefix: String) -> RightsRule {
-        RightsRule(principal: "client/*", right: .read, prefix: prefix)
+        RightsRule(identity: "client/*", right: .read, prefix: prefix)
     }
 
     @Test func clientsDoNotAdminister() throws {
         var node = try node()
-        let expected = LeaseError.denied(principal: "client/worker", .administer, name: "")
+        let expected = LeaseError.denied(identity: "client/worker", .administer, name: "")
         var (transfer, removal): ([UInt8], [UInt8]) = ([], [])
         TransferRequest(target: nil).encode(into: &transfer)
         MembershipChangeRequest(.remove(NodeID(1))).encode(into: &removal)
@@ -81,11 +81,11 @@ struct RightsTests {
             listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
         configuration.hasSmallTokens = true
         node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
-        node.connectClient(as: try #require(Principal("client/worker")))
+        node.connectClient(as: try #require(Identity("client/worker")))
         #expect(!node.replica.isLeader)
         #expect(try node.request(.rights, [])?.header.kind == .notLeader)
         // Every node serves snapshots from its own disk.
-        #expect(try denial(node.request(.snapshot, [])) == .denied(principal: "client/worker", .backup, name: ""))
+        #expect(try denial(node.request(.snapshot, [])) == .denied(identity: "client/worker", .backup, name: ""))
     }
 
     /// A worker would otherwise keep asking an isolated node, although the cluster has restored its right.
@@ -93,7 +93,7 @@ struct RightsTests {
         var follower = try ScriptedFollower()
         commit(readRule("jobs/"), at: &follower, sequence: 1)
         follower.node.client = connections.worker
-        follower.node.connectClient(as: try #require(Principal("client/worker")))
+        follower.node.connectClient(as: try #require(Identity("client/worker")))
         func read(from index: LogIndex) throws -> SingleNode.Response {
             var body: [UInt8] = []
             AssignmentRequest(group: "orders", minIndex: index).encode(into: &body)
@@ -113,38 +113,38 @@ struct RightsTests {
 
     /// A follower may lack the first rule for a caller. Status and metrics need no rule, and must work without a leader.
     @Test(arguments: [
-        ("client/worker", true, ResponseKind.callerStatus), ("client/new", false, .callerStatus),
+        ("client/worker", true, ResponseKind.identityStatus), ("client/new", false, .identityStatus),
         ("client/new", true, .notLeader),
     ])
     func followerLeavesTheDenialOfACallerToTheLeader(name: String, needsRights: Bool, expected: ResponseKind) throws {
         var follower = try ScriptedFollower()
-        commit(RightsRule(principal: "client/worker", right: .read, prefix: "jobs/"), at: &follower, sequence: 1)
+        commit(RightsRule(identity: "client/worker", right: .read, prefix: "jobs/"), at: &follower, sequence: 1)
         follower.node.client = connections.admin
-        follower.node.connectClient(as: try #require(Principal("admin/ana")))
+        follower.node.connectClient(as: try #require(Identity("admin/ana")))
         var body: [UInt8] = []
-        CallerCheckRequest(.certificate(try #require(Principal(name))), needsRights: needsRights).encode(into: &body)
-        #expect(try follower.node.request(.checkCaller, body)?.header.kind == expected)
+        IdentityCheckRequest(.certificate(try #require(Identity(name))), needsRights: needsRights).encode(into: &body)
+        #expect(try follower.node.request(.checkIdentity, body)?.header.kind == expected)
     }
 
     @Test func readsNeedARightToAllNamesTheyCover() throws {
         var node = try node()
-        #expect(try denial(node.request(.list, list(""))) == .denied(principal: "client/worker", .read, name: ""))
-        let rule = RightsRule(principal: "client/*", right: .read, prefix: "jobs/")
+        #expect(try denial(node.request(.list, list(""))) == .denied(identity: "client/worker", .read, name: ""))
+        let rule = RightsRule(identity: "client/*", right: .read, prefix: "jobs/")
         try change(.setRules([rule], replacing: 0), &node, sequence: 1)
         #expect(node.replica.machine.rights.rules == [rule])
         #expect(try node.request(.list, list("jobs/a"))?.header.kind == .page)
         #expect(
             try denial(node.request(.list, list("job")))
-                == .denied(principal: "client/worker", .read, name: "job", readable: ["jobs/"]))
+                == .denied(identity: "client/worker", .read, name: "job", readable: ["jobs/"]))
     }
 
-    @Test func quotasAndPrincipalsAreOnlyForThoseWhoMayReadThem() throws {
+    @Test func quotasAndIdentitiesAreOnlyForThoseWhoMayReadThem() throws {
         var node = try node()
-        func header(_ number: UInt64, _ principal: String) -> RequestHeader {
+        func header(_ number: UInt64, _ identity: String) -> RequestHeader {
             RequestHeader(
                 request: RequestID(instance: ClientInstance(9), sequence: RequestSequence(number)),
                 lowestUnanswered: RequestSequence(number), newestSeen: node.replica.appliedLogTime,
-                principal: principal)
+                identity: identity)
         }
         for (number, prefix) in [(UInt64(1), "jobs/"), (2, "secret/")] {
             let quota = Quota(prefix: prefix, maxClaims: 5)
@@ -153,25 +153,25 @@ struct RightsTests {
             node.runTurn()
         }
         try change(
-            .setRules([RightsRule(principal: "client/*", right: .hold, prefix: "jobs/")], replacing: 0), &node,
+            .setRules([RightsRule(identity: "client/*", right: .hold, prefix: "jobs/")], replacing: 0), &node,
             sequence: 3)
         let acquire = Acquire(name: "jobs/a", holder: "h", ttl: .seconds(9))
         node.receiveFromClient(node.frame(Command(header(4, "client/worker"), .acquire(acquire)), correlation: 4))
         node.runTurn()
         _ = try node.takeResponses()
-        func read() throws -> (quotas: [String], principals: [String]) {
+        func read() throws -> (quotas: [String], identities: [String]) {
             let settings = try #require(try node.request(.settings, []))
-            let page = try #require(try node.request(.list, list("jobs/", wantsPrincipals: true)))
+            let page = try #require(try node.request(.list, list("jobs/", wantsIdentities: true)))
             return (
                 try SettingsResponse(decoding: settings.body.span.bytes).quotas.map(\.quota.prefix),
-                try LeasePageResponse(decoding: page.body.span.bytes).principals
+                try LeasePageResponse(decoding: page.body.span.bytes).identities
             )
         }
         let worker = try read()
-        #expect(worker.quotas == ["jobs/"] && worker.principals == [])
+        #expect(worker.quotas == ["jobs/"] && worker.identities == [])
         node.client = connections.admin
         let admin = try read()
-        #expect(admin.quotas == ["jobs/", "secret/"] && admin.principals == ["client/worker"])
+        #expect(admin.quotas == ["jobs/", "secret/"] && admin.identities == ["client/worker"])
     }
 
     /// The entry that removes a right may be old, so only the repeated request is denied.
@@ -184,10 +184,10 @@ struct RightsTests {
         try change(.setRules([readRule("other/")], replacing: node.replica.machine.rights.version), &node, sequence: 2)
         #expect(try node.takeResponses().isEmpty && node.replica.watchCount == 0)
         #expect(try node.request(.members, []) == nil, "the connection is closed")
-        node.connectClient(as: try #require(Principal("client/worker")))
+        node.connectClient(as: try #require(Identity("client/worker")))
         #expect(
             try denial(node.request(.watch, watch("jobs/")))
-                == .denied(principal: "client/worker", .read, name: "jobs/", readable: ["other/"]))
+                == .denied(identity: "client/worker", .read, name: "jobs/", readable: ["other/"]))
     }
 
     /// A denial ends a watch. A node that was cut off or removed may not know a rule that allows it.
@@ -196,7 +196,7 @@ struct RightsTests {
         try change(.setRules([readRule("other/")], replacing: 0), &node, sequence: 1)
         try change(.block("client/other"), &node, sequence: 2)
         node.replica = try Replica.open(node.replica.configuration, disk: &node.disk, seed: 8, now: node.now)
-        node.connectClient(as: try #require(Principal("client/worker")))
+        node.connectClient(as: try #require(Identity("client/worker")))
         let response = try #require(try node.request(.watch, watch("jobs/")))
         #expect(try response.header.kind == .refused && Refusal(decoding: response.body.span.bytes).code == .notReady)
         #expect(node.replica.watchCount == 0)
@@ -215,7 +215,7 @@ struct RightsTests {
         var scene = try ForwardingTests.Scene()
         commit(readRule("other/"), at: &scene.follower, sequence: 1)
         scene.follower.node.client = connections.worker
-        scene.follower.node.connectClient(as: try #require(Principal("client/worker")))
+        scene.follower.node.connectClient(as: try #require(Identity("client/worker")))
         scene.ask(.watch, watch("jobs/"), isForwardable: false)
         try scene.answerReadIndex(scene.follower.node.replica.appliedIndex.next)
         #expect(try scene.take().responses.isEmpty)
@@ -232,7 +232,7 @@ struct RightsTests {
             #expect(try follower.node.request(.watch, watch("jobs/"))?.header.kind == .watchStarted)
         } else {
             #expect(
-                try denial(response) == .denied(principal: "client/worker", .read, name: "jobs/", readable: ["third/"]))
+                try denial(response) == .denied(identity: "client/worker", .read, name: "jobs/", readable: ["third/"]))
         }
     }
 
@@ -269,12 +269,12 @@ struct RightsTests {
         let early = try node.request(.list, body)
         #expect(early == nil && node.replica.pendingReadCount == 1)
         try change(
-            .setRules([RightsRule(principal: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
+            .setRules([RightsRule(identity: "client/*", right: .read, prefix: "other/")], replacing: 0), &node,
             sequence: 1)
         node.replica.setBackpressure(on: node.client, false)
         node.runTurn()
         #expect(
-            try denial(node.takeResponses().first) == .denied(principal: "client/worker", .read, name: "jobs/"))
+            try denial(node.takeResponses().first) == .denied(identity: "client/worker", .read, name: "jobs/"))
     }
 
     @Test func blockEndsConnectionsAndRefusesNewOnes() throws {
@@ -283,7 +283,7 @@ struct RightsTests {
         try change(.block("client/worker"), &node, sequence: 1)
         #expect(node.replica.clientConnectionCount == before - 1)
         node.client = ConnectionID(slot: 5, generation: 1)
-        node.connectClient(as: try #require(Principal("client/worker")))
+        node.connectClient(as: try #require(Identity("client/worker")))
         #expect(node.replica.clientConnectionCount == before - 1)
         // A member that nobody listens to would be worse than a removed one.
         try change(.block("node/1"), &node, sequence: 2)

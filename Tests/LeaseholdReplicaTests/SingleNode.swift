@@ -60,8 +60,8 @@ struct SingleNode {
     }
 
     /// Connects the client.
-    mutating func connectClient(as principal: Principal = .anonymous) {
-        replica.accepted(client, on: .client, as: principal, now: now)
+    mutating func connectClient(as identity: Identity = .anonymous) {
+        replica.accepted(client, on: .client, as: identity, now: now)
         var hello: [UInt8] = []
         ClientHello(instance: ClientInstance(9)).encodeFrame(into: &hello)
         receiveFromClient(hello)
@@ -71,14 +71,14 @@ struct SingleNode {
 
     /// Lets clients hold all leases, by a rule that takes no entry and no version.
     mutating func allowAllClients() {
-        _ = replica.machine.rights.setRules([RightsRule(principal: "client/*", right: .hold, prefix: "")], version: 0)
+        _ = replica.machine.rights.setRules([RightsRule(identity: "client/*", right: .hold, prefix: "")], version: 0)
     }
 
     /// Connects another node.
     mutating func connectPeer(
         _ sender: NodeIdentity, over connection: ConnectionID,
         at addresses: (peer: String, client: String) = ("127.0.0.1:3", "127.0.0.1:4"),
-        as principal: Principal = .anonymous, levels: CommandLevels = .first
+        as identity: Identity = .anonymous, levels: CommandLevels = .first
     ) {
         let hello = PeerHello(
             cluster: replica.raft.membership.clusterID, sender: sender,
@@ -87,7 +87,7 @@ struct SingleNode {
             levels: levels)
         var frame: [UInt8] = []
         hello.encodeFrame(isResponse: false, into: &frame)
-        replica.accepted(connection, on: .peer, as: principal, now: now)
+        replica.accepted(connection, on: .peer, as: identity, now: now)
         _ = replica.received(connection, frame.span.bytes, now: now)
     }
 

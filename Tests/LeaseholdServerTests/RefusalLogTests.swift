@@ -14,9 +14,9 @@ struct RefusalLogTests {
     }
 
     @Test func oneHostDoesNotHideAnother() {
-        var refused = RefusedCallers()
-        for port in 1...2_000 { refused.add(RefusedCaller(address: "10.0.0.0:\(port)", reason: "flood")) }
-        for host in 1...99 { refused.add(RefusedCaller(address: "10.0.0.\(host):1", reason: "wrong credential")) }
+        var refused = RefusedClients()
+        for port in 1...2_000 { refused.add(RefusedClient(address: "10.0.0.0:\(port)", reason: "flood")) }
+        for host in 1...99 { refused.add(RefusedClient(address: "10.0.0.\(host):1", reason: "wrong credential")) }
         #expect(refused.callers.map(\.count) == [2_000] + Array(repeating: 1, count: 63) + [36])
         #expect(refused.callers.last?.address == "others")
     }

@@ -3,13 +3,13 @@ import Testing
 
 @testable import LeaseholdSystem
 
-/// How principals share the buffers of a loop, and the reads of its turns.
+/// How identities share the buffers of a loop, and the reads of its turns.
 struct SharedConnectionsTests {
     private func open(_ loopback: LoopbackConnections, as name: String) throws -> (
         near: ConnectionID, far: ConnectionID
     ) {
         let pair = try loopback.open()
-        loopback.loop.identify(pair.far, as: try principal(name))
+        loopback.loop.identify(pair.far, as: try identity(name))
         return pair
     }
 
@@ -35,7 +35,7 @@ struct SharedConnectionsTests {
         }
     }
 
-    @Test func manyConnectionsOfOnePrincipalGetOneShareOfATurn() throws {
+    @Test func manyConnectionsOfOneIdentityGetOneShareOfATurn() throws {
         let loopback = try LoopbackConnections(maxConnections: 256)
         let greedy = try (0..<100).map { _ in try open(loopback, as: "client/greedy") }
         let modest = try open(loopback, as: "client/modest")
@@ -72,7 +72,7 @@ struct SharedConnectionsTests {
         for pair in clients { #expect(try loopback.receive(1, at: pair.far) == [1]) }
     }
 
-    @Test func principalWithMostMemoryLosesConnections() throws {
+    @Test func identityWithMostMemoryLosesConnections() throws {
         let loopback = try LoopbackConnections(bufferBudget: 4 << 20)
         // Its one connection is larger than each of the others.
         let modest = try open(loopback, as: "client/modest")

@@ -5,11 +5,11 @@ import Testing
 
 struct ForwardedRequestTests {
     private func frame(
-        _ operation: RequestOperation, _ content: [UInt8], as principal: String = "", credential: UInt64 = 0
+        _ operation: RequestOperation, _ content: [UInt8], as identity: String = "", credential: UInt64 = 0
     ) throws -> [UInt8] {
         var frame: [UInt8] = []
         let fits = ForwardedRequest.encodeFrame(
-            operation, body: content.span.bytes, as: Array(principal.utf8).span.bytes,
+            operation, body: content.span.bytes, as: Array(identity.utf8).span.bytes,
             credential: CredentialID(credential), correlation: CorrelationID(0x0102_0304_0506_0708),
             timeout: .milliseconds(1_500), into: &frame)
         #expect(fits)
@@ -22,11 +22,11 @@ struct ForwardedRequestTests {
         let (correlation, remaining, operation) = (request.correlation, request.timeout, request.operation)
         let credential = request.credential
         #expect(credential == CredentialID(77))
-        let (principal, content) = (
-            request.principal.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }
+        let (identity, content) = (
+            request.identity.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }
         )
         #expect(correlation == CorrelationID(0x0102_0304_0506_0708) && remaining == .milliseconds(1_500))
-        #expect(operation == .get && principal == Array("client/ü".utf8) && content == [5, 4, 3, 2, 1])
+        #expect(operation == .get && identity == Array("client/ü".utf8) && content == [5, 4, 3, 2, 1])
     }
 
     /// A later version may add optional fields.
@@ -34,10 +34,10 @@ struct ForwardedRequestTests {
         var received = try frame(.command, [9, 9])
         received.replaceSubrange(13..<32, with: [3, 97, 98, 99] + [UInt8](repeating: 0, count: 16) + [2, 0, 7, 7])
         let request = try ForwardedRequest(decoding: received.span.bytes)
-        let (principal, content) = (
-            request.principal.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }
+        let (identity, content) = (
+            request.identity.withUnsafeBytes { Array($0) }, request.body.withUnsafeBytes { Array($0) }
         )
-        #expect(principal == Array("abc".utf8) && content == [9, 9])
+        #expect(identity == Array("abc".utf8) && content == [9, 9])
     }
 
     @Test func damagedRequestsNeverTrap() throws {

@@ -28,7 +28,7 @@ struct HandshakeTests {
             limits: AdvertisedLimits(
                 nameBytes: 1, holderBytes: 2, valueBytes: 3, renewalClaims: 4, shortestTTL: .seconds(5),
                 longestTTL: .seconds(6)), logTime: .never,
-            leader: LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403"), principal: "client/ü"),
+            leader: LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403"), identity: "client/ü"),
     ]
 
     @Test func peerHelloRoundTrips() throws {

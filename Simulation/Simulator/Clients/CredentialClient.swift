@@ -9,9 +9,9 @@ import LeaseholdWire
 /// It reconnects as soon as a credential is created. After a revocation it continues to send commands, in case a node does
 /// not know about it yet. Its commands show through which credential they were sent.
 final class CredentialClient: SimulatedProcess {
-    /// The principal of its credentials. It is never blocked.
-    static let principal = "client/credential"
-    /// The principal of its certificate, which the credentials replace.
+    /// The identity of its credentials. It is never blocked.
+    static let identity = "client/credential"
+    /// The identity of its certificate, which the credentials replace.
     static let certificate = "client/certificate"
     /// The client instance for an unknown credential. The ID of a credential is added to it.
     private static let firstInstance: UInt64 = 0xBEA << 40
@@ -132,12 +132,12 @@ final class CredentialClient: SimulatedProcess {
         guard let (link, side) = world.network.endpoint(of: processIndex, connection) else { return }
         let node = world.nodes[world.network.links[link].sides[1 - side].process]
         let ledger = world.checks.claims.credentials
-        let own = ledger.entries.filter { $0.principal == Self.principal }
+        let own = ledger.entries.filter { $0.identity == Self.identity }
         let credential: CredentialLedger.Entry?
         switch random.below(6) {
         case 0, 1: credential = nil
         case 2 where !own.isEmpty: credential = own[random.integer(in: 0...own.count - 1)]
-        default: credential = ledger.newest(of: Self.principal)
+        default: credential = ledger.newest(of: Self.identity)
         }
         session = Session(
             connection: connection, node: node, nodeStartCount: node.startCount, credential: credential?.id,
@@ -159,7 +159,7 @@ final class CredentialClient: SimulatedProcess {
             instance: Self.instance(for: session.credential), sequence: RequestSequence(actionCount))
         let requestHeader = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: LogTime(world.checks.claims.logTime),
-            principal: Self.principal)
+            identity: Self.identity)
         Command(requestHeader, .release(ClaimReference(id: ClaimID(1 << 50)))).encode(into: &bytes)
         FrameWriter.finish(at: start, in: &bytes)
         world.send(from: processIndex, session.connection, bytes)

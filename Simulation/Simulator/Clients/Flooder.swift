@@ -68,7 +68,7 @@ final class Flooder: SimulatedProcess {
     func burst(_ world: World) -> [UInt8] {
         burstCount += 1
         var random = choices.randomSource(.work, processIndex << 8 | 0xFE, choiceKey, burstCount)
-        let claims = world.checks.claims.activeClaims.filter { $0.tracked.principal == plan.principal }
+        let claims = world.checks.claims.activeClaims.filter { $0.tracked.identity == plan.identity }
             .map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
         let (hasReads, hasCommands) = (random.chance(1, in: 4), random.chance(1, in: 16))
         var frames: [UInt8] = []
@@ -79,7 +79,7 @@ final class Flooder: SimulatedProcess {
             FrameWriter.finish(at: start, in: &frames)
         }
         for _ in 0..<2 * FloodPlan.poolSize {
-            add(.command) { Command.renew([Renewal(claimID: ClaimID(1), principal: plan.principal)]).encode(into: &$0) }
+            add(.command) { Command.renew([Renewal(claimID: ClaimID(1), identity: plan.identity)]).encode(into: &$0) }
         }
         for _ in 0..<FloodPlan.poolSize {
             if hasCommands { add(.command) { command(claims, world, &random).encode(into: &$0) } }
@@ -98,7 +98,7 @@ final class Flooder: SimulatedProcess {
         let header = RequestHeader(
             request: RequestID(instance: Self.instance, sequence: sequence),
             lowestUnanswered: RequestSequence(max(1, sequence.rawValue / 64 * 64)),
-            newestSeen: LogTime(world.checks.claims.logTime), principal: plan.principal)
+            newestSeen: LogTime(world.checks.claims.logTime), identity: plan.identity)
         let claim = claims.isEmpty ? ClaimReference(id: ClaimID(1)) : claims[random.integer(in: 0...claims.count - 1)]
         switch random.below(claims.count < 24 ? 6 : 3) {
         case 0: return Command(header, .release(claim))
@@ -130,7 +130,7 @@ extension World {
         guard let flood = plan.flood, plan.identities != nil else { return }
         let process = Flooder(processIndex: processes.count, plan: flood, self)
         flooder = process
-        checks.claims.powerlessPrincipal = Array(flood.principal.utf8)
+        checks.claims.powerlessIdentity = Array(flood.identity.utf8)
         addAndStart(process)
     }
 }

@@ -10,8 +10,8 @@ import Raft
 /// A client with bad intentions. It has an identity of its own, and sends commands in the name of other clients or
 /// about their claims and requests. None of them may have an effect on anyone else.
 final class Intruder: SimulatedProcess {
-    /// The principal that nodes have verified.
-    static let principal = "client/intruder"
+    /// The identity that nodes have verified.
+    static let identity = "client/intruder"
     /// The instance that it uses for its own requests.
     static let instance = ClientInstance(0xBAD)
     /// An unknown claim that it renews in the name of others. No other client names it.
@@ -84,15 +84,14 @@ final class Intruder: SimulatedProcess {
         let start = header.begin(in: &bytes, isForwardable: true)
         command.encode(into: &bytes)
         FrameWriter.finish(at: start, in: &bytes)
-        if let victim = Principal(command.header.principal), victim != .anonymous, victim.description != Self.principal
-        {
+        if let victim = Identity(command.header.identity), victim != .anonymous, victim.description != Self.identity {
             bytes += channel(asserting: victim, with: bytes)
         }
         world.send(from: processIndex, connection, bytes)
     }
 
     /// Opens a channel in the name of another client, as only a member may, and sends a request in it.
-    private func channel(asserting victim: Principal, with request: [UInt8]) -> [UInt8] {
+    private func channel(asserting victim: Identity, with request: [UInt8]) -> [UInt8] {
         var (header, hello): ([UInt8], [UInt8]) = ([], [])
         ClientHello(instance: Self.instance, proof: .verifiedByMember(victim)).encodeFrame(into: &hello)
         ChannelHeader(.open, number: attackCount, byteCount: hello.count + request.count).encodeFrame(into: &header)
@@ -106,25 +105,25 @@ final class Intruder: SimulatedProcess {
         guard let instance = victim.core?.instance else { return nil }
         let last = victim.recentAcquires.last?.request.sequence ?? RequestSequence(0)
         let next = RequestID(instance: instance, sequence: last + 1 + random.below(4))
-        func header(_ request: RequestID? = nil, as principal: String = Intruder.principal) -> RequestHeader {
+        func header(_ request: RequestID? = nil, as identity: String = Intruder.identity) -> RequestHeader {
             let request =
                 request ?? RequestID(instance: Self.instance, sequence: RequestSequence(attackCount))
             return RequestHeader(
                 request: request, lowestUnanswered: request.sequence, newestSeen: LogTime(world.checks.claims.logTime),
-                principal: principal)
+                identity: identity)
         }
-        let claims = world.checks.claims.activeClaims.filter { $0.tracked.principal != Self.principal }
+        let claims = world.checks.claims.activeClaims.filter { $0.tracked.identity != Self.identity }
         let claim = claims.isEmpty ? nil : claims[random.integer(in: 0...claims.count - 1)]
         let reference = claim.map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
-        let principal = identities.principal(ofClient: victim.number).description
+        let identity = identities.identity(ofClient: victim.number).description
         switch random.below(14) {
-        case 0: return Command(header(as: principal), .cancel(Cancel(target: next, name: "")))
-        case 9: return reference.map { Command(header(as: principal), .release($0)) }
-        case 10: return .renew([Renewal(claimID: Self.forgedClaim, principal: principal)])
+        case 0: return Command(header(as: identity), .cancel(Cancel(target: next, name: "")))
+        case 9: return reference.map { Command(header(as: identity), .release($0)) }
+        case 10: return .renew([Renewal(claimID: Self.forgedClaim, identity: identity)])
         case 11, 12:
             // One item of several is forged.
-            let own = Renewal(claimID: ClaimID(1 << 50), principal: Self.principal)
-            return .renew([own, Renewal(claimID: Self.forgedClaim, principal: principal), own])
+            let own = Renewal(claimID: ClaimID(1 << 50), identity: Self.identity)
+            return .renew([own, Renewal(claimID: Self.forgedClaim, identity: identity), own])
         case 13:
             // The victim's next request gets the same ID.
             return Command(
@@ -138,10 +137,10 @@ final class Intruder: SimulatedProcess {
             return reference.map {
                 Command(header(), .forceEnd(ForcedEnd(claim: $0, mode: .revokedNow, by: "intruder")))
             }
-        case 8: return Command(header(), .changeRights(.block(identities.principal(ofClient: 1).description)))
+        case 8: return Command(header(), .changeRights(.block(identities.identity(ofClient: 1).description)))
         case 3: return reference.map { Command(header(), .release($0)) }
         case 4: return reference.map { Command(header(), .update(Update(claim: $0, value: [6, 6, 6]))) }
-        default: return reference.map { .renew([Renewal(claimID: $0.id, name: $0.name, principal: Self.principal)]) }
+        default: return reference.map { .renew([Renewal(claimID: $0.id, name: $0.name, identity: Self.identity)]) }
         }
     }
 }
@@ -153,23 +152,23 @@ extension World {
         addAndStart(Intruder(processIndex: processes.count, choices: choices, clock: clock(of: processes.count)))
     }
 
-    /// The principal that nodes verify when a process connects.
-    func principal(of process: SimulatedProcess) -> Principal {
+    /// The identity that nodes verify when a process connects.
+    func identity(of process: SimulatedProcess) -> Identity {
         guard let identities = plan.identities else { return .anonymous }
         let name: String
         switch process {
-        case let node as SimulatedNode: return identities.principal(ofNode: node.id, at: node.listing.peerAddress)
+        case let node as SimulatedNode: return identities.identity(ofNode: node.id, at: node.listing.peerAddress)
         case _ where process === probeClient: name = "admin/probe"
-        case let client as SimulatedClient: return identities.principal(ofClient: client.number)
-        case let gateway as SimulatedGateway: return gateway.node.map { principal(of: $0) } ?? .anonymous
+        case let client as SimulatedClient: return identities.identity(ofClient: client.number)
+        case let gateway as SimulatedGateway: return gateway.node.map { identity(of: $0) } ?? .anonymous
         case is SimulatedRunner, is FormerHolder: name = "admin/runner"
         case is LibraryClient: name = "admin/library"
         case is HTTPProcess: name = "admin/http"
         case is CredentialClient: name = CredentialClient.certificate
-        case is Flooder: name = plan.flood?.principal ?? ""
-        default: name = Intruder.principal
+        case is Flooder: name = plan.flood?.identity ?? ""
+        default: name = Intruder.identity
         }
-        return Principal(name) ?? .anonymous
+        return Identity(name) ?? .anonymous
     }
 }
 

@@ -113,7 +113,7 @@ extension SimulatedClient {
         // The history does not contain the intruder's leases.
         // The history contains neither the intruder's claims nor those that were made together with a record.
         let alive = world.checks.claims.activeClaims.filter {
-            $0.tracked.principal != Intruder.principal && $0.name.hasPrefix("name-")
+            $0.tracked.identity != Intruder.identity && $0.name.hasPrefix("name-")
         }
         .map { ClaimReference(id: $0.tracked.claim, name: $0.name) }
         let known = alive.isEmpty || random.chance(1, in: 8) ? endedClaims : alive

@@ -24,14 +24,14 @@ extension SimulatedClient {
             var secret: [UInt8] = []
             for _ in 0..<CredentialHash.byteCount / 8 { secret.append(uint64: random.next()) }
             guard let hash = unsafe CredentialHash(secret.span.bytes) else { return }
-            let owner = identities.principal(ofClient: random.integer(in: 2...max(2, world.clients.count)))
-            let principal =
-                owner == .anonymous || random.chance(1, in: 2) ? CredentialClient.principal : owner.description
+            let owner = identities.identity(ofClient: random.integer(in: 2...max(2, world.clients.count)))
+            let identity =
+                owner == .anonymous || random.chance(1, in: 2) ? CredentialClient.identity : owner.description
             // The other clients need their credentials after the fault phase.
-            let expires = principal == CredentialClient.principal && random.chance(1, in: 2)
+            let expires = identity == CredentialClient.identity && random.chance(1, in: 2)
             let ttl = expires ? random.duration(in: .seconds(1)...(.seconds(5))) : nil
             (summary, change) = (
-                "create a credential for \(principal)", .create(hash, principal: principal, note: "", ttl: ttl)
+                "create a credential for \(identity)", .create(hash, identity: identity, note: "", ttl: ttl)
             )
         }
         submit(summary, .other) { core throws(SubmissionError) in
@@ -43,6 +43,6 @@ extension SimulatedClient {
     /// and their certificate otherwise.
     func credential(_ world: World) -> [UInt8]? {
         guard world.plan.identities?.credentialInterval != nil, number % 2 == 0 else { return nil }
-        return world.checks.claims.credentials.newest(of: world.principal(of: self).description)?.secret
+        return world.checks.claims.credentials.newest(of: world.identity(of: self).description)?.secret
     }
 }

@@ -63,7 +63,7 @@ extension SimulatedClient {
         case .done(.lease(let answer)): written = .done(.lease(answer))
         case .done(.page(let answer)): written = .done(.page(answer))
         case .done(.token), .done(.history), .done(.queue), .done(.status), .done(.settings), .done(.rights),
-            .done(.credentials), .done(.callerStatus), .done(.readIndex), .done(.claimChanged),
+            .done(.credentials), .done(.identityStatus), .done(.readIndex), .done(.claimChanged),
             .done(.leadershipTransferred),
             .done(.members),
             .done(.snapshot), .done(.records), .done(.jobs), .done(.assignment):

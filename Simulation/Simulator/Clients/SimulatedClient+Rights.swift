@@ -32,7 +32,7 @@ extension SimulatedClient {
         if request == nil { retryRestoreRights(world) } else { world.scheduleTurn(self) }
     }
 
-    /// Gives every principal all rights except administration. Retries until it succeeds.
+    /// Gives every identity all rights except administration. Retries until it succeeds.
     func restoreRights(_ world: World) {
         guard let change = world.checks.claims.rights.changeToRestore else { return }
         requestRightsChange(change, isRestore: true, world, steadyNow(world))
@@ -58,7 +58,7 @@ extension SimulatedClient {
     func recordRights(learnedFrom result: RequestResult, of call: Call, _ world: World) {
         guard world.plan.identities?.rightsInterval != nil, let number = call.historyIndex else { return }
         let operation = world.history.operations[number]
-        let principal = world.principal(of: self).description
+        let identity = world.identity(of: self).description
         let isStale: Bool
         switch operation.input {
         case .get(_, let allowsOld), .list(_, _, _, let allowsOld): isStale = allowsOld
@@ -67,12 +67,12 @@ extension SimulatedClient {
         let fact: LogReplayChecker.RightsObservation.Fact
         switch (result, operation.input) {
         case (.notDone(.declined(.denied(let denied, let right, let name, _))), _):
-            if denied != principal {
-                world.violate(29, by: label, "receives a denial for '\(denied)'", "it is '\(principal)'")
+            if denied != identity {
+                world.violate(29, by: label, "receives a denial for '\(denied)'", "it is '\(identity)'")
             }
-            fact = .denied(principal: denied, right, name: name)
-        case (.done(.lease), .get(let name, _)): fact = .allowed(principal: principal, .read, name: name)
-        case (.done(.page), .list(let prefix, _, _, _)): fact = .allowed(principal: principal, .read, name: prefix)
+            fact = .denied(identity: denied, right, name: name)
+        case (.done(.lease), .get(let name, _)): fact = .allowed(identity: identity, .read, name: name)
+        case (.done(.page), .list(let prefix, _, _, _)): fact = .allowed(identity: identity, .read, name: prefix)
         default: return
         }
         recordRights(fact, since: operation.invokedAt, isStale: isStale, world)
@@ -90,8 +90,8 @@ extension SimulatedClient {
 extension IdentityPlan {
     /// Names that rules can mention and that can be blocked.
     private var names: [String] {
-        let clients = (2...max(2, principals + 1)).map { principal(ofClient: $0).description }
-        return clients.filter { !$0.isEmpty } + [Intruder.principal, "client/nobody"]
+        let clients = (2...max(2, identities + 1)).map { identity(ofClient: $0).description }
+        return clients.filter { !$0.isEmpty } + [Intruder.identity, "client/nobody"]
     }
 
     /// Chooses a random change of rules or blocks.
@@ -108,15 +108,15 @@ extension IdentityPlan {
         let prefixes = ["", "name-", "name-0", "name-1"]
         if random.chance(2, in: 3) {
             let everyone = random.chance(1, in: 2) ? "*" : "client/*"
-            rules.append(RightsRule(principal: everyone, right: .hold, prefix: prefixes[random.integer(in: 0...3)]))
+            rules.append(RightsRule(identity: everyone, right: .hold, prefix: prefixes[random.integer(in: 0...3)]))
         }
         for _ in 0..<random.integer(in: 0...3) {
             let (name, right) = (anyName(), [Right.read, .hold, .manage][random.integer(in: 0...2)])
-            if random.chance(1, in: 4) { rules.append(RightsRule(principal: name, right: .backup, prefix: "")) }
+            if random.chance(1, in: 4) { rules.append(RightsRule(identity: name, right: .backup, prefix: "")) }
             // The history does not contain what the intruder does, so it must never end the claims of others.
             rules.append(
                 RightsRule(
-                    principal: name, right: name == Intruder.principal ? .hold : right,
+                    identity: name, right: name == Intruder.identity ? .hold : right,
                     prefix: prefixes[random.integer(in: 0...3)]))
         }
         // Sometimes the change is based on an outdated version.
@@ -126,14 +126,14 @@ extension IdentityPlan {
 }
 
 extension RightsModel {
-    private static let everything = [RightsRule(principal: "*", right: .manage, prefix: "")]
+    private static let everything = [RightsRule(identity: "*", right: .manage, prefix: "")]
 
     /// Whether clients may do everything that they do after healing.
     var areRestored: Bool { blocked.isEmpty && rules == Self.everything }
 
     /// The next change that is necessary to restore the rights. Nil if they are restored.
     fileprivate var changeToRestore: RightsChange? {
-        if let principal = blocked.min() { return .unblock(principal) }
+        if let identity = blocked.min() { return .unblock(identity) }
         return areRestored ? nil : .setRules(Self.everything, replacing: version)
     }
 }

@@ -44,9 +44,9 @@ extension SimulatedClient {
                 watches[index].check.checkEvent(event, world.checks.watchLedger, by: label, &world.findings)
             }
         case .refused(let error):
-            if case .denied(let principal, let right, let name, _) = error, world.plan.identities?.rightsInterval != nil
+            if case .denied(let identity, let right, let name, _) = error, world.plan.identities?.rightsInterval != nil
             {
-                recordRights(.denied(principal: principal, right, name: name), since: watches[index].requestedAt, world)
+                recordRights(.denied(identity: identity, right, name: name), since: watches[index].requestedAt, world)
                 return retryWatch(index, world)
             }
             world.violate(19, by: label, "cannot watch: \(error)", "the name is valid")

@@ -15,7 +15,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         let id: ConnectionID
         var isOfHTTPClient = false
         /// What the certificate of an HTTP client proves.
-        var principal = Principal.anonymous
+        var identity = Identity.anonymous
         /// The input that is not consumed.
         var input: [UInt8] = []
     }
@@ -122,8 +122,8 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     /// Reads an input. Returns false if it concerns an HTTP client, so that the gateway has to handle it.
     private func handleInputOfClient(_ input: ProcessInput, _ now: MonotonicTime) -> Bool {
         switch input {
-        case .accepted(let id, _, let principal):
-            connections.append(Connection(id: id, isOfHTTPClient: true, principal: principal))
+        case .accepted(let id, _, let identity):
+            connections.append(Connection(id: id, isOfHTTPClient: true, identity: identity))
             return false
         case .dialed(let tag, let id, _):
             connections.append(Connection(id: id))
@@ -212,8 +212,8 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
     /// Property 37 checks the readiness of nodes.
     var isNodeReady: Bool { true }
     func isPrivate(_ id: ConnectionID) -> Bool { false }
-    func principal(of id: ConnectionID) -> Principal {
-        position(of: id).map { connections[$0].principal } ?? .anonymous
+    func identity(of id: ConnectionID) -> Identity {
+        position(of: id).map { connections[$0].identity } ?? .anonymous
     }
     func drawBits() -> UInt64 { randomSource.next() }
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {

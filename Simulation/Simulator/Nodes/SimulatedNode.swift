@@ -62,8 +62,8 @@ package final class SimulatedNode: SimulatedProcess {
     /// Time of the last completed sync and of the latest turn, on the node's clock.
     var syncedAt = MonotonicTime.never
     private var turnStartedAt = MonotonicTime.zero
-    /// The verified principals of open connections, if rights change.
-    private var callers: [(connection: ConnectionID, principal: Principal)] = []
+    /// The verified identities of open connections, if rights change.
+    private var callers: [(connection: ConnectionID, identity: Identity)] = []
     /// The credentials of open connections, if the node knew them when they arrived.
     private var credentials: [(connection: ConnectionID, credential: CredentialID)] = []
     /// The wall clock in the latest turn, and the highest that any turn has seen.
@@ -268,7 +268,7 @@ package final class SimulatedNode: SimulatedProcess {
         running?.replica.clearEffects()
         writeAuditLines(world)
         sendPackets(world)
-        checkCallers(world)
+        checkIdentities(world)
         checkCredentials(world)
         if world.formerCluster == nil, !isOutsideCluster { disturbMembers(world) }
         isInTurn = false
@@ -288,12 +288,12 @@ package final class SimulatedNode: SimulatedProcess {
 
     private func handleInput(_ input: ProcessInput, _ now: TimeReading, _ world: World) {
         switch input {
-        case .accepted(let connection, let kind, let principal):
+        case .accepted(let connection, let kind, let identity):
             unread[connection] = []
-            if world.plan.identities?.rightsInterval != nil { callers.append((connection, principal)) }
-            if let flood = world.plan.flood, principal == Principal(flood.principal) { floodConnection = connection }
+            if world.plan.identities?.rightsInterval != nil { callers.append((connection, identity)) }
+            if let flood = world.plan.flood, identity == Identity(flood.identity) { floodConnection = connection }
             let source = declared.sourceHosts.removeValue(forKey: connection)
-            running?.replica.accepted(connection, on: kind, as: principal, from: source, now: now)
+            running?.replica.accepted(connection, on: kind, as: identity, from: source, now: now)
         case .dialed(let tag, let connection, let address):
             unread[connection] = []
             beginLifetime(of: connection, now, world)
@@ -395,18 +395,18 @@ package final class SimulatedNode: SimulatedProcess {
         }
     }
 
-    /// A node that has applied a block keeps no connection of that principal (property 32).
-    private func checkCallers(_ world: World) {
+    /// A node that has applied a block keeps no connection of that identity (property 32).
+    private func checkIdentities(_ world: World) {
         guard !callers.isEmpty, let running else { return }
         let callers = callers
         let blocked = running.inPlace { replica in
             replica.machine.rights.areRestricted
-                ? callers.first { unsafe replica.machine.rights.isBlocked($0.principal.bytes.span.bytes) } : nil
+                ? callers.first { unsafe replica.machine.rights.isBlocked($0.identity.bytes.span.bytes) } : nil
         }
         if running.inPlace({ $0.machine.rights.areRestricted }) { world.findings.countEvaluation(of: 32) }
         guard let blocked else { return }
         world.violate(
-            32, by: label, "keeps a connection of \(blocked.principal)", "it has applied the block of that principal")
+            32, by: label, "keeps a connection of \(blocked.identity)", "it has applied the block of that identity")
     }
 
     /// A node keeps no connection whose credential has expired, or whose revocation it has applied (property 32).

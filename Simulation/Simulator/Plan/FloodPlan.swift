@@ -2,7 +2,7 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdReplica
 
-/// A principal that floods the nodes for a while, and limits that few requests reach.
+/// An identity that floods the nodes for a while, and limits that few requests reach.
 package struct FloodPlan: Codable, Hashable, Sendable {
     /// The number of requests that fill a pool.
     static let poolSize = 24
@@ -11,7 +11,7 @@ package struct FloodPlan: Codable, Hashable, Sendable {
     package var at = 10_000
     /// How long it lasts, in milliseconds.
     package var lasts = 1_000
-    /// Whether the principal is of another CA, and so has no rights unless a rule names it.
+    /// Whether the identity is of another CA, and so has no rights unless a rule names it.
     package var isForeign = false
     /// The work after which a turn applies no further entry, in nanoseconds. Nil: that of production.
     package var applyWorkPerTurn: Int?
@@ -19,8 +19,8 @@ package struct FloodPlan: Codable, Hashable, Sendable {
     /// Creates the default plan.
     package init() {}
 
-    /// The principal of the flood.
-    var principal: String { isForeign ? "spiffe://example.com/flooder" : "client/flooder" }
+    /// The identity of the flood.
+    var identity: String { isForeign ? "spiffe://example.com/flooder" : "client/flooder" }
 
     /// Whether the flood is on at a true time in nanoseconds.
     func isOn(at time: UInt64) -> Bool { (at..<at + lasts).contains(Int(time / 1_000_000)) }

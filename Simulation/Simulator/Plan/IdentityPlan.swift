@@ -4,8 +4,8 @@ import LeaseholdBase
 
 /// Verified identities of clients and nodes, and an intruder with one of its own.
 package struct IdentityPlan: Codable, Hashable, Sendable {
-    /// Number of different principals of clients. If rights change, one of them is the anonymous principal.
-    package var principals = 3
+    /// Number of different identities of clients. If rights change, one of them is the anonymous identity.
+    package var clientCount = 3
     /// Mean time between two attacks of the intruder in milliseconds. Zero for none.
     package var attackInterval = 500
     /// Mean time between two changes of rules and blocks in milliseconds. If set, the first client is an administrator,
@@ -21,34 +21,34 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
         case names, any
     }
 
-    /// Creates a plan with three principals and an intruder.
+    /// Creates a plan with three identities and an intruder.
     package init() {}
 
-    /// The principal of a client. Clients with the same remainder share one. If the rights never change, all are
+    /// The identity of a client. Clients with the same remainder share one. If the rights never change, all are
     /// administrators, because clients also act as operators.
-    func principal(ofClient number: Int) -> Principal {
+    func identity(ofClient number: Int) -> Identity {
         if rightsInterval != nil {
-            if number == 1 { return Principal("admin/1") ?? .anonymous }
-            let group = number % max(1, principals)
-            return group == 1 ? .anonymous : Principal("client/\(group)") ?? .anonymous
+            if number == 1 { return Identity("admin/1") ?? .anonymous }
+            let group = number % max(1, clientCount)
+            return group == 1 ? .anonymous : Identity("client/\(group)") ?? .anonymous
         }
-        let group = number % max(1, principals)
-        return Principal("admin/\(group)") ?? .anonymous
+        let group = number % max(1, clientCount)
+        return Identity("admin/\(group)") ?? .anonymous
     }
 
-    /// The principal of a node.
-    func principal(ofNode id: NodeID, at peerAddress: String) -> Principal {
+    /// The identity of a node.
+    func identity(ofNode id: NodeID, at peerAddress: String) -> Identity {
         switch nodeCertificates {
-        case .names: Principal(nodeAt: peerAddress) ?? .anonymous
-        case .any: Principal("node") ?? .anonymous
-        case nil: Principal("node/\(id)") ?? .anonymous
+        case .names: Identity(nodeAt: peerAddress) ?? .anonymous
+        case .any: Identity("node") ?? .anonymous
+        case nil: Identity("node/\(id)") ?? .anonymous
         }
     }
 
     /// The valid ranges in a replay file.
     var rangeChecks: [RangeCheck] {
         [
-            RangeCheck("identities.principals", principals, 1...64),
+            RangeCheck("identities.clientCount", clientCount, 1...64),
             RangeCheck("identities.attackInterval", attackInterval, 0...Plan.maxTime),
             RangeCheck("identities.rightsInterval", rightsInterval ?? 1, 1...Plan.maxTime),
             RangeCheck("identities.credentialInterval", credentialInterval ?? 1, 1...Plan.maxTime),
@@ -63,7 +63,7 @@ extension Plan {
         var random = choices.randomSource(.plan, 12)
         guard random.chance(1, in: 2) else { return }
         var identities = IdentityPlan()
-        identities.principals = random.integer(in: 1...4)
+        identities.clientCount = random.integer(in: 1...4)
         identities.attackInterval = random.chance(1, in: 4) ? 0 : random.integer(in: 20...2_000)
         if random.chance(2, in: 3) {
             identities.rightsInterval = random.integer(in: 200...5_000)
@@ -88,7 +88,7 @@ extension Plan {
             identities.attackInterval > 0 || flood?.isForeign == false
         else { return nil }
         // Separate gateways have no identity. Their runs have no intruder.
-        return RightsRule(principal: http == nil ? "client/*" : "*", right: http == nil ? .hold : .manage, prefix: "")
+        return RightsRule(identity: http == nil ? "client/*" : "*", right: http == nil ? .hold : .manage, prefix: "")
     }
 
     /// If clients lack the rights of operators, the first one requests all changes of settings and members.

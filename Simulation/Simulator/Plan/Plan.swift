@@ -57,7 +57,7 @@ package struct Plan: Codable, Hashable, Sendable {
     package var restores: Bool?
     /// Whether it ends with a cloned and a rolled-back disk instead. Needs the same.
     package var copiesDisks: Bool?
-    /// A principal that floods the nodes. Nil means none.
+    /// An identity that floods the nodes. Nil means none.
     package var flood: FloodPlan?
     /// Many clients that hold one lease each. Nil means none.
     package var failover: FailoverPlan?

@@ -15,7 +15,7 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case declared
     /// Gateways and the programs that use them: libraries, scripts, and clients of Kubernetes and Consul.
     case http
-    /// A run of `swarm` or `http` with small limits and a principal that floods the nodes.
+    /// A run of `swarm` or `http` with small limits and an identity that floods the nodes.
     case flood
     /// Many clients with one lease each, nodes with little processor time, and leaders that are killed.
     case failover

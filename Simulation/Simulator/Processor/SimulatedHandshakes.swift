@@ -15,7 +15,7 @@ final class SimulatedHandshakes {
 
     private struct Handshake {
         let source: HandshakeSource
-        let principal: Principal
+        let identity: Identity
         var hasBegun = false
         /// The step that waits or runs.
         var ticket: HandshakeScheduler.Ticket?
@@ -51,7 +51,7 @@ final class SimulatedHandshakes {
     /// Handles the input of a connection whose handshake is not complete. Returns false for all other input.
     func intercept(_ input: ProcessInput, _ world: World) -> Bool {
         switch input {
-        case .accepted(let connection, .client, let principal): accept(connection, as: principal, world)
+        case .accepted(let connection, .client, let identity): accept(connection, as: identity, world)
         case .received(let connection, let bytes) where handshakes.contains(connection):
             receive(bytes, on: connection, world)
         case .closed(let connection) where handshakes.contains(connection): fail(connection)
@@ -60,7 +60,7 @@ final class SimulatedHandshakes {
         return true
     }
 
-    private func accept(_ connection: ConnectionID, as principal: Principal, _ world: World) {
+    private func accept(_ connection: ConnectionID, as identity: Identity, _ world: World) {
         if pending.count >= processor.plan.scaled(ReplicaLimits.clientHandshakes),
             let victim = pending.victim(isWaitingForTurn: { handshakes[$0]?.ticket != nil })
         {
@@ -70,7 +70,7 @@ final class SimulatedHandshakes {
         let host = link.map { world.network.links[$0].sides[0].process % Self.addressCount } ?? 0
         let address = NetworkSource(rawValue: 0xFFFF_FFFF_0A00_0001 + UInt64(host))
         handshakes[connection] = Handshake(
-            source: HandshakeSource(address: address, port: 0, isKnown: true), principal: principal)
+            source: HandshakeSource(address: address, port: 0, isKnown: true), identity: identity)
         pending.insert(connection, from: address, hasReserve: true)
         world.schedule(after: ConnectionTimeouts.dial) { [weak self, unowned world] in
             if self?.handshakes.contains(connection) == true { self?.close(connection, world) }
@@ -102,7 +102,7 @@ final class SimulatedHandshakes {
             } else if handshake.hasBegun {
                 handshakes[connection] = nil
                 pending.remove(connection)
-                inputs.append(.accepted(connection, .client, as: handshake.principal))
+                inputs.append(.accepted(connection, .client, as: handshake.identity))
                 inputs += handshake.packets.map { .received(connection, $0) }
             } else {
                 (handshake.hasBegun, handshake.ticket) = (true, nil)

@@ -5,7 +5,7 @@ import LeaseholdReplica
 /// Input for the next turn of a process.
 enum ProcessInput {
     /// A new connection to one of its listeners, and who is at the other end.
-    case accepted(ConnectionID, ListenerKind, as: Principal)
+    case accepted(ConnectionID, ListenerKind, as: Identity)
     /// A connection that it asked for. The tag is its own identifier.
     case dialed(tag: UInt64, ConnectionID, address: String)
     /// A connection attempt failed.

@@ -75,7 +75,7 @@ extension World {
         if let (source, target) = (dialer, server) as? (SimulatedNode, SimulatedNode), let host = source.declared.host {
             target.declared.sourceHosts[connection] = host
         }
-        deliver(.accepted(connection, listener.kind, as: principal(of: dialer)), to: server)
+        deliver(.accepted(connection, listener.kind, as: identity(of: dialer)), to: server)
         network.links[link].sides[0].lastArrival = now + delay
         eventQueue.schedule(.dialAnswer(link: link, dial: number), at: now + delay)
     }

@@ -213,12 +213,12 @@ extension PlantedBug {
             Trial(
                 [11, 12, 14, 18], "swarm", seeds: 500,
                 "a lease is valid from the time a follower forwards the request, not from the client's request")
-        case .principalBelieved:
-            Trial([29], "swarm", seeds: 100, "a node accepts commands in the name of any principal")
-        case .channelAssertsPrincipal:
-            Trial([29], "swarm", seeds: 100, "any client can name the principal of a channel")
-        case .requestsWithoutPrincipal:
-            Trial([17, 20, 29], "swarm", seeds: 100, "a client can use up the request IDs of another principal")
+        case .identityBelieved:
+            Trial([29], "swarm", seeds: 100, "a node accepts commands in the name of any identity")
+        case .channelAssertsIdentity:
+            Trial([29], "swarm", seeds: 100, "any client can name the identity of a channel")
+        case .requestsWithoutIdentity:
+            Trial([17, 20, 29], "swarm", seeds: 100, "a client can use up the request IDs of another identity")
         case .removedNodeTrusted:
             Trial([30], "membership", seeds: 100, "nodes listen to a node that was removed from the cluster")
         case .applyTrustsValidation:
@@ -229,7 +229,7 @@ extension PlantedBug {
         case .waiterWithoutRightGranted:
             Trial([17, 31], "swarm", seeds: 100, "a lease is granted to a waiter that has lost its right")
         case .blockedConnectionStays:
-            Trial([32], "swarm", seeds: 100, "a node keeps the connections of a principal that was blocked")
+            Trial([32], "swarm", seeds: 100, "a node keeps the connections of an identity that was blocked")
         case .watchDeniedByOldRules:
             Trial([17], "swarm", seeds: 500, "a node denies a watch without asking the leader if a new rule allows it")
         case .newCredentialRefused:
@@ -419,9 +419,9 @@ extension PlantedBug {
         case .foreignRenewalsNotUrgent:
             Trial([38, 39], "http", seeds: 300, "renewals of Kubernetes and Consul are refused like other requests")
         case .workNotEstimated: Trial([41], "flood", seeds: 20, "every command is charged the same work")
-        case .sharesIgnorePrincipal: Trial([38, 39], "flood", seeds: 200, "all principals have one share")
+        case .sharesIgnoreIdentity: Trial([38, 39], "flood", seeds: 200, "all identities have one share")
         case .powerlessCommandLogged:
-            Trial([42], "flood", seeds: 100, "commands of a principal without rights and claims are logged")
+            Trial([42], "flood", seeds: 100, "commands of an identity without rights and claims are logged")
         case .readBeforeApply:
             Trial([17, 18], "flood", seeds: 1000, "a read is answered before its read index is applied")
         case .noticesInOneTurn:

@@ -5,7 +5,7 @@ package struct Credential: Hashable, Sendable {
     package var id: CredentialID
     /// The client that the credential identifies: always `client/…`, so that a stolen credential cannot create others or change
     /// rights.
-    package var principal: String
+    package var identity: String
     /// What the credential is for: up to 255 bytes of printable text.
     package var note: String
     /// The administrator who created the credential. Empty in a cluster without identities.
@@ -17,11 +17,11 @@ package struct Credential: Hashable, Sendable {
     package var expiresAt: WallTime
 
     package init(
-        id: CredentialID, principal: String, note: String, creator: String, createdAt: WallTime,
+        id: CredentialID, identity: String, note: String, creator: String, createdAt: WallTime,
         expiresAt: WallTime = .never
     ) {
         self.id = id
-        self.principal = principal
+        self.identity = identity
         self.note = note
         self.creator = creator
         self.createdAt = createdAt
@@ -70,16 +70,16 @@ extension Credential {
     package var isValid: Bool {
         let note = Array(note.utf8)
         let isPrintable = unsafe note.span.bytes.isPrintableText
-        return id.rawValue > 0 && Principal(principal)?.kind == .client && Principal(creator) != nil
+        return id.rawValue > 0 && Identity(identity)?.kind == .client && Identity(creator) != nil
             && note.count <= Limits.noteBytes && isPrintable
     }
 
-    /// Appends the encoded credential: id 8, created 8, principal length 1, creator length 1, note length 1, principal, creator,
+    /// Appends the encoded credential: id 8, created 8, identity length 1, creator length 1, note length 1, identity, creator,
     /// note, expiration 8.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: id.rawValue)
         bytes.append(uint64: createdAt.rawValue)
-        let texts = [principal, creator, note].map { $0.utf8.prefix(255) }
+        let texts = [identity, creator, note].map { $0.utf8.prefix(255) }
         for text in texts { bytes.append(UInt8(text.count)) }
         for text in texts { bytes.append(contentsOf: text) }
         bytes.append(uint64: expiresAt.rawValue)
@@ -88,9 +88,9 @@ extension Credential {
     package init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         id = CredentialID(try reader.uint64())
         createdAt = WallTime(try reader.uint64())
-        let (principalBytes, creatorBytes) = (Int(try reader.byte()), Int(try reader.byte()))
+        let (identityBytes, creatorBytes) = (Int(try reader.byte()), Int(try reader.byte()))
         let noteBytes = Int(try reader.byte())
-        principal = Text.string(try reader.slice(principalBytes))
+        identity = Text.string(try reader.slice(identityBytes))
         creator = Text.string(try reader.slice(creatorBytes))
         note = Text.string(try reader.slice(noteBytes))
         expiresAt = WallTime(try reader.uint64())

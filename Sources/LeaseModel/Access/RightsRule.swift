@@ -1,6 +1,6 @@
 internal import LeaseholdBase
 
-/// What a principal may do. Each right to leases includes the ones before it.
+/// What an identity may do. Each right to leases includes the ones before it.
 package enum Right: UInt8, Hashable, Sendable, CaseIterable {
     /// Reading and watching leases.
     case read = 1
@@ -34,28 +34,28 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable {
 
     /// The end of a denial: the command that gives this right.
     /// - Parameter prefix: Empty for all leases. Nil if the leases are not known.
-    package func advice(for principal: String, prefix: String?) -> String {
-        if Principal(principal)?.kind.isNode == true {
+    package func advice(for identity: String, prefix: String?) -> String {
+        if Identity(identity)?.kind.isNode == true {
             return "rules do not apply to nodes, so use the certificate of a client or an administrator"
         }
         // The command would take such a name for a flag, and give the right to all leases.
         let prefix = prefix?.utf8.first == UInt8(ascii: "-") ? nil : prefix
-        let words = [principal.isEmpty ? "*" : principal, name, prefix ?? "PREFIX"].filter { !$0.isEmpty }
+        let words = [identity.isEmpty ? "*" : identity, name, prefix ?? "PREFIX"].filter { !$0.isEmpty }
         return "an administrator can allow it with: leasehold rights grant "
             + words.map(shellQuoted).joined(separator: " ")
     }
 }
 
-/// A rule: some principals have a right to some leases. Rules only allow, so their order does not matter.
+/// A rule: some identities have a right to some leases. Rules only allow, so their order does not matter.
 package struct RightsRule: Hashable, Sendable {
-    /// A principal, or the beginning of several ones followed by `*`.
-    package var principal: String
+    /// An identity, or the beginning of several ones followed by `*`.
+    package var identity: String
     package var right: Right
     /// The beginning of the lease names. Empty for all leases.
     package var prefix: String
 
-    package init(principal: String, right: Right, prefix: String) {
-        self.principal = principal
+    package init(identity: String, right: Right, prefix: String) {
+        self.identity = identity
         self.right = right
         self.prefix = prefix
     }

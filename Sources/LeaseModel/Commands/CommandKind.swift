@@ -33,9 +33,9 @@ package struct CommandTraits: Sendable {
         case urgent
     }
 
-    /// What a principal needs for a command.
+    /// What an identity needs for a command.
     package enum RequiredRight: Hashable, Sendable {
-        /// Nothing. The command acts only on claims of the principal.
+        /// Nothing. The command acts only on claims of the identity.
         case none
         /// A right to the lease name or prefix in the command.
         case toName(Right)

@@ -43,15 +43,15 @@ package struct CommandView: ~Escapable {
         wantedRecordCount = extensionBytes < 2 ? 0 : min(Int(fields[0]) | Int(fields[1]) << 8, operation.claimCount)
     }
 
-    /// Whether the command acts for this principal and for no other. The header of the command names the principal; in
+    /// Whether the command acts for this identity and for no other. The header of the command names the identity; in
     /// a renewal, each claim does.
     ///
-    /// A node proposes a client's command only if this is true for the principal that it has verified. The log then
+    /// A node proposes a client's command only if this is true for the identity that it has verified. The log then
     /// contains no other identities.
     /// - Complexity: O(claims) for the renewal of a client with an identity, otherwise O(1).
-    package func acts(onlyFor principal: RawSpan) -> Bool {
-        if case .renew(let renewals) = operation { return renewals.belong(to: principal) }
-        return header.principal.hasSameBytes(as: principal)
+    package func acts(onlyFor identity: RawSpan) -> Bool {
+        if case .renew(let renewals) = operation { return renewals.belong(to: identity) }
+        return header.identity.hasSameBytes(as: identity)
     }
 
     /// Returns the error for a command that these settings rule out regardless of the state of any lease, or nil if the

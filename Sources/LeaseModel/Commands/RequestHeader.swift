@@ -10,15 +10,15 @@ package struct RequestHeader: Hashable, Sendable {
     /// The newest log time that the client had seen when it first sent the request. Retries use the same value.
     package var newestSeen: LogTime
     /// The authenticated identity of the client; empty without authentication.
-    package var principal: String
+    package var identity: String
 
     package init(
-        request: RequestID, lowestUnanswered: RequestSequence, newestSeen: LogTime, principal: String = ""
+        request: RequestID, lowestUnanswered: RequestSequence, newestSeen: LogTime, identity: String = ""
     ) {
         self.request = request
         self.lowestUnanswered = lowestUnanswered
         self.newestSeen = newestSeen
-        self.principal = principal
+        self.identity = identity
     }
 }
 
@@ -27,7 +27,7 @@ package struct RequestHeaderView: ~Escapable {
     package var request = RequestID(instance: ClientInstance(0), sequence: RequestSequence(0))
     package var lowestUnanswered = RequestSequence(0)
     package var newestSeen = LogTime.zero
-    package var principal: RawSpan
+    package var identity: RawSpan
 
     /// Reads the header, or nothing if the command has none.
     @_lifetime(copy reader)
@@ -37,18 +37,18 @@ package struct RequestHeaderView: ~Escapable {
             lowestUnanswered = RequestSequence(try reader.uint64())
             newestSeen = LogTime(try reader.uint64())
         }
-        principal = try reader.slice(isPresent ? Int(try reader.uint16()) : 0)
+        identity = try reader.slice(isPresent ? Int(try reader.uint16()) : 0)
     }
 
     /// Whether the request ID and the other fields are consistent.
     package var isValid: Bool {
         request.instance.rawValue > 0 && request.sequence.rawValue > 0 && lowestUnanswered <= request.sequence
             && request.sequence - lowestUnanswered < Limits.sequenceWindow
-            && principal.byteCount <= Limits.principalBytes && principal.isPrintableText
+            && identity.byteCount <= Limits.identityBytes && identity.isPrintableText
     }
 }
 
-/// Layout: instance 8, sequence 8, lowest unanswered 8, newest log time seen 8, principal length 2, principal.
+/// Layout: instance 8, sequence 8, lowest unanswered 8, newest log time seen 8, identity length 2, identity.
 extension RequestHeader {
     /// The header of a command that has none.
     static var empty: RequestHeader {
@@ -60,12 +60,12 @@ extension RequestHeader {
     init(_ view: borrowing RequestHeaderView) {
         self.init(
             request: view.request, lowestUnanswered: view.lowestUnanswered, newestSeen: view.newestSeen,
-            principal: Text.string(view.principal))
+            identity: Text.string(view.identity))
     }
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(request)
         bytes.append(uint64: lowestUnanswered.rawValue, newestSeen.rawValue)
-        bytes.append(prefixedText: principal)
+        bytes.append(prefixedText: identity)
     }
 }

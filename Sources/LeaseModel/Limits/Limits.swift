@@ -9,8 +9,8 @@ package enum Limits {
     package static let nameBytes = 255
     /// A holder's label has 1 to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/holderInvalid``.
     package static let holderBytes = 255
-    /// A principal has up to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/malformed``.
-    package static let principalBytes = Principal.maxBytes
+    /// An identity has up to 255 bytes of UTF-8 without control characters, otherwise ``LeaseError/malformed``.
+    package static let identityBytes = Identity.maxBytes
     /// A value has up to 4 KiB, otherwise ``LeaseError/valueTooLong``.
     package static let valueBytes = 4096
     /// The content of a record has up to 16 KiB, otherwise ``LeaseError/recordTooLong``.
@@ -41,9 +41,9 @@ package enum Limits {
     /// How many requests of one client instance are stored beyond their limit for changes of settings. Without this
     /// reserve, an operator could not raise the limit once it is reached.
     package static let operatorReserve: UInt64 = 16
-    /// One principal uses up to a quarter of the number of records, jobs and requests with a key. So no client can take
+    /// One identity uses up to a quarter of the number of records, jobs and requests with a key. So no client can take
     /// them from all others. Anonymous clients count as many, and have no such limit.
-    package static func principalShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
+    package static func identityShare(of limit: UInt64) -> UInt64 { max(1, limit / 4) }
     /// A request's sequence number is less than 1,048,576 above its client's lowest unanswered one, otherwise
     /// ``LeaseError/malformed``. This bounds how many stored requests a single client can hold back.
     package static let sequenceWindow: UInt64 = 1 << 20
@@ -77,15 +77,15 @@ package enum Limits {
     package static let viewBytes = 256 << 10
     /// There are up to 64 quotas, otherwise ``LeaseError/overloaded``.
     package static let quotas = 64
-    /// There are up to 1,000 rules with 64 KiB of text, of which 64 match one principal, otherwise
+    /// There are up to 1,000 rules with 64 KiB of text, of which 64 match one identity, otherwise
     /// ``LeaseError/malformed``.
     package static let rules = 1_000
     /// The maximum length of all patterns and prefixes in the rules.
     package static let ruleBytes = 64 << 10
-    /// The maximum number of rules that match one principal.
-    package static let rulesPerPrincipal = 64
-    /// Up to 1,000 principals are blocked, otherwise ``LeaseError/overloaded``.
-    package static let blockedPrincipals = 1_000
+    /// The maximum number of rules that match one identity.
+    package static let rulesPerIdentity = 64
+    /// Up to 1,000 identities are blocked, otherwise ``LeaseError/overloaded``.
+    package static let blockedIdentities = 1_000
     /// There are up to 10,000 credentials, otherwise ``CredentialOutcome/limitReached``.
     package static let credentials = 10_000
     /// How long a credential that expires can be valid.

@@ -9,7 +9,7 @@ package enum StateWeight {
     @inlinable package static var instance: Int { 128 }
     @inlinable package static var credential: Int { 1_024 }
 
-    /// A claim with its lease. The text is its name, label, principal, value and the note of a forced end.
+    /// A claim with its lease. The text is its name, label, identity, value and the note of a forced end.
     @inlinable package static func claim(textBytes: Int) -> Int { 384 + padded(textBytes) }
 
     /// A remembered request with its encoded outcome.
@@ -24,7 +24,7 @@ package enum StateWeight {
     /// claim of a run counts this in advance, so that its result always has room.
     @inlinable package static func job(nameBytes: Int, ownerBytes: Int) -> Int { 6_400 + nameBytes + ownerBytes }
 
-    /// A past tenure. The text is its name, label, principal and note.
+    /// A past tenure. The text is its name, label, identity and note.
     @inlinable package static func tenure(textBytes: Int) -> Int { 160 + padded(textBytes) }
 
     @inlinable package static func endedClaim(noteBytes: Int) -> Int { 64 + padded(noteBytes) }

@@ -10,7 +10,7 @@ package enum ClaimStatus: Hashable, Sendable {
     /// The claim still holds the lease but can no longer be renewed.
     case ending(EndReason, validFor: Nanoseconds, note: EndNote? = nil)
     case ended(EndReason, note: EndNote? = nil)
-    /// The claim does not exist, ended too long ago, or belongs to another principal.
+    /// The claim does not exist, ended too long ago, or belongs to another identity.
     case unknown
 }
 

@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// Details about the end of a claim beyond the reason. Stored indirectly, because few claims have any.
 package indirect enum EndNote: Hashable, Sendable {
-    /// An administrator ended the claim. `by` is a verified principal, or a name that the administrator has given.
+    /// An administrator ended the claim. `by` is a verified identity, or a name that the administrator has given.
     case administrator(by: String, note: String)
     /// The client transferred the lease to another claim.
     case transferred(to: ClaimID)

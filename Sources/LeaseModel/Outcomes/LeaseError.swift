@@ -16,7 +16,7 @@ package enum LeaseError: Error, Hashable, Sendable {
     case notSupported
     /// The capacities allow no further holder, or an earlier claim waits for the lease.
     case held(CurrentHolder)
-    /// The claim does not exist, ended so long ago that it has been removed, or belongs to another principal.
+    /// The claim does not exist, ended so long ago that it has been removed, or belongs to another identity.
     case claimUnknown
     /// The claim has ended.
     case ended(EndReason)
@@ -26,7 +26,7 @@ package enum LeaseError: Error, Hashable, Sendable {
     case requestReused
     /// A limit on a number is reached, such as the claims of one lease. Nothing was changed or stored.
     case overloaded
-    /// The state has reached ``Settings/stateBytes``, or a principal its half of that.
+    /// The state has reached ``Settings/stateBytes``, or an identity its half of that.
     case stateFull
     /// The cluster was restored from a backup. It grants nothing until every claim that the old cluster may have
     /// granted has expired.
@@ -57,15 +57,15 @@ package enum LeaseError: Error, Hashable, Sendable {
     /// The write of a record names neither a claim nor a version, or only a claim although others share the lease.
     case versionRequired
     /// The quota of this prefix allows no further record; or, with an empty prefix, the records of the cluster or of
-    /// this principal have reached their limit.
+    /// this identity have reached their limit.
     case recordQuotaExceeded(prefix: String)
     /// The name is in a ``ReservedNamespace``, which does not allow the command.
     case nameReserved
     /// The worker names another number of partitions than the members and owners of its group.
     case partitionCountMismatch(current: Int)
-    /// No rule gives this principal the right to this lease or prefix. For reads, `readable` has the prefixes of the
+    /// No rule gives this identity the right to this lease or prefix. For reads, `readable` has the prefixes of the
     /// names that it may read.
-    case denied(principal: String, Right, name: String, readable: [String] = [])
+    case denied(identity: String, Right, name: String, readable: [String] = [])
     /// An error of a newer node. Only decoding creates it.
     case unrecognized(number: UInt8, ErrorClass)
 
@@ -162,7 +162,7 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///     versionMismatch      version 8
 ///     partitionCountMismatch  count 2
 ///     recordQuotaExceeded  prefix with a two-byte length
-///     denied          right 1, principal and name with a two-byte length each, count 1, readable prefixes like the name
+///     denied          right 1, identity and name with a two-byte length each, count 1, readable prefixes like the name
 extension LeaseError {
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(number)
@@ -200,9 +200,9 @@ extension LeaseError {
         case .versionMismatch(let version): bytes.append(uint64: version)
         case .partitionCountMismatch(let count): bytes.append(uint16: UInt16(clamping: count))
         case .recordQuotaExceeded(let prefix): bytes.append(prefixedText: prefix)
-        case .denied(let principal, let right, let name, let readable):
+        case .denied(let identity, let right, let name, let readable):
             bytes.append(right.rawValue)
-            bytes.append(prefixedText: principal)
+            bytes.append(prefixedText: identity)
             bytes.append(prefixedText: name)
             bytes.append(UInt8(clamping: readable.count))
             for prefix in readable.prefix(Int(UInt8.max)) { bytes.append(prefixedText: prefix) }
@@ -258,11 +258,11 @@ extension LeaseError {
         case 20: self = .alreadyDone(try Completion(decoding: &reader))
         case 21:
             guard let right = Right(rawValue: try reader.byte()) else { throw .unsupported }
-            let principal = try reader.prefixedText()
+            let identity = try reader.prefixedText()
             let name = try reader.prefixedText()
             var readable: [String] = []
             for _ in 0..<(try reader.byte()) { readable.append(try reader.prefixedText()) }
-            self = .denied(principal: principal, right, name: name, readable: readable)
+            self = .denied(identity: identity, right, name: name, readable: readable)
         case 22: self = .recordTooLong
         case 23: self = .versionMismatch(current: try reader.uint64())
         case 24: self = .versionRequired

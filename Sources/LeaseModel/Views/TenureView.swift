@@ -18,7 +18,7 @@ package struct TenureView: Hashable, Sendable {
     /// Who ended the tenure and why, or which claim received the lease.
     package var note: EndNote?
     /// The verified identity of the holder. Empty without one.
-    package var principal: String
+    package var identity: String
     /// When the claim was last renewed, or else created, in wall-clock time. Nil after a break or a restore.
     package var renewedAt: WallTime?
     /// For how long the cluster had no active leader during the tenure. ``logTimes`` does not include it.
@@ -30,7 +30,7 @@ package struct TenureView: Hashable, Sendable {
     package init(
         claimID: ClaimID, token: FencingToken, holder: String, logTimes: Range<LogTime>, grantedAt: WallTime,
         endedAt: WallTime,
-        reason: EndReason, note: EndNote? = nil, principal: String = "", renewedAt: WallTime? = nil,
+        reason: EndReason, note: EndNote? = nil, identity: String = "", renewedAt: WallTime? = nil,
         timeWithoutLeader: Nanoseconds = .zero
     ) {
         self.claimID = claimID
@@ -41,13 +41,13 @@ package struct TenureView: Hashable, Sendable {
         self.endedAt = endedAt
         self.reason = reason
         self.note = note
-        self.principal = principal
+        self.identity = identity
         self.renewedAt = renewedAt
         self.timeWithoutLeader = timeWithoutLeader
     }
 
     /// Appends the encoded tenure: claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in
-    /// wall-clock time, reason 1, note, label and principal with a two-byte length each, last renewal 8 (zero if
+    /// wall-clock time, reason 1, note, label and identity with a two-byte length each, last renewal 8 (zero if
     /// unknown), time without a leader 8.
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: claimID.rawValue)
@@ -59,7 +59,7 @@ package struct TenureView: Hashable, Sendable {
         bytes.append(reason.rawValue)
         note.encode(into: &bytes)
         bytes.append(prefixedText: holder)
-        bytes.append(prefixedText: principal)
+        bytes.append(prefixedText: identity)
         bytes.append(uint64: renewedAt?.rawValue ?? 0)
         bytes.append(duration: timeWithoutLeader)
     }
@@ -75,7 +75,7 @@ package struct TenureView: Hashable, Sendable {
         reason = try EndReason(decoding: &reader)
         note = try EndNote?(decoding: &reader)
         holder = try reader.prefixedText()
-        principal = try reader.prefixedText()
+        identity = try reader.prefixedText()
         let renewal = WallTime(try reader.uint64())
         renewedAt = renewal == .zero ? nil : renewal
         timeWithoutLeader = try reader.duration()

@@ -13,9 +13,9 @@ extension ClusterRights {
             rule.encode(into: &bytes)
             SnapshotFormat.endItem(start, in: &bytes)
         }
-        for principal in blocked {
+        for identity in blocked {
             start = SnapshotFormat.beginItem(.block, in: &bytes)
-            bytes.append(contentsOf: principal.utf8)
+            bytes.append(contentsOf: identity.utf8)
             SnapshotFormat.endItem(start, in: &bytes)
         }
     }
@@ -28,9 +28,9 @@ extension SnapshotLoader {
     }
 
     mutating func readBlock(_ body: inout ByteReader) throws {
-        let principal = try body.slice(body.remaining)
-        guard Principal.Kind(of: principal) != nil, !machine.rights.isBlocked(principal),
-            machine.rights.setBlocked(principal, true)
+        let identity = try body.slice(body.remaining)
+        guard Identity.Kind(of: identity) != nil, !machine.rights.isBlocked(identity),
+            machine.rights.setBlocked(identity, true)
         else { throw SnapshotItemError("invalid block") }
     }
 }

@@ -50,7 +50,7 @@ package struct CredentialStore: Sendable {
                 break
             }
             let credential = entry.credential
-            bytes += 27 + credential.principal.utf8.count + credential.creator.utf8.count + credential.note.utf8.count
+            bytes += 27 + credential.identity.utf8.count + credential.creator.utf8.count + credential.note.utf8.count
             page.credentials.append(credential)
         }
         return page

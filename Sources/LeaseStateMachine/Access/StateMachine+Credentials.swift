@@ -9,14 +9,14 @@ extension StateMachine {
         case .revoke(let id):
             output.hasRemovedCredentials = credentials.remove(id)
             return .credential(output.hasRemovedCredentials ? .revoked(at: appliedIndex) : .unknown)
-        case .create(let hash, let principal, let note, let ttl):
+        case .create(let hash, let identity, let note, let ttl):
             // With whole seconds, a node searches its connections for expired credentials at most once a second.
             let end = ttl.map { WallTime((wallTime + $0).rawValue / 1_000_000_000 * 1_000_000_000) + .seconds(1) }
             let credential = Credential(
-                id: CredentialID(appliedIndex.rawValue), principal: Text.string(principal), note: Text.string(note),
+                id: CredentialID(appliedIndex.rawValue), identity: Text.string(identity), note: Text.string(note),
                 creator: Text.string(creator), createdAt: wallTime, expiresAt: end ?? .never)
             if let known = credentials.credential(withHash: hash) {
-                return known.principal == credential.principal ? .credential(.created(known.id)) : .refused(.malformed)
+                return known.identity == credential.identity ? .credential(.created(known.id)) : .refused(.malformed)
             }
             output.hasRemovedCredentials = credentials.removeExpired(at: wallTime)
             guard let allowing = rightsAfterCreation(of: credential), credentials.add(credential, hash: hash) else {
@@ -33,7 +33,7 @@ extension StateMachine {
     /// Without TLS, nobody can set rules. So a credential that is created there comes with a rule for its client, which could
     /// do more without the credential.
     private func rightsAfterCreation(of credential: Credential) -> ClusterRights? {
-        let rule = RightsRule(principal: credential.principal, right: .hold, prefix: "")
+        let rule = RightsRule(identity: credential.identity, right: .hold, prefix: "")
         guard credential.creator.isEmpty, rights.areOpenWithoutTLS, !rights.rules.contains(rule) else { return rights }
         var changed = rights
         return changed.setRules(rights.rules + [rule], version: 0) ? changed : nil

@@ -4,81 +4,81 @@ internal import LeaseholdBase
 /// Authorization of commands. The leader checks a command before it proposes it, and every node checks it again when it
 /// applies the entry. The result depends only on the state and the entry.
 extension StateMachine {
-    /// Returns the error if the principal of a command may not execute it, or nil.
+    /// Returns the error if the identity of a command may not execute it, or nil.
     package func authorizationError(for command: borrowing CommandView) -> LeaseError? {
-        let principal = command.header.principal
-        // The cluster's own commands have no principal.
-        if principal.byteCount == 0, command.header.request.instance.isReserved { return nil }
-        if case .acquire(let acquire) = command.operation { return authorizationError(for: principal, acquire) }
+        let identity = command.header.identity
+        // The cluster's own commands have no identity.
+        if identity.byteCount == 0, command.header.request.instance.isReserved { return nil }
+        if case .acquire(let acquire) = command.operation { return authorizationError(for: identity, acquire) }
         switch command.traits.right {
         case .none: return nil
-        case .toName(let right): return authorizationError(for: principal, right, name: command.operation.subject.name)
-        case .toClaim(let right): return authorizationError(for: principal, right, claim: command.operation.subject)
-        case .administer: return authorizationError(for: principal, .administer, name: RawSpan())
+        case .toName(let right): return authorizationError(for: identity, right, name: command.operation.subject.name)
+        case .toClaim(let right): return authorizationError(for: identity, right, claim: command.operation.subject)
+        case .administer: return authorizationError(for: identity, .administer, name: RawSpan())
         case .administratorCertificate:
-            if Principal.Kind(of: principal) == .administrator, !rights.isBlocked(principal) { return nil }
-            return .denied(principal: Text.string(principal), .administer, name: "")
+            if Identity.Kind(of: identity) == .administrator, !rights.isBlocked(identity) { return nil }
+            return .denied(identity: Text.string(identity), .administer, name: "")
         }
     }
 
-    private func authorizationError(for principal: RawSpan, _ acquire: borrowing AcquireView) -> LeaseError? {
+    private func authorizationError(for identity: RawSpan, _ acquire: borrowing AcquireView) -> LeaseError? {
         // The answer to an acquire with a disruption budget describes the service.
-        if acquire.budget != nil, let error = authorizationError(for: principal, .read, name: acquire.service) {
+        if acquire.budget != nil, let error = authorizationError(for: identity, .read, name: acquire.service) {
             return error
         }
         // A worker can be assigned any partition, and sets the count of its whole group.
         if acquire.worker != nil, let parsed = GroupLeaseName(acquire.name) {
             return authorizationError(
-                for: principal, .hold, name: acquire.name.extracting(0..<parsed.groupByteCount + 1))
+                for: identity, .hold, name: acquire.name.extracting(0..<parsed.groupByteCount + 1))
         }
-        return authorizationError(for: principal, .hold, name: acquire.name)
+        return authorizationError(for: identity, .hold, name: acquire.name)
     }
 
-    /// Returns the error if a principal lacks a right, or nil. `name` is a lease name or a prefix of lease names.
-    package func authorizationError(for principal: RawSpan, _ right: Right, name: RawSpan) -> LeaseError? {
-        if rights.allows(principal, right, name) { return nil }
-        return .denied(principal: Text.string(principal), right, name: Text.string(name))
+    /// Returns the error if an identity lacks a right, or nil. `name` is a lease name or a prefix of lease names.
+    package func authorizationError(for identity: RawSpan, _ right: Right, name: RawSpan) -> LeaseError? {
+        if rights.allows(identity, right, name) { return nil }
+        return .denied(identity: Text.string(identity), right, name: Text.string(name))
     }
 
-    /// Like ``authorizationError(for:_:name:)`` for a read. The error also names what the principal may read.
-    package func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
-        if rights.allows(principal, .read, name) { return nil }
+    /// Like ``authorizationError(for:_:name:)`` for a read. The error also names what the identity may read.
+    package func readError(for identity: RawSpan, name: RawSpan) -> LeaseError? {
+        if rights.allows(identity, .read, name) { return nil }
         return .denied(
-            principal: Text.string(principal), .read, name: Text.string(name),
-            readable: rights.readablePrefixes(of: principal, within: name))
+            identity: Text.string(identity), .read, name: Text.string(name),
+            readable: rights.readablePrefixes(of: identity, within: name))
     }
 
     /// Checks a right to the lease of a claim. If the command omits the lease name, the claim provides it.
     /// An unknown claim has its own error.
-    private func authorizationError(for principal: RawSpan, _ right: Right, claim: borrowing ClaimView) -> LeaseError? {
-        if claim.name.byteCount > 0 { return authorizationError(for: principal, right, name: claim.name) }
+    private func authorizationError(for identity: RawSpan, _ right: Right, claim: borrowing ClaimView) -> LeaseError? {
+        if claim.name.byteCount > 0 { return authorizationError(for: identity, right, name: claim.name) }
         guard let slot = claimStore.claim(claim.id) else {
-            // A forced end can find the ended claims of other principals, so it needs the right to all leases.
-            return right == .manage ? authorizationError(for: principal, right, name: RawSpan()) : nil
+            // A forced end can find the ended claims of other identities, so it needs the right to all leases.
+            return right == .manage ? authorizationError(for: identity, right, name: RawSpan()) : nil
         }
         let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
-        let error = authorizationError(for: principal, right, name: name)
-        guard error != nil, !rights.allows(principal, .read, name) else { return error }
+        let error = authorizationError(for: identity, right, name: name)
+        guard error != nil, !rights.allows(identity, .read, name) else { return error }
         // Omit the name. Claim IDs are easy to guess, so a client could try them all and learn every lease name.
-        return .denied(principal: Text.string(principal), right, name: "")
+        return .denied(identity: Text.string(identity), right, name: "")
     }
 
-    /// How many claims a principal may name in a renewal. A principal without the right to hold any lease can still
+    /// How many claims an identity may name in a renewal. An identity without the right to hold any lease can still
     /// name its own claims, and a few that have ended.
-    package func maxRenewedClaims(of principal: RawSpan) -> Int {
-        mayStoreRequests(of: principal) ? .max : claimStore.principalUsage.usage(of: principal).count + 16
+    package func maxRenewedClaims(of identity: RawSpan) -> Int {
+        mayStoreRequests(of: identity) ? .max : claimStore.identityUsage.usage(of: identity).count + 16
     }
 
     /// Whether the owner of a claim has lost the right to hold its lease.
     func hasLostRight(_ slot: ClaimSlot) -> Bool {
         guard rights.areRestricted else { return false }
         let name = claimStore.name(ofLease: claimStore.claims[slot].lease)
-        return !rights.allows(claimStore.principal(ofClaim: slot), .hold, name)
+        return !rights.allows(claimStore.identity(ofClaim: slot), .hold, name)
     }
 
     /// The note of claims whose owners have lost their right.
     private static var lostRightNote: EndNote {
-        EndNote(by: "rights", note: "no rule allows this principal to hold the lease any more")
+        EndNote(by: "rights", note: "no rule allows this identity to hold the lease any more")
     }
 
     /// Answers the renewal of a claim whose owner has lost its right. A holder keeps the lease until its deadline, so
@@ -125,8 +125,8 @@ extension StateMachine {
             claimStore.work += list.count * Work.rule
             guard rights.setRules(list.rules, version: appliedIndex.rawValue) else { return .refused(.malformed) }
             output.replacedRules = replaced
-        case .setBlocked(let principal, let isBlocked):
-            guard rights.setBlocked(principal, isBlocked) else { return refuseOverloaded() }
+        case .setBlocked(let identity, let isBlocked):
+            guard rights.setBlocked(identity, isBlocked) else { return refuseOverloaded() }
         }
         return .rightsChanged(version: rights.version)
     }

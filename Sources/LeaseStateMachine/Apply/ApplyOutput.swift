@@ -24,7 +24,7 @@ package struct ApplyOutput: Sendable {
     package internal(set) var hasRemovedCredentials = false
     /// Whether this entry has executed its command. False for a retry: an earlier entry has.
     package internal(set) var isExecuted = false
-    /// The names, labels, values and principals of the events, one after the other.
+    /// The names, labels, values and identities of the events, one after the other.
     var texts: [UInt8] = []
 
     package init() {}
@@ -53,9 +53,9 @@ package struct ApplyOutput: Sendable {
 
     /// The identity that the claim belongs to; empty without one.
     @_lifetime(borrow self)
-    package func principalBytes(of event: AppliedEvent) -> RawSpan {
+    package func identityBytes(of event: AppliedEvent) -> RawSpan {
         let start = event.textStart + event.nameCount + event.holderCount + event.valueCount
-        return unsafe texts.span.bytes.extracting(start..<start + event.principalCount)
+        return unsafe texts.span.bytes.extracting(start..<start + event.identityCount)
     }
 
     /// Appends the encoded outcome, including the statuses of a renewal. Appends nothing if there is no outcome.
@@ -97,7 +97,7 @@ package struct ApplyOutput: Sendable {
             AppliedEvent(
                 kind: .record(change), claimID: ClaimID(0), token: record.token, deadline: .never,
                 client: ClientInstance(0), note: nil, textStart: start, nameCount: nameCount, holderCount: 0,
-                valueCount: texts.count - start - nameCount, principalCount: 0))
+                valueCount: texts.count - start - nameCount, identityCount: 0))
     }
 
     /// Records that an administrator has ended a claim that keeps its lease for some more time. Watchers learn of the
@@ -119,12 +119,12 @@ package struct ApplyOutput: Sendable {
             texts.append(bytes: claimStore.value(ofClaim: slot))
             valueCount = Int(claim.valueLength)
         }
-        if claim.principalLength > 0 { texts.append(bytes: claimStore.principal(ofClaim: slot)) }
+        if claim.identityLength > 0 { texts.append(bytes: claimStore.identity(ofClaim: slot)) }
         return AppliedEvent(
             kind: kind, claimID: claim.id, token: claim.token, deadline: claim.deadline, client: claim.request.instance,
             note: note,
             textStart: start, nameCount: nameCount, holderCount: Int(claim.holderLength), valueCount: valueCount,
-            principalCount: Int(claim.principalLength))
+            identityCount: Int(claim.identityLength))
     }
 }
 
@@ -143,5 +143,5 @@ package struct AppliedEvent: Hashable, Sendable {
     let nameCount: Int
     let holderCount: Int
     let valueCount: Int
-    let principalCount: Int
+    let identityCount: Int
 }

@@ -38,7 +38,7 @@ package struct PlantedBugState: Sendable {
 extension StateMachine {
     mutating func renewWithPlantedBug(_ item: borrowing RenewalView, _ found: ClaimSlot?) -> ClaimStatus? {
         if planted(.renewalOfExpired), let expired = found,
-            claimStore.matches(expired, name: item.name, principal: item.principal)
+            claimStore.matches(expired, name: item.name, identity: item.identity)
         {
             claimStore.extendDeadline(of: expired, to: logTime + claimStore.claims[expired].ttl)
             return status(ofLive: expired)
@@ -47,7 +47,7 @@ extension StateMachine {
     }
 
     mutating func releaseWithPlantedBug(
-        _ claim: borrowing ClaimView, by principal: RawSpan, into output: inout ApplyOutput
+        _ claim: borrowing ClaimView, by identity: RawSpan, into output: inout ApplyOutput
     ) -> Outcome? {
         if planted(.releaseByName), let lease = claimStore.lease(named: claim.name),
             claimStore.leases[lease].holders.first != .none
@@ -55,7 +55,7 @@ extension StateMachine {
             endClaim(claimStore.leases[lease].holders.first, .released, into: &output)
             return .released(claim: claim.id, .released)
         }
-        if planted(.failureRecordsSuccess) { return complete(claim, by: principal, into: &output) }
+        if planted(.failureRecordsSuccess) { return complete(claim, by: identity, into: &output) }
         return nil
     }
 
@@ -104,8 +104,8 @@ extension StateMachine {
     package func recordedOutcome(of payload: RawSpan) -> Outcome? {
         do {
             let command = try CommandView(payload)
-            let principal = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
-            guard let instance = requestStore.instance(command.header.request.instance, of: principal),
+            let identity = separatesRequestsByIdentity ? command.header.identity : RawSpan()
+            guard let instance = requestStore.instance(command.header.request.instance, of: identity),
                 let request = requestStore.request(command.header.request.sequence, of: instance)
             else { return nil }
             let row = requestStore.requests[request]

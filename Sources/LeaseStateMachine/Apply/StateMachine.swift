@@ -238,24 +238,24 @@ package struct StateMachine: Sendable {
             marks.hit(.commandDenied)
             return .refused(error)
         }
-        let principal = command.header.principal
+        let identity = command.header.identity
         switch command.operation {
         case .acquire(let request): return acquire(request, command.header, into: &output)
         case .renew: preconditionFailure("a renewal is not deduplicated")
-        case .release(let claim): return release(claim, by: principal, into: &output)
-        case .cancel(let request): return cancel(request, by: principal, into: &output)
+        case .release(let claim): return release(claim, by: identity, into: &output)
+        case .cancel(let request): return cancel(request, by: identity, into: &output)
         case .update(let request): return update(request, command.header, into: &output)
         case .settings:
             if let changed, !allowsStateLimit(Int(clamping: changed.stateBytes)) { return .refused(.stateFull) }
             settings = changed ?? settings
             return .settingsChanged
-        case .forceEnd(let end): return forceEnd(end, by: principal, into: &output)
-        case .transfer(let request): return transfer(request, by: principal, into: &output)
+        case .forceEnd(let end): return forceEnd(end, by: identity, into: &output)
+        case .transfer(let request): return transfer(request, by: identity, into: &output)
         case .quota(let quota): return setQuota(quota)
-        case .complete(let claim): return complete(claim, by: principal, into: &output)
+        case .complete(let claim): return complete(claim, by: identity, into: &output)
         case .endQuarantine: return endQuarantine()
         case .changeRights(let change): return changeRights(change, into: &output)
-        case .changeCredentials(let change): return changeCredentials(change, by: principal, into: &output)
+        case .changeCredentials(let change): return changeCredentials(change, by: identity, into: &output)
         case .writeRecord(let write): return writeRecord(write, command.header, into: &output)
         case .forgetJob(let job): return forgetJob(named: job.name)
         }

@@ -22,7 +22,7 @@ extension StateMachine {
     /// Returns the error if the disruption budget of a waiter does not permit a transfer to it, or nil. The budget no
     /// longer counts the current holder.
     mutating func budgetError(
-        transferringFrom holder: ClaimSlot, to successor: ClaimSlot, by principal: RawSpan,
+        transferringFrom holder: ClaimSlot, to successor: ClaimSlot, by identity: RawSpan,
         into output: inout ApplyOutput
     ) -> LeaseError? {
         guard let budget = claimStore.budget(ofClaim: successor) else { return nil }
@@ -31,7 +31,7 @@ extension StateMachine {
         claimStore.chargeForBudgets(ofService: claimStore.budgetStore.budgets[budget].service)
         guard !claimStore.recountedBudgetAllowsGrant(to: successor, excluding: holder) else { return nil }
         marks.hit(.refusedByBudget)
-        return unsafe budgetExceededError(forService: service.span.bytes, readBy: principal)
+        return unsafe budgetExceededError(forService: service.span.bytes, readBy: identity)
     }
 
     /// Records the due expirations of a service's members and drains, so that its budgets count only live claims. A
@@ -94,21 +94,21 @@ extension StateMachine {
     }
 
     /// Returns the error for an acquire that a disruption budget blocks: the budget of the first waiter, or its own.
-    mutating func budgetError(for command: borrowing AcquireView, by principal: RawSpan, queuedOn lease: LeaseSlot?)
+    mutating func budgetError(for command: borrowing AcquireView, by identity: RawSpan, queuedOn lease: LeaseSlot?)
         -> LeaseError
     {
         marks.hit(.refusedByBudget)
         let first = lease.map { claimStore[.waiting, $0].first } ?? .none
         guard first != .none, let budget = claimStore.budget(ofClaim: first) else {
-            return budgetExceededError(forService: command.service, readBy: principal)
+            return budgetExceededError(forService: command.service, readBy: identity)
         }
         let service = claimStore.budgetStore.name(claimStore.budgetStore.budgets[budget].service).array
-        return unsafe budgetExceededError(forService: service.span.bytes, readBy: principal)
+        return unsafe budgetExceededError(forService: service.span.bytes, readBy: identity)
     }
 
-    /// The budget may be that of another client. The error describes the service only if the principal may read it.
-    private mutating func budgetExceededError(forService name: RawSpan, readBy principal: RawSpan) -> LeaseError {
-        guard rights.allows(principal, .read, name) else {
+    /// The budget may be that of another client. The error describes the service only if the identity may read it.
+    private mutating func budgetExceededError(forService name: RawSpan, readBy identity: RawSpan) -> LeaseError {
+        guard rights.allows(identity, .read, name) else {
             return .budgetExceeded(service: "", available: 0, expected: 0)
         }
         let availability = claimStore.availability(ofServiceNamed: name)

@@ -62,12 +62,12 @@ struct ClaimRow: BitwiseCopyable, Sendable {
     var next = ClaimSlot.none
     /// The index of the saved deadline, if a snapshot has saved it. Otherwise any number.
     var savedDeadlineIndex: UInt32 = 0
-    /// The holder's label, followed by the principal.
+    /// The holder's label, followed by the identity.
     var textSlot: UInt32 = 0
     var valueSlot: UInt32 = 0
     var valueLength: UInt16 = 0
     var holderLength: UInt8 = 0
-    var principalLength: UInt8 = 0
+    var identityLength: UInt8 = 0
     /// The ``ClaimDetails``, if the claim has any.
     var details = Slot<ClaimDetails>.none
     /// When the claim became a holder, in log time and wall-clock time.

@@ -20,7 +20,7 @@ extension ClaimStore {
         hash.add(claims[slot].grantedAt.rawValue)
         hash.add(name(ofLease: claims[slot].lease))
         hash.add(holder(ofClaim: slot))
-        hash.add(principal(ofClaim: slot))
+        hash.add(identity(ofClaim: slot))
         return hash.value
     }
 

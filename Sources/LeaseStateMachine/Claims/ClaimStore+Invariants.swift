@@ -49,7 +49,7 @@ extension ClaimStore {
             if claims[slot].phase == .waiting { waiters += 1 }
         }
         if waiters != waiterCount { return ["\(waiters) claims wait instead of \(waiterCount)"] }
-        return sum == principalUsage.totalBytes ? [] : ["the weight of the claims is wrong"]
+        return sum == identityUsage.totalBytes ? [] : ["the weight of the claims is wrong"]
     }
 
     private func visit(_ phase: ClaimPhase, ofLease slot: LeaseSlot, _ violations: inout [String]) -> UInt128 {
@@ -77,7 +77,7 @@ extension ClaimStore {
                 violations.append("claim \(row.id) is not found by its ID")
             }
             if phase != .lockDelayed,
-                claim(of: row.request, inLease: slot, principal: principal(ofClaim: next)) == nil
+                claim(of: row.request, inLease: slot, identity: identity(ofClaim: next)) == nil
             {
                 violations.append("claim \(row.id) is not found by its request")
             }

@@ -135,7 +135,7 @@ extension ClaimStore {
         bytes.append(uint64: claim.grantedAt.rawValue)
         bytes.append(uint64: claim.grantedAtWallTime.rawValue)
         bytes.append(claim.holderLength)
-        bytes.append(claim.principalLength)
+        bytes.append(claim.identityLength)
         bytes.append(uint16: claim.valueLength)
         bytes.append(claim.details == .none ? 0 : 1)
         if claim.details != .none {
@@ -158,7 +158,7 @@ extension ClaimStore {
                 bytes.append(shortBytes: budgetStore.name(budget.service))
             }
         }
-        bytes.append(bytes: texts.bytes(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength)))
+        bytes.append(bytes: texts.bytes(claim.textSlot, length: Int(claim.holderLength) + Int(claim.identityLength)))
         bytes.append(bytes: value(ofClaim: slot))
         SnapshotFormat.endItem(start, in: &bytes)
         return claim.next
@@ -269,7 +269,7 @@ extension SnapshotLoader {
         claim.grantedAt = LogTime(try body.uint64())
         claim.grantedAtWallTime = WallTime(try body.uint64())
         let holderBytes = Int(try body.byte())
-        let principalBytes = Int(try body.byte())
+        let identityBytes = Int(try body.byte())
         let valueBytes = Int(try body.uint16())
         let hasDetails = try body.byte() > 0
         let details = hasDetails ? try readDetails(&body) : ClaimDetails()
@@ -277,7 +277,7 @@ extension SnapshotLoader {
         let budget = kind > 0 ? try PackedBudgetRule(kind, &body) : nil
         let service = budget == nil ? RawSpan() : try body.slice(Int(try body.uint16()))
         let holder = try body.slice(holderBytes)
-        let principal = try body.slice(principalBytes)
+        let identity = try body.slice(identityBytes)
         let value = try body.slice(valueBytes)
         guard !hasDetails || !details.isEmpty || budget != nil else {
             throw SnapshotItemError("claim with empty details")
@@ -301,7 +301,7 @@ extension SnapshotLoader {
             deadline <= machine.logTime + (isBoundedByTTL ? ttl : Limits.ttl.upperBound),
             claim.grantedAt <= machine.logTime
         else { throw SnapshotItemError("invalid deadline of a claim") }
-        guard holderBytes > 0, holder.isPrintableText, principal.isPrintableText, valueBytes <= Limits.valueBytes,
+        guard holderBytes > 0, holder.isPrintableText, identity.isPrintableText, valueBytes <= Limits.valueBytes,
             request.instance.rawValue > 0, request.sequence.rawValue > 0
         else { throw SnapshotItemError("claim exceeds a limit") }
         if details.worker != ClaimDetails().worker {
@@ -313,7 +313,7 @@ extension SnapshotLoader {
         }
         lastClaim = id
         let slot = machine.claimStore.add(
-            claim, to: lease, holder: holder, principal: principal, value: value, details: details)
+            claim, to: lease, holder: holder, identity: identity, value: value, details: details)
         if let budget { machine.claimStore.setBudget(of: slot, budget, service: service) }
     }
 

@@ -32,8 +32,8 @@ struct ClaimStore: Sendable {
     /// The capacities of the claims that take slots; see ``hasFreeSlot(_:forCapacity:)``.
     var capacityCounts: CapacityCounts
     var waiterCount = 0
-    /// The claims of each principal, including those in their lock-delay, and their weight.
-    private(set) var principalUsage: PrincipalUsage
+    /// The claims of each identity, including those in their lock-delay, and their weight.
+    private(set) var identityUsage: IdentityUsage
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     /// The state of the snapshot in progress.
@@ -51,7 +51,7 @@ struct ClaimStore: Sendable {
         self.hash = hash
         budgetStore = BudgetStore(hash: hash)
         capacityCounts = CapacityCounts(hash: hash)
-        principalUsage = PrincipalUsage(hash: hash)
+        identityUsage = IdentityUsage(hash: hash)
     }
 
     // MARK: Lookups
@@ -87,14 +87,14 @@ struct ClaimStore: Sendable {
     /// Finds the live claim that a request made on a lease. Returns the oldest one if a client has reused the sequence
     /// number after the request was removed.
     func claim(
-        of request: RequestID, inLease lease: LeaseSlot, principal: RawSpan, ofAnyPrincipal: Bool = false
+        of request: RequestID, inLease lease: LeaseSlot, identity: RawSpan, ofAnyIdentity: Bool = false
     ) -> ClaimID? {
         var oldest: ClaimID?
         var probe = claimByRequest.probe(hash(request.instance.rawValue, request.sequence.rawValue))
         while let slot = claimByRequest.next(&probe) {
             let claim = claims[slot]
             guard claim.request == request, claim.lease == lease,
-                ofAnyPrincipal || self.principal(ofClaim: slot).hasSameBytes(as: principal)
+                ofAnyIdentity || self.identity(ofClaim: slot).hasSameBytes(as: identity)
             else { continue }
             oldest = min(oldest ?? claim.id, claim.id)
         }
@@ -119,14 +119,14 @@ struct ClaimStore: Sendable {
 
     @_lifetime(borrow self)
     func holder(ofClaim slot: ClaimSlot) -> RawSpan {
-        let length = Int(claims[slot].holderLength) + Int(claims[slot].principalLength)
+        let length = Int(claims[slot].holderLength) + Int(claims[slot].identityLength)
         return texts.bytes(claims[slot].textSlot, length: length).extracting(0..<Int(claims[slot].holderLength))
     }
 
     @_lifetime(borrow self)
-    func principal(ofClaim slot: ClaimSlot) -> RawSpan {
-        if claims[slot].principalLength == 0 { return RawSpan() }
-        let length = Int(claims[slot].holderLength) + Int(claims[slot].principalLength)
+    func identity(ofClaim slot: ClaimSlot) -> RawSpan {
+        if claims[slot].identityLength == 0 { return RawSpan() }
+        let length = Int(claims[slot].holderLength) + Int(claims[slot].identityLength)
         return texts.bytes(claims[slot].textSlot, length: length).extracting(Int(claims[slot].holderLength)..<length)
     }
 
@@ -135,11 +135,11 @@ struct ClaimStore: Sendable {
         values.bytes(claims[slot].valueSlot, length: Int(claims[slot].valueLength))
     }
 
-    /// Whether a claim belongs to the principal and to the named lease. An empty name matches any lease.
-    func matches(_ slot: ClaimSlot, name: RawSpan, principal: RawSpan) -> Bool {
+    /// Whether a claim belongs to the identity and to the named lease. An empty name matches any lease.
+    func matches(_ slot: ClaimSlot, name: RawSpan, identity: RawSpan) -> Bool {
         let claim = claims[slot]
-        if Int(claim.principalLength) != principal.byteCount { return false }
-        if principal.byteCount > 0, !self.principal(ofClaim: slot).hasSameBytes(as: principal) { return false }
+        if Int(claim.identityLength) != identity.byteCount { return false }
+        if identity.byteCount > 0, !self.identity(ofClaim: slot).hasSameBytes(as: identity) { return false }
         return belongs(slot, toLeaseNamed: name)
     }
 
@@ -162,15 +162,15 @@ struct ClaimStore: Sendable {
 
     /// Adds a claim to a lease. The store fills in the fields of the row that refer to texts and other rows.
     mutating func add(
-        _ claim: ClaimRow, to lease: LeaseSlot, holder: RawSpan, principal: RawSpan, value: RawSpan,
+        _ claim: ClaimRow, to lease: LeaseSlot, holder: RawSpan, identity: RawSpan, value: RawSpan,
         details: ClaimDetails = ClaimDetails()
     ) -> ClaimSlot {
         var claim = claim
-        claim.textSlot = texts.insert(holder, suffix: principal)
+        claim.textSlot = texts.insert(holder, suffix: identity)
         claim.lease = lease
         claim.valueLength = UInt16(truncatingIfNeeded: value.byteCount)
         claim.holderLength = UInt8(truncatingIfNeeded: holder.byteCount)
-        claim.principalLength = UInt8(truncatingIfNeeded: principal.byteCount)
+        claim.identityLength = UInt8(truncatingIfNeeded: identity.byteCount)
         if !details.isEmpty { claim.details = self.details.insert(details) }
         let slot = claims.insert(claim)
         if value.byteCount > 0 { claims[slot].valueSlot = values.insert(value, owner: slot.rawValue) }
@@ -201,7 +201,7 @@ struct ClaimStore: Sendable {
         recordUsage(of: claim, count: -1, bytes: -weight(of: claim))
         if claim.details != .none { recordInGroup(.removed(isHolder: claim.phase == .holding), ofClaim: slot) }
         unlink(slot)
-        texts.remove(claim.textSlot, length: Int(claim.holderLength) + Int(claim.principalLength))
+        texts.remove(claim.textSlot, length: Int(claim.holderLength) + Int(claim.identityLength))
         removeValue(of: claim)
         removeDetails(of: slot)
         claims[slot].id = ClaimID(0)
@@ -252,13 +252,13 @@ struct ClaimStore: Sendable {
         claims[ClaimSlot(moved)].valueSlot = claim.valueSlot
     }
 
-    /// Counts claims and their weight, for the quotas and the principal of a claim.
+    /// Counts claims and their weight, for the quotas and the identity of a claim.
     mutating func recordUsage(of claim: ClaimRow, count: Int, bytes: Int) {
         if count != 0, !quotaStore.quotas.isEmpty {
             quotaStore.countClaim(onLease: leases[claim.lease], in: texts, by: count)
         }
-        let principal = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.principalLength)
-        principalUsage.add(count: count, bytes: bytes, for: principal, ofText: claim.textSlot, in: texts)
+        let identity = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.identityLength)
+        identityUsage.add(count: count, bytes: bytes, for: identity, ofText: claim.textSlot, in: texts)
     }
 
     mutating func addLease(named name: RawSpan, isService: Bool, hash: UInt64) -> LeaseSlot {

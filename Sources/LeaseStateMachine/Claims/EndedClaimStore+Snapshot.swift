@@ -46,7 +46,7 @@ extension EndedClaimStore {
         bytes.append(uint64: endedClaim.id.rawValue)
         bytes.append(uint64: endedClaim.endedAt.rawValue)
         bytes.append(uint32: endedClaim.nameTag)
-        bytes.append(uint32: endedClaim.principalTag)
+        bytes.append(uint32: endedClaim.identityTag)
         bytes.append(endedClaim.reason.rawValue)
         if endedClaim.noteLength == 0 { bytes.append(uint16: 0) } else { bytes.append(bytes: note(slot)) }
         SnapshotFormat.endItem(start, in: &bytes)
@@ -79,7 +79,7 @@ extension SnapshotLoader {
         let id = ClaimID(try body.uint64())
         let endedAt = LogTime(try body.uint64())
         let nameTag = try body.uint32()
-        let principalTag = try body.uint32()
+        let identityTag = try body.uint32()
         guard let reason = EndReason(rawValue: try body.byte()) else { throw ByteDecodingError.unsupported }
         let note = try EndNote?(decoding: &body)
         let previous = machine.endedClaimStore.last
@@ -92,6 +92,6 @@ extension SnapshotLoader {
             machine.endedClaimStore.reason(of: id) == nil
         else { throw SnapshotItemError("invalid claim ID of an ended claim") }
         machine.endedClaimStore.append(
-            id, reason, note: note, at: endedAt, nameTag: nameTag, principalTag: principalTag)
+            id, reason, note: note, at: endedAt, nameTag: nameTag, identityTag: identityTag)
     }
 }

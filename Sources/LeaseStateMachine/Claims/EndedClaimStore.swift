@@ -5,9 +5,9 @@ internal import LeaseholdBase
 struct EndedClaimRow: BitwiseCopyable, Sendable {
     var id: ClaimID
     var endedAt: LogTime
-    /// Hashes of the lease's name and the principal, to recognize requests for other claims.
+    /// Hashes of the lease's name and the identity, to recognize requests for other claims.
     var nameTag: UInt32
-    var principalTag: UInt32
+    var identityTag: UInt32
     var next: EndedClaimSlot
     /// The encoded ``EndNote``.
     var noteSlot: UInt32
@@ -34,12 +34,12 @@ struct EndedClaimStore: Sendable {
 
     var count: Int { endedClaims.count }
 
-    /// Why a claim ended. Nil if it is unknown, or belonged to another lease or principal.
-    func reason(of id: ClaimID, name: RawSpan, principal: RawSpan) -> EndReason? {
-        slot(of: id, name: name, principal: principal).map { endedClaims[$0].reason }
+    /// Why a claim ended. Nil if it is unknown, or belonged to another lease or identity.
+    func reason(of id: ClaimID, name: RawSpan, identity: RawSpan) -> EndReason? {
+        slot(of: id, name: name, identity: identity).map { endedClaims[$0].reason }
     }
 
-    /// Why a claim of any principal ended. Nil if it is unknown or belonged to another lease.
+    /// Why a claim of any identity ended. Nil if it is unknown or belonged to another lease.
     func reason(of id: ClaimID, name: RawSpan) -> EndReason? {
         guard let slot = slot(of: id), name.byteCount == 0 || endedClaims[slot].nameTag == Self.tag(name) else {
             return nil
@@ -47,16 +47,16 @@ struct EndedClaimStore: Sendable {
         return endedClaims[slot].reason
     }
 
-    /// How a claim ended. Nil if it is unknown, or belonged to another lease or principal.
-    func status(of id: ClaimID, name: RawSpan, principal: RawSpan) -> ClaimStatus? {
-        slot(of: id, name: name, principal: principal).map { status($0) }
+    /// How a claim ended. Nil if it is unknown, or belonged to another lease or identity.
+    func status(of id: ClaimID, name: RawSpan, identity: RawSpan) -> ClaimStatus? {
+        slot(of: id, name: name, identity: identity).map { status($0) }
     }
 
-    private func slot(of id: ClaimID, name: RawSpan, principal: RawSpan) -> EndedClaimSlot? {
+    private func slot(of id: ClaimID, name: RawSpan, identity: RawSpan) -> EndedClaimSlot? {
         guard let slot = slot(of: id) else { return nil }
         let endedClaim = endedClaims[slot]
         guard name.byteCount == 0 || endedClaim.nameTag == Self.tag(name),
-            endedClaim.principalTag == Self.tag(principal)
+            endedClaim.identityTag == Self.tag(identity)
         else { return nil }
         return slot
     }
@@ -85,22 +85,22 @@ struct EndedClaimStore: Sendable {
     }
 
     mutating func add(
-        _ id: ClaimID, _ reason: EndReason, note: EndNote?, at time: LogTime, nameTag: UInt32, principalTag: UInt32,
+        _ id: ClaimID, _ reason: EndReason, note: EndNote?, at time: LogTime, nameTag: UInt32, identityTag: UInt32,
         atMost limit: UInt64
     ) {
         // Removes two for each one added, so that a lowered limit is reached gradually.
         for _ in 0..<2 where UInt64(endedClaims.count) >= max(1, limit) { removeFirst() }
-        append(id, reason, note: note, at: time, nameTag: nameTag, principalTag: principalTag)
+        append(id, reason, note: note, at: time, nameTag: nameTag, identityTag: identityTag)
     }
 
     mutating func append(
-        _ id: ClaimID, _ reason: EndReason, note: EndNote?, at time: LogTime, nameTag: UInt32, principalTag: UInt32
+        _ id: ClaimID, _ reason: EndReason, note: EndNote?, at time: LogTime, nameTag: UInt32, identityTag: UInt32
     ) {
         var noteBytes: [UInt8] = []
         if note != nil { note.encode(into: &noteBytes) }
         let slot = endedClaims.insert(
             EndedClaimRow(
-                id: id, endedAt: time, nameTag: nameTag, principalTag: principalTag, next: .none,
+                id: id, endedAt: time, nameTag: nameTag, identityTag: identityTag, next: .none,
                 noteSlot: unsafe notes.insert(noteBytes.span.bytes),
                 noteLength: UInt16(truncatingIfNeeded: noteBytes.count),
                 reason: reason))
@@ -147,7 +147,7 @@ struct EndedClaimStore: Sendable {
         var hash = StateHash(.endedClaim)
         hash.add(endedClaim.id.rawValue)
         hash.add(endedClaim.endedAt.rawValue)
-        hash.add(UInt64(endedClaim.nameTag) << 32 | UInt64(endedClaim.principalTag))
+        hash.add(UInt64(endedClaim.nameTag) << 32 | UInt64(endedClaim.identityTag))
         hash.add(UInt64(endedClaim.reason.rawValue))
         if endedClaim.noteLength > 0 { hash.add(note(slot)) }
         return hash.value

@@ -34,8 +34,8 @@ extension StateMachine {
             }
         }
         let reason = waitReason(for: command, on: lease)
-        if let reason, command.wait == .none { return refuseWaiting(reason, command, by: header.principal, on: lease) }
-        if var error = limitError(for: command, by: header.principal, on: lease, isGranted: reason == nil) {
+        if let reason, command.wait == .none { return refuseWaiting(reason, command, by: header.identity, on: lease) }
+        if var error = limitError(for: command, by: header.identity, on: lease, isGranted: reason == nil) {
             if recordExpirationsToMakeRoom(into: &output) { return acquire(command, header, into: &output) }
             // More expirations may be due than one entry records, so a retry may find room.
             if case .quotaExceeded = error,
@@ -96,10 +96,10 @@ extension StateMachine {
     }
 
     private mutating func refuseWaiting(
-        _ reason: WaitReason, _ command: borrowing AcquireView, by principal: RawSpan, on lease: LeaseSlot?
+        _ reason: WaitReason, _ command: borrowing AcquireView, by identity: RawSpan, on lease: LeaseSlot?
     ) -> Outcome {
         switch reason {
-        case .budget: return .refused(budgetError(for: command, by: principal, queuedOn: lease))
+        case .budget: return .refused(budgetError(for: command, by: identity, queuedOn: lease))
         case .held:
             guard let lease else { return refuseOverloaded() }
             marks.hit(.acquireFoundHeld)
@@ -146,7 +146,7 @@ extension StateMachine {
         }
         let lease = lease ?? claimStore.addLease(named: command.name, isService: isMember, hash: nameHash)
         let slot = claimStore.add(
-            claim, to: lease, holder: command.holder, principal: header.principal, value: command.value,
+            claim, to: lease, holder: command.holder, identity: header.identity, value: command.value,
             details: details)
         if let budget = command.budget { claimStore.setBudget(of: slot, budget, service: command.service) }
         if isGranted { claimStore.replaceMissingMember(with: slot) }

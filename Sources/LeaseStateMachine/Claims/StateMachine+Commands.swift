@@ -47,14 +47,14 @@ extension StateMachine {
         #endif
         if let found, entryState.isAnythingDue, !reserveExpirationWork(forRenewalOf: found) {
             marks.hit(.renewalLeftExpirations)
-            guard claimStore.matches(found, name: item.name, principal: item.principal) else { return .unknown }
+            guard claimStore.matches(found, name: item.name, identity: item.identity) else { return .unknown }
             return claimStore.isExpired(found, at: logTime) ? status(of: item.claimID) : extend(found, into: &output)
         }
         guard
-            let slot = findLiveClaim(item.claimID, at: found, name: item.name, principal: item.principal, into: &output)
+            let slot = findLiveClaim(item.claimID, at: found, name: item.name, identity: item.identity, into: &output)
         else {
             marks.hit(.renewalOfEnded)
-            return endedClaimStore.status(of: item.claimID, name: item.name, principal: item.principal) ?? .unknown
+            return endedClaimStore.status(of: item.claimID, name: item.name, identity: item.identity) ?? .unknown
         }
         return extend(slot, into: &output)
     }
@@ -103,24 +103,24 @@ extension StateMachine {
         return .holding(token: row.token, validFor: row.deadline - logTime)
     }
 
-    mutating func release(_ claim: borrowing ClaimView, by principal: RawSpan, into output: inout ApplyOutput)
+    mutating func release(_ claim: borrowing ClaimView, by identity: RawSpan, into output: inout ApplyOutput)
         -> Outcome
     {
         #if PLANTED_BUGS
-        if let outcome = releaseWithPlantedBug(claim, by: principal, into: &output) { return outcome }
+        if let outcome = releaseWithPlantedBug(claim, by: identity, into: &output) { return outcome }
         #endif
         let id = claim.id
-        if let slot = findLiveClaim(id, name: claim.name, principal: principal, into: &output) {
+        if let slot = findLiveClaim(id, name: claim.name, identity: identity, into: &output) {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
-        return answerForEndedClaim(claim, by: principal)
+        return answerForEndedClaim(claim, by: identity)
     }
 
     /// The answer to a release or completion of a claim that has already ended.
-    mutating func answerForEndedClaim(_ claim: borrowing ClaimView, by principal: RawSpan) -> Outcome {
+    mutating func answerForEndedClaim(_ claim: borrowing ClaimView, by identity: RawSpan) -> Outcome {
         let id = claim.id
-        guard let reason = endedClaimStore.reason(of: id, name: claim.name, principal: principal) else {
+        guard let reason = endedClaimStore.reason(of: id, name: claim.name, identity: identity) else {
             return .refused(.claimUnknown)
         }
         marks.hit(.releaseOfEnded)
@@ -133,19 +133,19 @@ extension StateMachine {
         -> Outcome
     {
         let id = command.claim.id
-        let principal = header.principal
-        guard let slot = findLiveClaim(id, name: command.claim.name, principal: principal, into: &output) else {
-            let reason = endedClaimStore.reason(of: id, name: command.claim.name, principal: principal)
+        let identity = header.identity
+        guard let slot = findLiveClaim(id, name: command.claim.name, identity: identity, into: &output) else {
+            let reason = endedClaimStore.reason(of: id, name: command.claim.name, identity: identity)
             return .refused(reason.map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
         // A late update counts as applied just before the newer one. A caller that still waits gets no error.
-        if requestStore.hasWrite(of: .value(of: id), after: header.request, by: principal) {
+        if requestStore.hasWrite(of: .value(of: id), after: header.request, by: identity) {
             return .updated(claim: id)
         }
         let growth = command.value.byteCount - Int(claimStore.claims[slot].valueLength)
         let weight = claimStore.weightChange(of: slot, withValue: command.value)
-        guard hasRoom(for: weight, of: principal, contentGrowth: growth) else {
+        guard hasRoom(for: weight, of: identity, contentGrowth: growth) else {
             return recordExpirationsToMakeRoom(into: &output)
                 ? update(command, header, into: &output) : refuseStateFull()
         }
@@ -156,12 +156,12 @@ extension StateMachine {
 
     /// Cancels an acquire. Finds it by its request ID, first among the stored requests and then among the claims of the
     /// named lease. If the acquire may still arrive, stores the cancel so that the acquire has no effect. Acquires of
-    /// other principals are not found.
+    /// other identities are not found.
     mutating func cancel(_ command: borrowing CancelView, by sender: RawSpan, into output: inout ApplyOutput) -> Outcome
     {
         let target = command.target
-        let principal = separatesRequestsByPrincipal ? sender : RawSpan()
-        let instance = requestStore.instance(target.instance, of: principal)
+        let identity = separatesRequestsByIdentity ? sender : RawSpan()
+        let instance = requestStore.instance(target.instance, of: identity)
         if let instance, let request = requestStore.request(target.sequence, of: instance) {
             let row = requestStore.requests[request]
             switch row.kind {
@@ -172,7 +172,7 @@ extension StateMachine {
         }
         if let lease = claimStore.lease(named: command.name),
             let claim = claimStore.claim(
-                of: target, inLease: lease, principal: principal, ofAnyPrincipal: !separatesRequestsByPrincipal)
+                of: target, inLease: lease, identity: identity, ofAnyIdentity: !separatesRequestsByIdentity)
         {
             return cancel(claim, named: command.name, by: sender, into: &output)
         }
@@ -182,32 +182,32 @@ extension StateMachine {
             // No client is that far ahead, and such a row would hold back the removal of stored requests.
             if target.sequence - lowestUnanswered >= Limits.sequenceWindow { return .refused(.malformed) }
         }
-        guard instance != nil || mayStoreRequests(of: principal) else {
-            return .refused(.denied(principal: Text.string(principal), .hold, name: Text.string(command.name)))
+        guard instance != nil || mayStoreRequests(of: identity) else {
+            return .refused(.denied(identity: Text.string(identity), .hold, name: Text.string(command.name)))
         }
         // Clients retry after `overloaded`, and a retry finds the claim if the acquire has arrived since.
         guard instance.map({ hasRoomForRequest(target.sequence, of: $0) }) ?? true,
-            hasRoomToRemember(for: principal, isNewInstance: instance == nil, within: .reserve)
+            hasRoomToRemember(for: identity, isNewInstance: instance == nil, within: .reserve)
         else { return refuseOverloaded() }
         #if PLANTED_BUGS
         if planted(.cancelForgotten) { return .cancelled(.remembered) }
         #endif
         marks.hit(.cancelRecorded)
-        let owner = instance ?? requestStore.addInstance(target.instance, of: principal, at: logTime)
+        let owner = instance ?? requestStore.addInstance(target.instance, of: identity, at: logTime)
         requestStore.recordContact(with: owner, at: logTime)
         requestStore.add(target.sequence, of: owner, kind: .cancelledInAdvance, contentHash: 0)
         return .cancelled(.remembered)
     }
 
     private mutating func cancel(
-        _ id: ClaimID, named name: RawSpan, by principal: RawSpan, into output: inout ApplyOutput
+        _ id: ClaimID, named name: RawSpan, by identity: RawSpan, into output: inout ApplyOutput
     ) -> Outcome {
-        if let slot = findLiveClaim(id, name: name, principal: principal, into: &output) {
+        if let slot = findLiveClaim(id, name: name, identity: identity, into: &output) {
             marks.hit(.cancelEndedClaim)
             endClaimAndGrantWaiters(slot, .cancelled, into: &output)
             return .cancelled(.ended(claim: id))
         }
-        guard let reason = endedClaimStore.reason(of: id, name: name, principal: principal) else {
+        guard let reason = endedClaimStore.reason(of: id, name: name, identity: identity) else {
             return .refused(.claimUnknown)
         }
         marks.hit(.cancelOfEnded)
@@ -223,19 +223,19 @@ extension StateMachine {
         grantWaiters(ofLease: lease, into: &output)
     }
 
-    /// Returns the slot of a live claim that belongs to the named lease and the principal, or nil. First records the
+    /// Returns the slot of a live claim that belongs to the named lease and the identity, or nil. First records the
     /// due expirations of its lease, which may include this claim.
     mutating func findLiveClaim(
-        _ id: ClaimID, name: RawSpan, principal: RawSpan, into output: inout ApplyOutput
+        _ id: ClaimID, name: RawSpan, identity: RawSpan, into output: inout ApplyOutput
     ) -> ClaimSlot? {
-        findLiveClaim(id, at: claimStore.claim(id), name: name, principal: principal, into: &output)
+        findLiveClaim(id, at: claimStore.claim(id), name: name, identity: identity, into: &output)
     }
 
     private mutating func findLiveClaim(
-        _ id: ClaimID, at found: ClaimSlot?, name: RawSpan, principal: RawSpan, into output: inout ApplyOutput
+        _ id: ClaimID, at found: ClaimSlot?, name: RawSpan, identity: RawSpan, into output: inout ApplyOutput
     ) -> ClaimSlot? {
         guard let slot = findLiveClaim(id, at: found, into: &output) else { return nil }
-        return claimStore.matches(slot, name: name, principal: principal) ? slot : nil
+        return claimStore.matches(slot, name: name, identity: identity) ? slot : nil
     }
 
     /// Returns the slot of a live claim, or nil. First records the due expirations of its lease, which may include this

@@ -42,7 +42,7 @@ extension StateMachine {
         endedClaimStore.add(
             claim.id, reason, note: note, at: logTime,
             nameTag: EndedClaimStore.tag(claimStore.name(ofLease: claim.lease)),
-            principalTag: EndedClaimStore.tag(claimStore.principal(ofClaim: slot)), atMost: settings.endedClaims)
+            identityTag: EndedClaimStore.tag(claimStore.identity(ofClaim: slot)), atMost: settings.endedClaims)
         endedClaimStore.evict(toWeight: stateLimit / 16)
     }
 

@@ -5,7 +5,7 @@ internal import LeaseholdBase
 extension StateMachine {
     /// Ends any client's claim. A holder keeps the lease until its deadline or the end of the grace period, whichever
     /// is later, and can no longer renew. Waiters, and holders whose lease is revoked immediately, end at once.
-    mutating func forceEnd(_ command: borrowing ForcedEndView, by principal: RawSpan, into output: inout ApplyOutput)
+    mutating func forceEnd(_ command: borrowing ForcedEndView, by identity: RawSpan, into output: inout ApplyOutput)
         -> Outcome
     {
         let id = command.claim.id
@@ -16,7 +16,7 @@ extension StateMachine {
                 endedClaimStore.reason(of: id, name: command.claim.name).map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
-        let note = endNote(of: command, by: principal)
+        let note = endNote(of: command, by: identity)
         let (reason, grace): (EndReason, Nanoseconds?) =
             switch command.mode {
             case .broken(let grace): (.broken, grace)
@@ -34,7 +34,7 @@ extension StateMachine {
             marks.hit(.forcedEndScheduled)
             // A full state does not prevent the end, but only the audit log gets the text of the note.
             let keepsText = hasRoom(
-                for: note.note.utf8.count, of: claimStore.principal(ofClaim: slot), within: entryState.allowance)
+                for: note.note.utf8.count, of: claimStore.identity(ofClaim: slot), within: entryState.allowance)
             claimStore.setForcedEnd(of: slot, reason: reason, note: keepsText ? note : EndNote(by: note.by, note: ""))
             output.recordScheduledEnd(reason, slot, of: claimStore, note: note)
             claimStore.extendDeadline(of: slot, to: logTime + grace)
@@ -43,23 +43,23 @@ extension StateMachine {
         return .endForced(claim: id, status(ofLive: slot))
     }
 
-    /// Who ends the claim, and why. That is the verified principal, if there is one.
+    /// Who ends the claim, and why. That is the verified identity, if there is one.
     /// The name that the administrator has given is not verified, and becomes part of the note.
-    private func endNote(of command: borrowing ForcedEndView, by principal: RawSpan) -> EndNote {
+    private func endNote(of command: borrowing ForcedEndView, by identity: RawSpan) -> EndNote {
         let (name, note) = (Text.string(command.by), Text.string(command.note))
-        guard principal.byteCount > 0 else { return EndNote(by: name, note: note) }
-        let isRepeated = command.by.hasSameBytes(as: principal)
+        guard identity.byteCount > 0 else { return EndNote(by: name, note: note) }
+        let isRepeated = command.by.hasSameBytes(as: identity)
         let texts = [isRepeated ? "" : name, note].filter { !$0.isEmpty }
-        return EndNote(by: Text.string(principal), note: texts.joined(separator: ": "))
+        return EndNote(by: Text.string(identity), note: texts.joined(separator: ": "))
     }
 
     /// Transfers a lease from its holder to a waiting claim. This is the only exception to the order of the queue.
     mutating func transfer(
-        _ command: borrowing LeaseTransferView, by principal: RawSpan, into output: inout ApplyOutput
+        _ command: borrowing LeaseTransferView, by identity: RawSpan, into output: inout ApplyOutput
     ) -> Outcome {
         let (id, successor) = (command.claim.id, command.successor)
-        guard let slot = findLiveClaim(id, name: command.claim.name, principal: principal, into: &output) else {
-            let reason = endedClaimStore.reason(of: id, name: command.claim.name, principal: principal)
+        guard let slot = findLiveClaim(id, name: command.claim.name, identity: identity, into: &output) else {
+            let reason = endedClaimStore.reason(of: id, name: command.claim.name, identity: identity)
             return .refused(reason.map { .ended($0) } ?? .claimUnknown)
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
@@ -78,7 +78,7 @@ extension StateMachine {
         }
         // This entry's index is already the token of another tenure.
         if hasGrantedWaiter(ofLease: lease) { return refuseOverloaded() }
-        if let error = budgetError(transferringFrom: slot, to: next, by: principal, into: &output) {
+        if let error = budgetError(transferringFrom: slot, to: next, by: identity, into: &output) {
             return .refused(error)
         }
         marks.hit(.leaseTransferred)

@@ -13,20 +13,20 @@ extension StateMachine {
         do { return try LeaseView(decoding: &reader) } catch { preconditionFailure("an encoded view is valid") }
     }
 
-    /// The TTL of a claim that waits in a queue and belongs to a principal. Nil for any other claim.
+    /// The TTL of a claim that waits in a queue and belongs to an identity. Nil for any other claim.
     /// - Complexity: O(1).
-    package func ttl(ofWaiter claim: ClaimID, principal: RawSpan) -> Nanoseconds? {
+    package func ttl(ofWaiter claim: ClaimID, identity: RawSpan) -> Nanoseconds? {
         guard let slot = claimStore.claim(claim), claimStore.claims[slot].phase == .waiting,
-            claimStore.matches(slot, name: RawSpan(), principal: principal)
+            claimStore.matches(slot, name: RawSpan(), identity: identity)
         else { return nil }
         return claimStore.claims[slot].ttl
     }
 
-    /// The token and TTL of a claim that holds its lease, belongs to a principal, and can be renewed. Nil for any other.
-    /// - Complexity: O(1), and a check of the principal's rights.
-    package func tenure(ofHolder claim: ClaimID, principal: RawSpan) -> (token: FencingToken, ttl: Nanoseconds)? {
+    /// The token and TTL of a claim that holds its lease, belongs to an identity, and can be renewed. Nil for any other.
+    /// - Complexity: O(1), and a check of the identity's rights.
+    package func tenure(ofHolder claim: ClaimID, identity: RawSpan) -> (token: FencingToken, ttl: Nanoseconds)? {
         guard let slot = claimStore.claim(claim), claimStore.claims[slot].phase == .holding,
-            claimStore.matches(slot, name: RawSpan(), principal: principal), !hasLostRight(slot),
+            claimStore.matches(slot, name: RawSpan(), identity: identity), !hasLostRight(slot),
             case .holding(let token, _) = status(of: claim)
         else { return nil }
         return (token, claimStore.claims[slot].ttl)
@@ -91,7 +91,7 @@ extension StateMachine {
         return .notCurrent(newest: newest)
     }
 
-    /// The decoded result of ``encodeList(prefix:after:limit:maxBytes:includesPrincipals:into:)``. For tests and the
+    /// The decoded result of ``encodeList(prefix:after:limit:maxBytes:includesIdentities:into:)``. For tests and the
     /// simulator.
     package func list(prefix: String, after: String = "", limit: Int, maxBytes: Int = 512 << 10) -> LeaseViewPage {
         let (prefix, after) = (Array(prefix.utf8), Array(after.utf8))
@@ -105,14 +105,14 @@ extension StateMachine {
     /// Appends one ``LeaseViewPage`` of the leases whose names begin with `prefix` and come after `after`, in byte order.
     /// A page ends after `limit` leases or about `maxBytes` of their encoding.
     /// - Complexity: O(size of the page + expired claims skipped).
-    /// - Parameter includesPrincipals: Appends the principal of each holder in the page, with a two-byte length.
+    /// - Parameter includesIdentities: Appends the identity of each holder in the page, with a two-byte length.
     /// - Returns: How many claims it has examined to find those that have expired.
     @discardableResult
     package func encodeList(
-        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesPrincipals: Bool = false,
+        prefix: RawSpan, after: RawSpan, limit: Int, maxBytes: Int = 512 << 10, includesIdentities: Bool = false,
         into bytes: inout [UInt8]
     ) -> Int {
-        var principals: [UInt8] = []
+        var identities: [UInt8] = []
         bytes.append(uint64: appliedIndex.rawValue)
         let start = bytes.count
         bytes.append(0)
@@ -120,17 +120,17 @@ extension StateMachine {
         var count: UInt32 = 0
         let (hasMore, examined) = visitLeases(prefix: prefix, after: after, limit: limit, maxBytes: maxBytes) { slot in
             count += 1
-            let principalsStart = principals.count
-            if includesPrincipals {
+            let identitiesStart = identities.count
+            if includesIdentities {
                 _ = visitHolders(ofLease: slot, after: ClaimID(0)) { claim, _ in
-                    principals.append(shortBytes: claimStore.principal(ofClaim: claim))
+                    identities.append(shortBytes: claimStore.identity(ofClaim: claim))
                 }
             }
-            return encodeLease(slot, into: &bytes) + principals.count - principalsStart
+            return encodeLease(slot, into: &bytes) + identities.count - identitiesStart
         }
         bytes[start] = hasMore ? 1 : 0
         bytes.overwrite(uint32: count, at: start + 1)
-        bytes += principals
+        bytes += identities
         return examined
     }
 

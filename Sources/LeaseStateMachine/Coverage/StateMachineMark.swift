@@ -120,7 +120,7 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case quarantineEnded
     /// A worker was refused, because its partition group has another count or is full.
     case workerRefused
-    /// A command was refused when it was applied, because its principal lacks the right.
+    /// A command was refused when it was applied, because its identity lacks the right.
     case commandDenied
     /// A claim was not renewed, because its owner has lost the right to hold the lease.
     case renewalWithoutRight

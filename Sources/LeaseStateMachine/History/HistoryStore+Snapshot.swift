@@ -42,8 +42,8 @@ struct HistoryCapture: Sendable {
         bytes.append(bytes: historyStore.name(tenure.history))
         bytes.append(bytes: historyStore.holder(slot))
         bytes.append(bytes: historyStore.note(slot))
-        bytes.append(tenure.principalLength)
-        bytes.append(bytes: historyStore.principal(slot))
+        bytes.append(tenure.identityLength)
+        bytes.append(bytes: historyStore.identity(slot))
         SnapshotFormat.endItem(start, in: &bytes)
     }
 }
@@ -61,19 +61,19 @@ extension SnapshotLoader {
         let name = try body.slice(nameBytes)
         let holder = try body.slice(holderBytes)
         let note = try body.slice(noteBytes)
-        let principal = try body.slice(Int(try body.byte()))
+        let identity = try body.slice(Int(try body.byte()))
         guard canHaveIssued(token, to: claimID), grantedAt <= endedAt, endedAt <= machine.logTime else {
             throw SnapshotItemError("invalid claim or time of a tenure")
         }
         guard name.leaseNameError == nil, holderBytes > 0, holder.isPrintableText,
-            noteBytes <= Limits.storedNoteBytes, principal.isPrintableText
+            noteBytes <= Limits.storedNoteBytes, identity.isPrintableText
         else { throw SnapshotItemError("tenure exceeds a limit") }
         machine.historyStore.add(
             TenureRow(
                 claimID: claimID, token: token, grantedAt: grantedAt, endedAt: endedAt,
                 grantedAtWallTime: grantedAtWallTime, endedAtWallTime: endedAtWallTime, history: .none, reason: reason,
                 renewedAtWallTime: renewedAt, timeWithoutLeader: timeWithoutLeader),
-            named: name, holder: holder, principal: principal, note: note)
+            named: name, holder: holder, identity: identity, note: note)
     }
 
     /// Whether the entries up to the snapshot can have granted a claim with this token.

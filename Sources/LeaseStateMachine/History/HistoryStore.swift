@@ -21,8 +21,8 @@ struct TenureRow: BitwiseCopyable, Sendable {
     var noteSlot: UInt32 = 0
     var noteLength: UInt16 = 0
     var holderLength: UInt8 = 0
-    /// The principal follows the label in memory.
-    var principalLength: UInt8 = 0
+    /// The identity follows the label in memory.
+    var identityLength: UInt8 = 0
     var reason: EndReason
     /// Zero if it is unknown.
     var renewedAtWallTime = WallTime.zero
@@ -72,20 +72,20 @@ struct HistoryStore: Sendable {
 
     @_lifetime(borrow self)
     func holder(_ tenure: TenureSlot) -> RawSpan {
-        holderAndPrincipal(tenure).extracting(0..<Int(tenures[tenure].holderLength))
+        holderAndIdentity(tenure).extracting(0..<Int(tenures[tenure].holderLength))
     }
 
     /// The identity of the holder; empty without one.
     @_lifetime(borrow self)
-    func principal(_ tenure: TenureSlot) -> RawSpan {
-        let texts = holderAndPrincipal(tenure)
+    func identity(_ tenure: TenureSlot) -> RawSpan {
+        let texts = holderAndIdentity(tenure)
         return texts.extracting(Int(tenures[tenure].holderLength)..<texts.byteCount)
     }
 
     @_lifetime(borrow self)
-    private func holderAndPrincipal(_ tenure: TenureSlot) -> RawSpan {
+    private func holderAndIdentity(_ tenure: TenureSlot) -> RawSpan {
         let row = tenures[tenure]
-        return texts.bytes(row.holderSlot, length: Int(row.holderLength) + Int(row.principalLength))
+        return texts.bytes(row.holderSlot, length: Int(row.holderLength) + Int(row.identityLength))
     }
 
     @_lifetime(borrow self)
@@ -131,27 +131,27 @@ struct HistoryStore: Sendable {
         }
         unsafe add(
             tenure, named: claimStore.name(ofLease: row.lease), holder: claimStore.holder(ofClaim: claim),
-            principal: claimStore.principal(ofClaim: claim), note: noteBytes.span.bytes)
+            identity: claimStore.identity(ofClaim: claim), note: noteBytes.span.bytes)
     }
 
     /// Appends a tenure. The store fills in the fields of the row that refer to texts, the history and neighbors.
     mutating func add(
-        _ tenure: TenureRow, named name: RawSpan, holder: RawSpan, principal: RawSpan, note: RawSpan
+        _ tenure: TenureRow, named name: RawSpan, holder: RawSpan, identity: RawSpan, note: RawSpan
     ) {
         let history = history(named: name) ?? addHistory(named: name)
         var tenure = tenure
         tenure.history = history
         tenure.older = histories[history].newest
         tenure.earlier = latest
-        if principal.byteCount == 0 {
+        if identity.byteCount == 0 {
             tenure.holderSlot = texts.insert(holder)
         } else {
             var text = holder.array
-            text.append(bytes: principal)
+            text.append(bytes: identity)
             tenure.holderSlot = unsafe texts.insert(text.span.bytes)
         }
         tenure.holderLength = UInt8(truncatingIfNeeded: holder.byteCount)
-        tenure.principalLength = UInt8(truncatingIfNeeded: principal.byteCount)
+        tenure.identityLength = UInt8(truncatingIfNeeded: identity.byteCount)
         tenure.noteSlot = texts.insert(note)
         tenure.noteLength = UInt16(truncatingIfNeeded: note.byteCount)
         let slot = tenures.insert(tenure)
@@ -174,7 +174,7 @@ struct HistoryStore: Sendable {
 
     private func weightOfTenure(_ slot: TenureSlot) -> Int {
         let row = tenures[slot]
-        let names = Int(histories[row.history].nameLength) + Int(row.holderLength) + Int(row.principalLength)
+        let names = Int(histories[row.history].nameLength) + Int(row.holderLength) + Int(row.identityLength)
         return StateWeight.tenure(textBytes: names + Int(row.noteLength))
     }
 
@@ -203,7 +203,7 @@ struct HistoryStore: Sendable {
         }
         if tenure.earlier == .none { earliest = tenure.later } else { tenures[tenure.earlier].later = tenure.later }
         if tenure.later == .none { latest = tenure.earlier } else { tenures[tenure.later].earlier = tenure.earlier }
-        texts.remove(tenure.holderSlot, length: Int(tenure.holderLength) + Int(tenure.principalLength))
+        texts.remove(tenure.holderSlot, length: Int(tenure.holderLength) + Int(tenure.identityLength))
         texts.remove(tenure.noteSlot, length: Int(tenure.noteLength))
         tenures.remove(slot)
         histories[history].count -= 1
@@ -224,7 +224,7 @@ struct HistoryStore: Sendable {
         hash.add(name(tenure.history))
         hash.add(holder(slot))
         if tenure.noteLength > 0 { hash.add(note(slot)) }
-        if tenure.principalLength > 0 { hash.add(principal(slot)) }
+        if tenure.identityLength > 0 { hash.add(identity(slot)) }
         return hash.value
     }
 

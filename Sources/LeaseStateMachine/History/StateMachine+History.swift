@@ -34,7 +34,7 @@ extension StateMachine {
                     logTimes: row.grantedAt..<row.endedAt, grantedAt: row.grantedAtWallTime,
                     endedAt: row.endedAtWallTime,
                     reason: row.reason, note: EndNote.stored(historyStore.note(next)),
-                    principal: Text.string(historyStore.principal(next)),
+                    identity: Text.string(historyStore.identity(next)),
                     renewedAt: row.renewedAtWallTime == .zero ? nil : row.renewedAtWallTime,
                     timeWithoutLeader: row.timeWithoutLeader))
             next = row.older
@@ -45,7 +45,7 @@ extension StateMachine {
     /// The maximum size of a lease's encoded past tenures.
     /// - Complexity: O(past tenures of the lease).
     package func historyByteCount(ofLeaseNamed name: RawSpan) -> Int {
-        history(ofLeaseNamed: name).count * (80 + Limits.holderBytes + Limits.principalBytes + Limits.storedNoteBytes)
+        history(ofLeaseNamed: name).count * (80 + Limits.holderBytes + Limits.identityBytes + Limits.storedNoteBytes)
     }
 
     /// Appends the past tenures of a lease: count 4, then each tenure, most recent first.

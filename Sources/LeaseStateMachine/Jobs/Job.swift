@@ -5,7 +5,7 @@ internal import LeaseholdBase
 struct Job: Sendable {
     /// The name of the lease, in UTF-8.
     let name: [UInt8]
-    /// The principal of the first run. The job counts against its share.
+    /// The identity of the first run. The job counts against its share.
     let owner: [UInt8]
     /// See ``JobView/period``.
     var period = Nanoseconds.zero

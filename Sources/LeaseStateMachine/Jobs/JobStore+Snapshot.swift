@@ -56,7 +56,7 @@ extension SnapshotLoader {
         for _ in 0..<(try body.byte()) { job.completions.append(try Completion(decoding: &body)) }
         for _ in 0..<(try body.byte()) { job.failures.append(try FailedAttempts(decoding: &body)) }
         guard name.leaseNameError == nil, machine.jobStore.job(named: name) == nil,
-            owner.byteCount <= Limits.principalBytes, owner.isPrintableText,
+            owner.byteCount <= Limits.identityBytes, owner.isPrintableText,
             max(job.completions.count, job.failures.count) <= Limits.occurrencesPerJob,
             SettingKey.jobs.range.contains(UInt64(machine.jobStore.count + 1))
         else { throw SnapshotItemError("job exceeds a limit") }

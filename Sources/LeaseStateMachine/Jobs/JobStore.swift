@@ -9,15 +9,15 @@ struct JobStore: Sendable {
     private var freeSlots: [JobSlot] = []
     private var byName = JobOrder { $0.name }
     private var byEviction = JobOrder { $0.evictionKey }
-    /// A principal has no control characters, so the zero ends it.
+    /// An identity has no control characters, so the zero ends it.
     private var byOwnerAndEviction = JobOrder { $0.owner + [0] + $0.evictionKey }
     private var byOverdueTime = TimeIndex<Job>()
-    /// The number and weight of the jobs of each principal.
-    private(set) var principalUsage: PrincipalUsage
+    /// The number and weight of the jobs of each identity.
+    private(set) var identityUsage: IdentityUsage
     /// The sum of the hashes of all jobs.
     private(set) var digest: UInt128 = 0
 
-    init(hash: SeededHash) { principalUsage = PrincipalUsage(hash: hash) }
+    init(hash: SeededHash) { identityUsage = IdentityUsage(hash: hash) }
 
     var count: Int { byName.count }
 
@@ -36,7 +36,7 @@ struct JobStore: Sendable {
     }
 
     /// The job with the earliest ``Job/evictableAt``, and among those with the first name.
-    /// - Parameter owner: A principal that has jobs, or nil for the jobs of all.
+    /// - Parameter owner: An identity that has jobs, or nil for the jobs of all.
     /// - Complexity: O(log jobs).
     func firstToEvict(of owner: [UInt8]?) -> Job? {
         var first: Job?
@@ -74,7 +74,7 @@ struct JobStore: Sendable {
         byOwnerAndEviction.insert(job, at: slot, in: jobs)
         // This index is only counted, so the order of equal times does not matter.
         byOverdueTime.insert(slot, key: job.overdueAt.rawValue, tie: 0)
-        unsafe principalUsage.add(count: 1, bytes: job.weight, for: job.owner.span.bytes)
+        unsafe identityUsage.add(count: 1, bytes: job.weight, for: job.owner.span.bytes)
         digest &+= job.digest
     }
 
@@ -86,7 +86,7 @@ struct JobStore: Sendable {
         byEviction.remove(job, at: slot)
         byOwnerAndEviction.remove(job, at: slot)
         byOverdueTime.remove(slot)
-        unsafe principalUsage.add(count: -1, bytes: -job.weight, for: job.owner.span.bytes)
+        unsafe identityUsage.add(count: -1, bytes: -job.weight, for: job.owner.span.bytes)
         digest &-= job.digest
         return true
     }

@@ -8,12 +8,12 @@ extension StateMachine {
     ///
     /// All of this happens in one entry, so that the lease is never free before the success is recorded. A claim that
     /// has already ended records nothing, because its work may have overlapped with that of the next holder.
-    mutating func complete(_ claim: borrowing ClaimView, by principal: RawSpan, into output: inout ApplyOutput)
+    mutating func complete(_ claim: borrowing ClaimView, by identity: RawSpan, into output: inout ApplyOutput)
         -> Outcome
     {
         let id = claim.id
-        guard let slot = findLiveClaim(id, name: claim.name, principal: principal, into: &output) else {
-            return answerForEndedClaim(claim, by: principal)
+        guard let slot = findLiveClaim(id, name: claim.name, identity: identity, into: &output) else {
+            return answerForEndedClaim(claim, by: identity)
         }
         let row = claimStore.claims[slot]
         // A holder that has lost its right can release the lease, but must not keep others from working.
@@ -93,7 +93,7 @@ extension StateMachine {
         var job =
             known
             ?? Job(
-                name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.principal(ofClaim: slot).array,
+                name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.identity(ofClaim: slot).array,
                 awaitedSince: logTime)
         guard known != nil || makeRoom(for: job) else { return }
         let run = JobRun(endingRun(of: slot), reason: reason, isForced: details.job.isForced)
@@ -112,12 +112,12 @@ extension StateMachine {
 
     /// Makes room for a new job. Returns false if there is none.
     ///
-    /// A principal that has used up its share replaces one of its own jobs, so it cannot evict those of others. A job
+    /// An identity that has used up its share replaces one of its own jobs, so it cannot evict those of others. A job
     /// with a scheduled success is evicted only when it is overdue, because its work would otherwise run twice.
     private mutating func makeRoom(for job: Job) -> Bool {
         let owner = unsafe job.owner.span.bytes
         let isShareUsed = exceedsShare(
-            jobStore.principalUsage.usage(of: owner).count + 1, of: settings.jobs, for: owner)
+            jobStore.identityUsage.usage(of: owner).count + 1, of: settings.jobs, for: owner)
         guard isShareUsed || UInt64(jobStore.count) >= settings.jobs else { return true }
         guard let evicted = jobStore.firstToEvict(of: isShareUsed ? job.owner : nil), mayEvict(evicted) else {
             marks.hit(.jobNotRemembered)

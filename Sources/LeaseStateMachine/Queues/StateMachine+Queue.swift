@@ -90,7 +90,7 @@ extension StateMachine {
                 return claimStore.updatePendingGrant(ofLease: lease)
             }
             guard mustRefuse(waiter: first) else { break }
-            // A blocked principal may have thousands of claims in the queue. The next entry continues.
+            // A blocked identity may have thousands of claims in the queue. The next entry continues.
             guard entryState.waitersRefused < settings.expirationsPerEntry else {
                 return claimStore.updatePendingGrant(ofLease: lease)
             }

@@ -21,7 +21,7 @@ extension StateMachine {
 
     /// Returns the error for the limit that one more claim would exceed, or nil. A claim that is granted immediately
     /// and replaces a missing member does not count as an additional one.
-    func limitError(for command: borrowing AcquireView, by principal: RawSpan, on lease: LeaseSlot?, isGranted: Bool)
+    func limitError(for command: borrowing AcquireView, by identity: RawSpan, on lease: LeaseSlot?, isGranted: Bool)
         -> LeaseError?
     {
         if let lease, UInt64(claimStore.claimCount(ofLease: lease)) >= settings.claimsPerLease,
@@ -37,8 +37,8 @@ extension StateMachine {
             return .overloaded
         }
         #endif
-        let weight = command.weight(ownerBytes: principal.byteCount)
-        guard hasRoom(for: weight, of: principal, contentGrowth: command.value.byteCount) else { return .stateFull }
+        let weight = command.weight(ownerBytes: identity.byteCount)
+        guard hasRoom(for: weight, of: identity, contentGrowth: command.value.byteCount) else { return .stateFull }
         guard let quota = quotaStore.exceededQuota(forName: command.name) else { return nil }
         if isGranted, let lease, hasMemberToReplace(onLease: lease) { return nil }
         return unsafe .quotaExceeded(prefix: Text.string(quota.bytes.span.bytes), limit: quota.maxClaims)
@@ -49,9 +49,9 @@ extension StateMachine {
         claimStore.leases[lease].isService && claimStore.hasUnreplacedMembers(ofLease: lease)
     }
 
-    /// Whether an amount is more than one principal may use of a limit that all clients share.
-    func exceedsShare(_ amount: Int, of limit: UInt64, for principal: RawSpan) -> Bool {
-        principal.byteCount > 0 && UInt64(amount) > Limits.principalShare(of: limit)
+    /// Whether an amount is more than one identity may use of a limit that all clients share.
+    func exceedsShare(_ amount: Int, of limit: UInt64, for identity: RawSpan) -> Bool {
+        identity.byteCount > 0 && UInt64(amount) > Limits.identityShare(of: limit)
     }
 
     /// Continues to count the existing claims under new quotas, up to `limit` leases per entry, so that no quota delays

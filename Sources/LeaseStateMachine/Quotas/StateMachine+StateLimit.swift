@@ -22,51 +22,51 @@ enum StateAllowance {
     }
 }
 
-/// The limit on the size of the state (trap 51). A principal may use half of each allowance. Anonymous clients count as
+/// The limit on the size of the state (trap 51). An identity may use half of each allowance. Anonymous clients count as
 /// many, and may use all of it.
 extension StateMachine {
     /// The ``StateWeight`` of claims, lock-delays, remembered requests, records, jobs and credentials.
     /// - Complexity: O(1).
     package var stateBytes: Int {
-        claimStore.principalUsage.totalBytes + requestStore.principalUsage.totalBytes
-            + recordStore.principalUsage.totalBytes + jobStore.principalUsage.totalBytes
+        claimStore.identityUsage.totalBytes + requestStore.identityUsage.totalBytes
+            + recordStore.identityUsage.totalBytes + jobStore.identityUsage.totalBytes
             + credentials.count * StateWeight.credential
     }
 
     /// The ``StateWeight`` of past tenures and ended claims. They refuse nothing, because the oldest make room.
     package var historyBytes: Int { historyStore.weight + endedClaimStore.weight }
 
-    /// The part of ``stateBytes`` that belongs to a principal.
-    package func stateBytes(of principal: RawSpan) -> Int {
-        claimStore.principalUsage.usage(of: principal).bytes + requestStore.principalUsage.usage(of: principal).bytes
-            + recordStore.principalUsage.usage(of: principal).bytes + jobStore.principalUsage.usage(of: principal).bytes
+    /// The part of ``stateBytes`` that belongs to an identity.
+    package func stateBytes(of identity: RawSpan) -> Int {
+        claimStore.identityUsage.usage(of: identity).bytes + requestStore.identityUsage.usage(of: identity).bytes
+            + recordStore.identityUsage.usage(of: identity).bytes + jobStore.identityUsage.usage(of: identity).bytes
     }
 
-    /// The principal with the most state, if it has at least a quarter of the limit.
-    /// - Complexity: O(principals).
-    package var largestPrincipal: (name: String, bytes: Int)? { findLargestPrincipal(withAtLeast: stateLimit / 4) }
+    /// The identity with the most state, if it has at least a quarter of the limit.
+    /// - Complexity: O(identities).
+    package var largestIdentity: (name: String, bytes: Int)? { findLargestIdentity(withAtLeast: stateLimit / 4) }
 
-    private func findLargestPrincipal(withAtLeast minBytes: Int) -> (name: String, bytes: Int)? {
+    private func findLargestIdentity(withAtLeast minBytes: Int) -> (name: String, bytes: Int)? {
         guard stateBytes >= minBytes else { return nil }
         let stores = [
-            claimStore.principalUsage, requestStore.principalUsage, recordStore.principalUsage, jobStore.principalUsage,
+            claimStore.identityUsage, requestStore.identityUsage, recordStore.identityUsage, jobStore.identityUsage,
         ]
         var largest: (name: String, bytes: Int)?
-        for name in stores.flatMap({ $0.principals(withAtLeast: minBytes / stores.count) }) {
+        for name in stores.flatMap({ $0.identities(withAtLeast: minBytes / stores.count) }) {
             let bytes = unsafe stateBytes(of: name.span.bytes)
             if bytes >= largest?.bytes ?? minBytes { largest = (String(decoding: name, as: UTF8.self), bytes) }
         }
         return largest
     }
 
-    /// Says how full the state, or the half of a principal, is. Nil up to 80 %.
-    /// - Complexity: O(principals) once the state has a quarter of its limit.
+    /// Says how full the state, or the half of an identity, is. Nil up to 80 %.
+    /// - Complexity: O(identities) once the state has a quarter of its limit.
     package var fullnessWarning: String? {
         // Rounded up, because refusals begin a few bytes below a limit.
         func percent(_ bytes: Int) -> Int { (100 * bytes + stateLimit - 1) / stateLimit }
         let total = percent(stateBytes)
         var warnings = total > 80 ? ["the state is \(total) % full"] : []
-        if let largest = largestPrincipal, case let own = percent(2 * largest.bytes), own > 80 {
+        if let largest = largestIdentity, case let own = percent(2 * largest.bytes), own > 80 {
             warnings.append("\(largest.name) uses \(own) % of its half of the state")
         }
         return warnings.isEmpty ? nil : warnings.joined(separator: ", ") + ", and new leases are refused at 100 %"
@@ -74,38 +74,38 @@ extension StateMachine {
 
     var stateLimit: Int { Int(clamping: settings.stateBytes) }
 
-    /// Whether the state of a principal may grow by a weight. What does not grow is always accepted.
-    func hasRoom(for weight: Int, of principal: RawSpan, within allowance: StateAllowance) -> Bool {
+    /// Whether the state of an identity may grow by a weight. What does not grow is always accepted.
+    func hasRoom(for weight: Int, of identity: RawSpan, within allowance: StateAllowance) -> Bool {
         let (limit, total) = (allowance.bytes(under: stateLimit), stateBytes + weight)
         if weight <= 0 || total <= limit / 2 { return true }
-        guard total <= limit, principal.byteCount > 0 else { return total <= limit }
-        // A principal below its half could take a whole reserve. So the second half of a reserve is only for principals
+        guard total <= limit, identity.byteCount > 0 else { return total <= limit }
+        // An identity below its half could take a whole reserve. So the second half of a reserve is only for identities
         // that are too small to have taken the first.
         let halfOfReserve = (limit - stateLimit) / 2
-        return stateBytes(of: principal) + weight <= (total <= stateLimit + halfOfReserve ? limit / 2 : halfOfReserve)
+        return stateBytes(of: identity) + weight <= (total <= stateLimit + halfOfReserve ? limit / 2 : halfOfReserve)
     }
 
     /// Whether the current command may add a weight.
     /// - Parameter contentGrowth: How many bytes it adds to a value or record. Only small ones may use a reserve.
-    func hasRoom(for weight: Int, of principal: RawSpan, contentGrowth: Int) -> Bool {
+    func hasRoom(for weight: Int, of identity: RawSpan, contentGrowth: Int) -> Bool {
         hasRoom(
-            for: weight, of: principal,
+            for: weight, of: identity,
             within: contentGrowth <= Limits.growthInReserve ? entryState.allowance : .ordinary)
     }
 
-    /// Whether another request of a principal can be remembered. Its outcome may exceed the allowance.
-    func hasRoomToRemember(for principal: RawSpan, isNewInstance: Bool, within allowance: StateAllowance) -> Bool {
+    /// Whether another request of an identity can be remembered. Its outcome may exceed the allowance.
+    func hasRoomToRemember(for identity: RawSpan, isNewInstance: Bool, within allowance: StateAllowance) -> Bool {
         let weight = StateWeight.request(answerBytes: 0) + (isNewInstance ? StateWeight.instance : 0)
-        if hasRoom(for: weight, of: principal, within: allowance) { return true }
-        // Large principals must be able to renew in the second half of the reserve too.
+        if hasRoom(for: weight, of: identity, within: allowance) { return true }
+        // Large identities must be able to renew in the second half of the reserve too.
         return allowance == .renewalReserve && stateBytes + weight <= allowance.bytes(under: stateLimit)
-            && requestStore.principalUsage.usage(of: principal).bytes + weight <= stateLimit / 64
+            && requestStore.identityUsage.usage(of: identity).bytes + weight <= stateLimit / 64
     }
 
     /// Whether the limit may become a value. Below the present state, it would leave no reserve for renewals.
-    /// - Complexity: O(principals) for a lower limit.
+    /// - Complexity: O(identities) for a lower limit.
     func allowsStateLimit(_ limit: Int) -> Bool {
-        limit >= stateLimit || stateBytes <= limit && findLargestPrincipal(withAtLeast: limit / 2 + 1) == nil
+        limit >= stateLimit || stateBytes <= limit && findLargestIdentity(withAtLeast: limit / 2 + 1) == nil
     }
 
     mutating func refuseStateFull() -> Outcome {
@@ -118,9 +118,9 @@ extension StateMachine {
         // No command adds this much, so a state that is far from full needs no lookups.
         if stateBytes + 2 * Limits.recordBytes <= stateLimit / 2 { return .ordinary }
         if command.traits.isAdministrative {
-            let principal = command.header.principal
-            let isOfCluster = principal.byteCount == 0 && command.header.request.instance.isReserved
-            if isOfCluster || rights.allows(principal, .administer, RawSpan()) { return .unlimited }
+            let identity = command.header.identity
+            let isOfCluster = identity.byteCount == 0 && command.header.request.instance.isReserved
+            if isOfCluster || rights.allows(identity, .administer, RawSpan()) { return .unlimited }
         }
         switch command.operation {
         case .acquire(let acquire): return isTakeover(ofLeaseNamed: acquire.name) ? .reserve : .ordinary
@@ -149,7 +149,7 @@ extension StateMachine {
 extension ClaimStore {
     /// The ``StateWeight`` of a claim, optionally with a value of another length.
     func weight(of claim: ClaimRow, valueBytes: Int? = nil) -> Int {
-        let (name, owner) = (Int(leases[claim.lease].nameLength), Int(claim.principalLength))
+        let (name, owner) = (Int(leases[claim.lease].nameLength), Int(claim.identityLength))
         let text = name + owner + Int(claim.holderLength) + (valueBytes ?? Int(claim.valueLength))
         guard claim.details != .none else { return StateWeight.claim(textBytes: text) }
         let details = details[claim.details]

@@ -47,7 +47,7 @@ extension SnapshotLoader {
             throw SnapshotItemError("records are out of order")
         }
         guard record.byteCount == record.content.count, record.byteCount <= Limits.recordBytes,
-            record.holder.utf8.count <= Limits.holderBytes, owner.byteCount <= Limits.principalBytes,
+            record.holder.utf8.count <= Limits.holderBytes, owner.byteCount <= Limits.identityBytes,
             machine.recordStore.count < Limits.records,
             machine.recordStore.keys(ofSession: entry.session).count < Limits.keysPerSession
         else { throw SnapshotItemError("record exceeds a limit") }

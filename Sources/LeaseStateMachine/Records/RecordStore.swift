@@ -11,7 +11,7 @@ struct RecordStore: Sendable {
         var record: StoredRecord
         /// The name in UTF-8.
         var key: [UInt8]
-        /// The principal that created the record. The record counts against its share.
+        /// The identity that created the record. The record counts against its share.
         var owner: [UInt8]
         /// When the TTL has passed, unless the lease has a holder then.
         var expiresAt = LogTime.never
@@ -27,11 +27,11 @@ struct RecordStore: Sendable {
     private(set) var expirations = TimeIndex<Entry>()
     /// The claims of each session's keys, in ascending order. Never iterated.
     private var keysBySession: [ClaimID: [ClaimID]] = [:]
-    private(set) var principalUsage: PrincipalUsage
+    private(set) var identityUsage: IdentityUsage
     /// The sum of the hashes of all entries.
     private(set) var digest: UInt128 = 0
 
-    init(hash: SeededHash) { principalUsage = PrincipalUsage(hash: hash) }
+    init(hash: SeededHash) { identityUsage = IdentityUsage(hash: hash) }
 
     var count: Int { nameOrder.count }
     var isEmpty: Bool { nameOrder.count == 0 }
@@ -117,7 +117,7 @@ struct RecordStore: Sendable {
     private mutating func index(_ slot: RecordSlot) {
         let entry = self[slot]
         digest &+= entry.digest
-        unsafe principalUsage.add(count: 1, bytes: entry.weight, for: entry.owner.span.bytes)
+        unsafe identityUsage.add(count: 1, bytes: entry.weight, for: entry.owner.span.bytes)
         // An entry creates at most one record, so the index orders records that expire together.
         if entry.record.ttl > .zero {
             expirations.insert(slot, key: entry.expiresAt.rawValue, tie: entry.record.createdIndex)
@@ -131,7 +131,7 @@ struct RecordStore: Sendable {
     private mutating func unindex(_ slot: RecordSlot) {
         let entry = self[slot]
         digest &-= entry.digest
-        unsafe principalUsage.add(count: -1, bytes: -entry.weight, for: entry.owner.span.bytes)
+        unsafe identityUsage.add(count: -1, bytes: -entry.weight, for: entry.owner.span.bytes)
         expirations.remove(slot)
         guard entry.session.rawValue > 0 else { return }
         keysBySession[entry.session]?.removeAll { $0.rawValue == entry.record.token.rawValue }
@@ -148,7 +148,7 @@ struct RecordStore: Sendable {
             return true
         }
         if sum != digest { violations.append("the digest of the records is wrong") }
-        if bytes != principalUsage.totalBytes { violations.append("the weight of the records is wrong") }
+        if bytes != identityUsage.totalBytes { violations.append("the weight of the records is wrong") }
         if visited + freeSlots.count != entries.count { violations.append("a record is not found by its name") }
         if expiring != expirations.count { violations.append("a record with a TTL does not expire") }
         return violations

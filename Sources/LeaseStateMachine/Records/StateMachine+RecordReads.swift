@@ -30,7 +30,7 @@ extension StateMachine {
         for _ in 0..<renewal.wantedRecordCount where bytes < limit {
             guard let item = try? RenewalView(&reader), let slot = claimStore.claim(item.claimID),
                 claimStore.claims[slot].phase == .holding,
-                claimStore.matches(slot, name: item.name, principal: item.principal)
+                claimStore.matches(slot, name: item.name, identity: item.identity)
             else { continue }
             bytes += record(heldBy: item.claimID)?.maxEncodedBytes ?? 0
         }

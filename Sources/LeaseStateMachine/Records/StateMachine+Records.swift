@@ -9,19 +9,19 @@ extension StateMachine {
     mutating func writeRecord(
         _ write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView, into output: inout ApplyOutput
     ) -> Outcome {
-        let principal = header.principal
+        let identity = header.identity
         // Expirations come first, because they can change the record.
-        let claim = findClaim(for: write, by: principal, into: &output)
+        let claim = findClaim(for: write, by: identity, into: &output)
         if let lease = claimStore.lease(named: write.claim.name) {
             recordExpirationsAndGrant(onLease: lease, into: &output)
         }
         let existing = recordStore.entry(named: write.claim.name)
-        if let error = fencingError(for: write, by: principal, claim) ?? versionError(for: write, existing)
-            ?? lateWriteError(for: write, header, existing) ?? recordLimitError(for: write, by: principal, existing)
+        if let error = fencingError(for: write, by: identity, claim) ?? versionError(for: write, existing)
+            ?? lateWriteError(for: write, header, existing) ?? recordLimitError(for: write, by: identity, existing)
         {
             return .refused(error)
         }
-        var entry = makeEntry(for: write, by: principal, replacing: existing)
+        var entry = makeEntry(for: write, by: identity, replacing: existing)
         var claimID = write.claim.id
         switch (write.action, claim) {
         case (.acquire, _), (.lock, _):
@@ -38,30 +38,30 @@ extension StateMachine {
             store(entry, isNew: existing == nil, into: &output)
         } else if let existing {
             delete(existing, into: &output)
-            if existing.session.rawValue > 0 { endKey(ofDeleted: existing, by: principal, into: &output) }
+            if existing.session.rawValue > 0 { endKey(ofDeleted: existing, by: identity, into: &output) }
         }
-        if write.action == .release { _ = release(write.claim, by: principal, into: &output) }
-        if write.action == .complete { _ = complete(write.claim, by: principal, into: &output) }
+        if write.action == .release { _ = release(write.claim, by: identity, into: &output) }
+        if write.action == .complete { _ = complete(write.claim, by: identity, into: &output) }
         marks.hit(.recordWritten)
         return .recordWritten(version: appliedIndex.rawValue, claim: claimID, status(of: claimID))
     }
 
     /// The live claim that a write names. For a lock, that is the session.
     private mutating func findClaim(
-        for write: borrowing RecordWriteView, by principal: RawSpan, into output: inout ApplyOutput
+        for write: borrowing RecordWriteView, by identity: RawSpan, into output: inout ApplyOutput
     ) -> ClaimSlot? {
         let name = write.action == .lock ? write.holder : write.claim.name
-        return findLiveClaim(write.claim.id, name: name, principal: principal, into: &output)
+        return findLiveClaim(write.claim.id, name: name, identity: identity, into: &output)
     }
 
     /// Returns the error if a write does not come from a holder although it has to, or nil.
-    private mutating func fencingError(for write: borrowing RecordWriteView, by principal: RawSpan, _ claim: ClaimSlot?)
+    private mutating func fencingError(for write: borrowing RecordWriteView, by identity: RawSpan, _ claim: ClaimSlot?)
         -> LeaseError?
     {
         let action = write.action
         switch action {
         case .acquire: return nil
-        case .none, .vacate: return errorForWriteWithoutClaim(write, by: principal)
+        case .none, .vacate: return errorForWriteWithoutClaim(write, by: identity)
         case .keep, .renew, .release, .complete, .lock: break
         }
         guard let claim, claimStore.claims[claim].phase == .holding else {
@@ -70,19 +70,19 @@ extension StateMachine {
             #endif
             marks.hit(.recordFenced)
             let name = action == .lock ? write.holder : write.claim.name
-            let reason = endedClaimStore.reason(of: write.claim.id, name: name, principal: principal)
+            let reason = endedClaimStore.reason(of: write.claim.id, name: name, identity: identity)
             return reason.map { .ended($0) } ?? .claimUnknown
         }
         if isRestored(write.claim.id) { return .ended(.restored) }
         if action == .renew || action == .lock, let reason = claimStore.forcedEndReason(ofClaim: claim) {
             return .ended(reason)
         }
-        if action == .lock { return authorizationError(for: principal, .hold, name: write.holder) }
+        if action == .lock { return authorizationError(for: identity, .hold, name: write.holder) }
         let isShared = claimStore.capacity(ofClaim: claim) > 1
         return isShared && write.version == nil ? .versionRequired : nil
     }
 
-    private mutating func errorForWriteWithoutClaim(_ write: borrowing RecordWriteView, by principal: RawSpan)
+    private mutating func errorForWriteWithoutClaim(_ write: borrowing RecordWriteView, by identity: RawSpan)
         -> LeaseError?
     {
         guard let lease = claimStore.lease(named: write.claim.name), claimStore.leases[lease].holders.count > 0 else {
@@ -97,9 +97,9 @@ extension StateMachine {
         }
         // Both changes take the lease from its holder.
         guard write.deletes || write.action == .vacate,
-            !claimStore.matches(claimStore.leases[lease].holders.first, name: RawSpan(), principal: principal)
+            !claimStore.matches(claimStore.leases[lease].holders.first, name: RawSpan(), identity: identity)
         else { return nil }
-        return authorizationError(for: principal, .manage, name: write.claim.name)
+        return authorizationError(for: identity, .manage, name: write.claim.name)
     }
 
     private mutating func versionError(for write: borrowing RecordWriteView, _ existing: RecordStore.Entry?)
@@ -120,17 +120,17 @@ extension StateMachine {
         for write: borrowing RecordWriteView, _ header: borrowing RequestHeaderView, _ existing: RecordStore.Entry?
     ) -> LeaseError? {
         guard ReservedNamespace(of: write.claim.name) == nil,
-            requestStore.hasWrite(of: .record(of: write.claim.id), after: header.request, by: header.principal)
+            requestStore.hasWrite(of: .record(of: write.claim.id), after: header.request, by: header.identity)
         else { return nil }
         return .versionMismatch(current: existing?.record.version ?? 0)
     }
 
     /// Returns the error for the limit that a write would exceed, or nil. A record that does not grow is accepted.
     private func recordLimitError(
-        for write: borrowing RecordWriteView, by principal: RawSpan, _ existing: RecordStore.Entry?
+        for write: borrowing RecordWriteView, by identity: RawSpan, _ existing: RecordStore.Entry?
     ) -> LeaseError? {
         guard !write.deletes else { return nil }
-        let owner = existing?.owner ?? principal.array
+        let owner = existing?.owner ?? identity.array
         let growth = write.content.byteCount - (existing?.record.byteCount ?? 0)
         let weight = StateWeight.record(
             nameBytes: write.claim.name.byteCount, ownerBytes: owner.count, contentBytes: write.content.byteCount)
@@ -139,13 +139,13 @@ extension StateMachine {
         }
         guard existing == nil else { return nil }
         let isShareUsed = exceedsShare(
-            recordStore.principalUsage.usage(of: principal).count + 1, of: UInt64(Limits.records), for: principal)
+            recordStore.identityUsage.usage(of: identity).count + 1, of: UInt64(Limits.records), for: identity)
         if isShareUsed || recordStore.count >= Limits.records { return .recordQuotaExceeded(prefix: "") }
         return quotaStore.exceededRecordQuota(forName: write.claim.name).map { .recordQuotaExceeded(prefix: $0) }
     }
 
     private func makeEntry(
-        for write: borrowing RecordWriteView, by principal: RawSpan, replacing existing: RecordStore.Entry?
+        for write: borrowing RecordWriteView, by identity: RawSpan, replacing existing: RecordStore.Entry?
     )
         -> RecordStore.Entry
     {
@@ -154,7 +154,7 @@ extension StateMachine {
             ?? RecordStore.Entry(
                 record: StoredRecord(
                     name: Text.string(write.claim.name), content: [], version: 0, createdIndex: appliedIndex.rawValue),
-                key: write.claim.name.array, owner: principal.array)
+                key: write.claim.name.array, owner: identity.array)
         entry.record.content = write.content.array
         entry.record.byteCount = write.content.byteCount
         entry.record.flags = write.flags

@@ -4,7 +4,7 @@ internal import LeaseholdBase
 /// A session is one claim whose renewal extends the claims of all its keys, and whose end ends them.
 ///
 /// It is the claim on a lease under ``ReservedNamespace/sessionPrefix``. So it expires, is revoked, counts
-/// against quotas and belongs to a principal like any other claim. The record of each key names its session.
+/// against quotas and belongs to an identity like any other claim. The record of each key names its session.
 extension StateMachine {
     /// Acquires a key for a session, unless the session has it already. Renews the session, so that both have the same
     /// deadline.
@@ -68,12 +68,12 @@ extension StateMachine {
     }
 
     /// Ends the claim of a locked key that was deleted.
-    mutating func endKey(ofDeleted entry: RecordStore.Entry, by principal: RawSpan, into output: inout ApplyOutput) {
+    mutating func endKey(ofDeleted entry: RecordStore.Entry, by identity: RawSpan, into output: inout ApplyOutput) {
         guard let key = claimStore.claim(ClaimID(entry.record.token.rawValue)) else { return }
-        if claimStore.matches(key, name: RawSpan(), principal: principal) {
+        if claimStore.matches(key, name: RawSpan(), identity: identity) {
             return endClaimAndGrantWaiters(key, .released, into: &output)
         }
-        let note = EndNote(by: principal.byteCount > 0 ? Text.string(principal) : "anonymous", note: "deleted the key")
+        let note = EndNote(by: identity.byteCount > 0 ? Text.string(identity) : "anonymous", note: "deleted the key")
         endClaimAndGrantWaiters(key, .revoked, note: note, into: &output)
     }
 

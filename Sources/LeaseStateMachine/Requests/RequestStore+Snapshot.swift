@@ -60,9 +60,9 @@ extension RequestStore {
         bytes.append(uint64: row.instance.rawValue)
         bytes.append(uint64: row.lowestUnanswered.rawValue)
         bytes.append(uint64: row.lastContact.rawValue)
-        let principal = principal(of: instance)
-        bytes.append(UInt8(truncatingIfNeeded: principal.byteCount))
-        bytes.append(bytes: principal)
+        let identity = identity(of: instance)
+        bytes.append(UInt8(truncatingIfNeeded: identity.byteCount))
+        bytes.append(bytes: identity)
         SnapshotFormat.endItem(start, in: &bytes)
         guard row.requestCount > 1 else {
             if row.requestCount == 1 { encode(request: row.firstRequest, into: &bytes) }
@@ -127,15 +127,15 @@ extension SnapshotLoader {
         let number = ClientInstance(try body.uint64())
         let lowestUnanswered = RequestSequence(try body.uint64())
         let lastContact = LogTime(try body.uint64())
-        let principal = try body.slice(Int(try body.byte()))
+        let identity = try body.slice(Int(try body.byte()))
         let mostRecent = machine.requestStore.mostRecent
-        guard number.rawValue > 0, machine.requestStore.instance(number, of: principal) == nil,
-            principal.isPrintableText
+        guard number.rawValue > 0, machine.requestStore.instance(number, of: identity) == nil,
+            identity.isPrintableText
         else { throw SnapshotItemError("invalid client instance") }
         guard lastContact <= machine.logTime,
             mostRecent == .none || machine.requestStore.instances[mostRecent].lastContact <= lastContact
         else { throw SnapshotItemError("instances are out of order") }
-        instance = machine.requestStore.addInstance(number, of: principal, at: lastContact)
+        instance = machine.requestStore.addInstance(number, of: identity, at: lastContact)
         machine.requestStore.recordContact(with: instance, at: lastContact, lowestUnanswered: lowestUnanswered)
         lastSequence = RequestSequence(0)
     }

@@ -7,8 +7,8 @@ internal import LeaseholdBase
 /// and stores the outcomes of all later writes for as long. The index is derived from them, and is in no snapshot.
 extension RequestStore {
     /// Whether a request of the same instance with a higher number has already written the target.
-    func hasWrite(of target: WriteTarget, after request: RequestID, by principal: RawSpan) -> Bool {
-        guard let owner = instance(request.instance, of: principal), let newest = newestWrite(of: target, by: owner)
+    func hasWrite(of target: WriteTarget, after request: RequestID, by identity: RawSpan) -> Bool {
+        guard let owner = instance(request.instance, of: identity), let newest = newestWrite(of: target, by: owner)
         else { return false }
         return requests[newest].sequence > request.sequence
     }

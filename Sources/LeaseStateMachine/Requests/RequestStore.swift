@@ -1,7 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// A client instance. Two principals may use the same number.
+/// A client instance. Two identities may use the same number.
 struct InstanceRow: BitwiseCopyable, Sendable {
     var instance: ClientInstance
     /// The lowest unanswered request that the client has reported. Lower requests are no longer stored, and are
@@ -18,11 +18,11 @@ struct InstanceRow: BitwiseCopyable, Sendable {
     var contactNumber: UInt64 = 0
     /// The number of the last snapshot for which the instance needs no further saving.
     var captureNumber: UInt32 = 0
-    /// The principal that the instance belongs to. None without an identity.
-    var principal = PrincipalSlot.none
+    /// The identity that the instance belongs to. None without an identity.
+    var identity = IdentitySlot.none
 }
 
-struct PrincipalRow: BitwiseCopyable, Sendable {
+struct IdentityRow: BitwiseCopyable, Sendable {
     var nameSlot: UInt32
     var nameLength: UInt8
     var instanceCount: UInt64 = 0
@@ -68,10 +68,10 @@ struct RequestStore: Sendable {
     var requestByID = HashIndex<RequestRow>(segmentBits: 10)
     /// For each instance and `WriteTarget`, the stored write with the highest number.
     var newestWrites = HashIndex<RequestRow>(segmentBits: 8)
-    private var principals = Table<PrincipalRow>()
-    private var principalByName = HashIndex<PrincipalRow>(segmentBits: 4)
-    /// The instances of each principal, and their weight with that of their requests.
-    private(set) var principalUsage: PrincipalUsage
+    private var identities = Table<IdentityRow>()
+    private var identityByName = HashIndex<IdentityRow>(segmentBits: 4)
+    /// The instances of each identity, and their weight with that of their requests.
+    private(set) var identityUsage: IdentityUsage
     /// How many instances are requests with a key.
     private(set) var keyedCount: UInt64 = 0
     /// The instances with the least and most recent contact.
@@ -87,38 +87,38 @@ struct RequestStore: Sendable {
 
     init(hash: SeededHash) {
         self.hash = hash
-        principalUsage = PrincipalUsage(hash: hash)
+        identityUsage = IdentityUsage(hash: hash)
     }
 
     // MARK: Lookups
 
-    func instance(_ number: ClientInstance, of principal: RawSpan) -> InstanceSlot? {
+    func instance(_ number: ClientInstance, of identity: RawSpan) -> InstanceSlot? {
         var probe = instanceByNumber.probe(hash(number.rawValue))
         while let slot = instanceByNumber.next(&probe) {
             guard instances[slot].instance == number else { continue }
-            if self.principal(of: slot).hasSameBytes(as: principal) { return slot }
+            if self.identity(of: slot).hasSameBytes(as: identity) { return slot }
         }
         return nil
     }
 
-    /// The principal of an instance.
+    /// The identity of an instance.
     @_lifetime(borrow self)
-    func principal(of instance: InstanceSlot) -> RawSpan {
-        let owner = instances[instance].principal
+    func identity(of instance: InstanceSlot) -> RawSpan {
+        let owner = instances[instance].identity
         if owner == .none { return RawSpan() }
-        return texts.bytes(principals[owner].nameSlot, length: Int(principals[owner].nameLength))
+        return texts.bytes(identities[owner].nameSlot, length: Int(identities[owner].nameLength))
     }
 
-    /// How many of a principal's instances are requests with a key. Zero without an identity.
-    func keyedCount(of principal: RawSpan) -> UInt64 {
-        slot(ofPrincipal: principal).map { principals[$0].keyedCount } ?? 0
+    /// How many of an identity's instances are requests with a key. Zero without an identity.
+    func keyedCount(of identity: RawSpan) -> UInt64 {
+        slot(ofIdentity: identity).map { identities[$0].keyedCount } ?? 0
     }
 
-    private func slot(ofPrincipal name: RawSpan) -> PrincipalSlot? {
+    private func slot(ofIdentity name: RawSpan) -> IdentitySlot? {
         guard name.byteCount > 0 else { return nil }
-        var probe = principalByName.probe(hash(name))
-        while let slot = principalByName.next(&probe) {
-            let known = texts.bytes(principals[slot].nameSlot, length: Int(principals[slot].nameLength))
+        var probe = identityByName.probe(hash(name))
+        while let slot = identityByName.next(&probe) {
+            let known = texts.bytes(identities[slot].nameSlot, length: Int(identities[slot].nameLength))
             if known.hasSameBytes(as: name) { return slot }
         }
         return nil
@@ -141,17 +141,17 @@ struct RequestStore: Sendable {
     // MARK: Instances
 
     /// Adds a client instance that is not stored yet. Returns its slot.
-    mutating func addInstance(_ instance: ClientInstance, of principal: RawSpan, at time: LogTime) -> InstanceSlot {
-        var owner = PrincipalSlot.none
-        if principal.byteCount > 0 {
-            owner = slot(ofPrincipal: principal) ?? addPrincipal(principal)
-            principals[owner].instanceCount += 1
+    mutating func addInstance(_ instance: ClientInstance, of identity: RawSpan, at time: LogTime) -> InstanceSlot {
+        var owner = IdentitySlot.none
+        if identity.byteCount > 0 {
+            owner = slot(ofIdentity: identity) ?? addIdentity(identity)
+            identities[owner].instanceCount += 1
         }
         let slot = instances.insert(
             InstanceRow(
                 instance: instance, lowestUnanswered: RequestSequence(0), lastContact: time, earlier: .none,
                 later: .none, firstRequest: .none, requestCount: 0, captureNumber: capture.number,
-                principal: owner))
+                identity: owner))
         linkAsMostRecent(slot)
         recordUsage(of: slot, count: 1, bytes: StateWeight.instance)
         instanceByNumber.insert(slot, hash: hash(instance.rawValue))
@@ -160,28 +160,28 @@ struct RequestStore: Sendable {
     }
 
     private mutating func recordUsage(of instance: InstanceSlot, count: Int, bytes: Int) {
-        let owner = instances[instance].principal
-        guard owner != .none else { return principalUsage.add(count: count, bytes: bytes, for: RawSpan()) }
-        let row = principals[owner]
-        principalUsage.add(count: count, bytes: bytes, for: 0..<Int(row.nameLength), ofText: row.nameSlot, in: texts)
+        let owner = instances[instance].identity
+        guard owner != .none else { return identityUsage.add(count: count, bytes: bytes, for: RawSpan()) }
+        let row = identities[owner]
+        identityUsage.add(count: count, bytes: bytes, for: 0..<Int(row.nameLength), ofText: row.nameSlot, in: texts)
     }
 
-    private mutating func addPrincipal(_ name: RawSpan) -> PrincipalSlot {
-        let slot = principals.insert(
-            PrincipalRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
-        principalByName.insert(slot, hash: hash(name))
+    private mutating func addIdentity(_ name: RawSpan) -> IdentitySlot {
+        let slot = identities.insert(
+            IdentityRow(nameSlot: texts.insert(name), nameLength: UInt8(truncatingIfNeeded: name.byteCount)))
+        identityByName.insert(slot, hash: hash(name))
         return slot
     }
 
-    /// Uncounts an instance, and removes a principal with its last one.
-    private mutating func removeInstance(fromPrincipal slot: PrincipalSlot) {
+    /// Uncounts an instance, and removes an identity with its last one.
+    private mutating func removeInstance(fromIdentity slot: IdentitySlot) {
         guard slot != .none else { return }
-        principals[slot].instanceCount -= 1
-        guard principals[slot].instanceCount == 0 else { return }
-        let (nameSlot, length) = (principals[slot].nameSlot, Int(principals[slot].nameLength))
-        principalByName.remove(slot, hash: hash(texts.bytes(nameSlot, length: length)))
+        identities[slot].instanceCount -= 1
+        guard identities[slot].instanceCount == 0 else { return }
+        let (nameSlot, length) = (identities[slot].nameSlot, Int(identities[slot].nameLength))
+        identityByName.remove(slot, hash: hash(texts.bytes(nameSlot, length: length)))
         texts.remove(nameSlot, length: length)
-        principals.remove(slot)
+        identities.remove(slot)
     }
 
     /// Records contact with an instance and raises its lowest unanswered request. Removes the requests below it, whose
@@ -204,7 +204,7 @@ struct RequestStore: Sendable {
         digest &+= hashOfInstance(slot)
         if previous < .keyed, lowestUnanswered >= .keyed {
             keyedCount += 1
-            if instances[slot].principal != .none { principals[instances[slot].principal].keyedCount += 1 }
+            if instances[slot].identity != .none { identities[instances[slot].identity].keyedCount += 1 }
         }
         if lowestUnanswered > previous { removeRequests(of: slot, from: previous, below: lowestUnanswered) }
     }
@@ -254,10 +254,10 @@ struct RequestStore: Sendable {
             instanceByNumber.remove(slot, hash: hash(instances[slot].instance.rawValue))
             if instances[slot].lowestUnanswered >= .keyed {
                 keyedCount -= 1
-                if instances[slot].principal != .none { principals[instances[slot].principal].keyedCount -= 1 }
+                if instances[slot].identity != .none { identities[instances[slot].identity].keyedCount -= 1 }
             }
             recordUsage(of: slot, count: -1, bytes: -StateWeight.instance)
-            removeInstance(fromPrincipal: instances[slot].principal)
+            removeInstance(fromIdentity: instances[slot].identity)
             unlink(slot)
             instances.remove(slot)
         }
@@ -329,7 +329,7 @@ struct RequestStore: Sendable {
         hash.add(instance.instance.rawValue)
         hash.add(instance.lowestUnanswered.rawValue)
         hash.add(instance.lastContact.rawValue)
-        if instance.principal != .none { hash.add(principal(of: slot)) }
+        if instance.identity != .none { hash.add(identity(of: slot)) }
         return hash.value
     }
 
@@ -356,7 +356,7 @@ struct RequestStore: Sendable {
             let row = instances[next]
             count += 1
             sum &+= hashOfInstance(next)
-            if instance(row.instance, of: principal(of: next)) != next {
+            if instance(row.instance, of: identity(of: next)) != next {
                 violations.append("instance \(row.instance) is not found")
             }
             if row.earlier != previous { violations.append("instance \(row.instance) has a wrong neighbor") }
@@ -379,9 +379,9 @@ struct RequestStore: Sendable {
         return violations
     }
 
-    /// Recounts the instances of each principal, and their weight.
+    /// Recounts the instances of each identity, and their weight.
     private func ownerViolations() -> [String] {
-        var usages: [[UInt8]: PrincipalUsage.Usage] = [:]
+        var usages: [[UInt8]: IdentityUsage.Usage] = [:]
         var next = leastRecent
         for _ in 0..<instances.count where next != .none {
             var (weight, request) = (StateWeight.instance, instances[next].firstRequest)
@@ -389,13 +389,13 @@ struct RequestStore: Sendable {
                 weight += StateWeight.request(answerBytes: Int(requests[request].textLength))
                 request = requests[request].next
             }
-            let name = principal(of: next).array
+            let name = identity(of: next).array
             usages[name, default: .init()].count += 1
             usages[name, default: .init()].bytes += weight
             next = instances[next].later
         }
-        let isWrong = usages.contains { name, usage in unsafe principalUsage.usage(of: name.span.bytes) != usage }
-        return isWrong ? ["the number or weight of the instances of a principal is wrong"] : []
+        let isWrong = usages.contains { name, usage in unsafe identityUsage.usage(of: name.span.bytes) != usage }
+        return isWrong ? ["the number or weight of the instances of an identity is wrong"] : []
     }
 
     private func visitRequests(of owner: InstanceSlot, _ seen: inout Int, _ violations: inout [String]) -> UInt128 {

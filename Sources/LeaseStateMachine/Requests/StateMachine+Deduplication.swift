@@ -12,11 +12,11 @@ extension StateMachine {
         case new(owner: InstanceSlot?)
     }
 
-    /// Whether each principal has request IDs of its own. Otherwise a client that guesses another one's instance could
+    /// Whether each identity has request IDs of its own. Otherwise a client that guesses another one's instance could
     /// block or cancel its requests.
-    var separatesRequestsByPrincipal: Bool {
+    var separatesRequestsByIdentity: Bool {
         #if PLANTED_BUGS
-        if planted(.requestsWithoutPrincipal) { return false }
+        if planted(.requestsWithoutIdentity) { return false }
         #endif
         return true
     }
@@ -31,8 +31,8 @@ extension StateMachine {
             return .answered(.refused(.requestExpired))
         }
         let id = command.header.request
-        let principal = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
-        let instance = requestStore.instance(id.instance, of: principal)
+        let identity = separatesRequestsByIdentity ? command.header.identity : RawSpan()
+        let instance = requestStore.instance(id.instance, of: identity)
         if let instance, id.sequence < requestStore.instances[instance].lowestUnanswered {
             marks.hit(.requestBelowLowestUnanswered)
             return .answered(.refused(.requestExpired))
@@ -56,14 +56,14 @@ extension StateMachine {
                 return acceptWithoutStoring(command)
             }
         } else {
-            guard mayStoreRequests(of: principal) else { return .new(owner: nil) }
-            if isKeyed, !hasRoomForKeyedRequest(of: principal) { return acceptWithoutStoring(command) }
+            guard mayStoreRequests(of: identity) else { return .new(owner: nil) }
+            if isKeyed, !hasRoomForKeyedRequest(of: identity) { return acceptWithoutStoring(command) }
         }
-        guard hasRoomToRemember(for: principal, isNewInstance: instance == nil, within: entryState.allowance) else {
+        guard hasRoomToRemember(for: identity, isNewInstance: instance == nil, within: entryState.allowance) else {
             return acceptWithoutStoring(command, isStateFull: true)
         }
         if let instance { return .new(owner: instance) }
-        let owner = requestStore.addInstance(id.instance, of: principal, at: logTime)
+        let owner = requestStore.addInstance(id.instance, of: identity, at: logTime)
         requestStore.recordContact(with: owner, at: logTime, lowestUnanswered: command.header.lowestUnanswered)
         return .new(owner: owner)
     }
@@ -79,10 +79,10 @@ extension StateMachine {
         return .new(owner: nil)
     }
 
-    /// Whether new client instances of a principal are stored. Another CA can sign any number of principals without
+    /// Whether new client instances of an identity are stored. Another CA can sign any number of identities without
     /// rights, so their shares would not limit them. They can only end claims, which is safe to repeat.
-    func mayStoreRequests(of principal: RawSpan) -> Bool {
-        principal.byteCount == 0 || rights.allowsAnyLease(principal, .hold)
+    func mayStoreRequests(of identity: RawSpan) -> Bool {
+        identity.byteCount == 0 || rights.allowsAnyLease(identity, .hold)
     }
 
     /// Whether another request of a client instance can be stored.
@@ -94,10 +94,10 @@ extension StateMachine {
             || sequence == requestStore.instances[owner].lowestUnanswered
     }
 
-    private func hasRoomForKeyedRequest(of principal: RawSpan) -> Bool {
+    private func hasRoomForKeyedRequest(of identity: RawSpan) -> Bool {
         let limit = settings.keyedRequests
         return requestStore.keyedCount < limit
-            && requestStore.keyedCount(of: principal) < Limits.principalShare(of: limit)
+            && requestStore.keyedCount(of: identity) < Limits.identityShare(of: limit)
     }
 
     /// Refuses a command because a limit is reached.
@@ -156,11 +156,11 @@ extension StateMachine {
 }
 
 extension CommandView {
-    /// A hash of everything that all attempts of a request have in common: kind, principal and body.
+    /// A hash of everything that all attempts of a request have in common: kind, identity and body.
     var contentHash: UInt64 {
         var hash = StateHash(.content)
         hash.add(UInt64(kind.rawValue))
-        hash.add(header.principal)
+        hash.add(header.identity)
         hash.add(content)
         return hash.value64
     }

@@ -1,16 +1,16 @@
 package import LeaseModel
 internal import LeaseholdBase
 
-/// Answers for principals that can change nothing. Their commands need no entry, so they cannot fill the log.
+/// Answers for identities that can change nothing. Their commands need no entry, so they cannot fill the log.
 extension StateMachine {
-    /// Whether a principal may hold no lease and has no claim.
-    package func isPowerless(_ principal: RawSpan) -> Bool {
-        !rights.allowsAnyLease(principal, .hold) && claimStore.principalUsage.usage(of: principal).count == 0
+    /// Whether an identity may hold no lease and has no claim.
+    package func isPowerless(_ identity: RawSpan) -> Bool {
+        !rights.allowsAnyLease(identity, .hold) && claimStore.identityUsage.usage(of: identity).count == 0
     }
 
-    /// Appends the encoded outcome of a valid command whose principal ``isPowerless(_:)``.
+    /// Appends the encoded outcome of a valid command whose identity ``isPowerless(_:)``.
     ///
-    /// The outcome is true only if this state is current, and no earlier command of the principal is still unapplied.
+    /// The outcome is true only if this state is current, and no earlier command of the identity is still unapplied.
     package func encodeOutcomeWithoutEntry(of command: borrowing CommandView, into bytes: inout [UInt8]) {
         guard case .renew(let renewals) = command.operation else {
             return outcomeWithoutEntry(of: command).encode(into: &bytes)
@@ -18,15 +18,15 @@ extension StateMachine {
         var statuses: [ClaimStatus] = []
         var reader = ByteReader(renewals.items)
         while let item = try? RenewalView(&reader) {
-            let status = endedClaimStore.status(of: item.claimID, name: item.name, principal: item.principal)
+            let status = endedClaimStore.status(of: item.claimID, name: item.name, identity: item.identity)
             statuses.append(status ?? .unknown)
         }
         Outcome.renewed.encode(statuses: statuses.span, into: &bytes)
     }
 
     private func outcomeWithoutEntry(of command: borrowing CommandView) -> Outcome {
-        let owner = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
-        // An earlier attempt may have been executed while the principal had rights.
+        let owner = separatesRequestsByIdentity ? command.header.identity : RawSpan()
+        // An earlier attempt may have been executed while the identity had rights.
         guard command.header.newestSeen >= retentionFloor else { return .refused(.requestExpired) }
         if let instance = requestStore.instance(command.header.request.instance, of: owner) {
             guard command.header.request.sequence >= requestStore.instances[instance].lowestUnanswered else {
@@ -39,13 +39,13 @@ extension StateMachine {
             }
         }
         let claim = command.operation.subject
-        let principal = command.header.principal
-        let reason = endedClaimStore.reason(of: claim.id, name: claim.name, principal: principal)
+        let identity = command.header.identity
+        let reason = endedClaimStore.reason(of: claim.id, name: claim.name, identity: identity)
         switch command.kind {
         case .release, .complete: return reason.map { .released(claim: claim.id, $0) } ?? .refused(.claimUnknown)
         case .update, .transfer: return .refused(reason.map { .ended($0) } ?? .claimUnknown)
         // A cancel is not remembered, so it cannot promise that its acquire will have no effect.
-        default: return .refused(.denied(principal: Text.string(principal), .hold, name: Text.string(claim.name)))
+        default: return .refused(.denied(identity: Text.string(identity), .hold, name: Text.string(claim.name)))
         }
     }
 }

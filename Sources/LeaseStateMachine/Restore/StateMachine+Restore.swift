@@ -7,7 +7,7 @@ package enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
     case clockBehind(snapshot: WallTime, clock: WallTime)
     /// The first index of the new cluster would be above 2⁵².
     case exhausted
-    /// More principals would be blocked than a cluster can block.
+    /// More identities would be blocked than a cluster can block.
     case tooManyBlocks
 
     package var description: String {
@@ -17,7 +17,7 @@ package enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
                 + "(\(snapshot.rawValue / 1_000_000_000) s since 1970): correct the clock first"
         case .exhausted:
             "the first token would be above 2^52: this machine's clock is far ahead, or a clock of the old cluster was wrong"
-        case .tooManyBlocks: "a cluster can block \(Limits.blockedPrincipals) principals"
+        case .tooManyBlocks: "a cluster can block \(Limits.blockedIdentities) identities"
         }
     }
 }
@@ -74,16 +74,16 @@ extension StateMachine {
     /// - Parameters:
     ///   - dropsRules: Whether to remove all rules.
     ///   - usesTLS: Whether the new cluster has administrators. If not, it is open once its rules are removed.
-    ///   - principals: Principals to block, in addition to those that are.
-    /// - Returns: False if too many principals would be blocked.
-    package mutating func restoreRights(droppingRules dropsRules: Bool, usesTLS: Bool, blocking principals: [String])
+    ///   - identities: Identities to block, in addition to those that are.
+    /// - Returns: False if too many identities would be blocked.
+    package mutating func restoreRights(droppingRules dropsRules: Bool, usesTLS: Bool, blocking identities: [String])
         -> Bool
     {
         // The version must differ from all older ones, as after any other change.
         if dropsRules {
             _ = rights.setRules([], version: usesTLS ? appliedIndex.rawValue : 0)
         }
-        return principals.allSatisfy { name in unsafe rights.setBlocked(Array(name.utf8).span.bytes, true) }
+        return identities.allSatisfy { name in unsafe rights.setBlocked(Array(name.utf8).span.bytes, true) }
     }
 
     /// The index before the first entry of a restored cluster, or nil if it would be too high.

@@ -30,27 +30,27 @@ internal import LeaseholdBase
 ///     quota      limit 8, whether existing claims are still being counted 1, name length 1, last name counted,
 ///                prefix length 1, prefix; in the byte order of prefixes, after the settings
 ///     rights     version of the rules 8; after the quotas, if there have ever been rules
-///     rule       right 1, principal length 1, prefix length 1, principal, prefix; in the order of the list
-///     block      principal; in byte order
-///     credential      hash 32, id 8, created 8 in wall-clock time, principal length 1, creator length 1, note length 1,
-///                principal, creator, note; in the order of IDs
+///     rule       right 1, identity length 1, prefix length 1, identity, prefix; in the order of the list
+///     block      identity; in byte order
+///     credential      hash 32, id 8, created 8 in wall-clock time, identity length 1, creator length 1, note length 1,
+///                identity, creator, note; in the order of IDs
 ///     lease      is a service 1, name length 1, name; in the byte order of names, each followed by its claims
 ///     claim      id 8, token 8 (zero if waiting), deadline 8, ttl 8 (zero during a lock-delay, which ends at the
 ///                deadline), instance 8, sequence 8, granted 8 in log time and 8 in wall-clock time, label length 1,
-///                principal length 1, value length 2, whether details follow 1, details, label, principal, value;
+///                identity length 1, value length 2, whether details follow 1, details, label, identity, value;
 ///                in the order of IDs.
 ///                Details: lock-delay 8, wait deadline 8, occurrence length 2, occurrence, with an
 ///                occurrence ``JobTerms``, capacity 4 (1 for a member of a service), reason of a forced
 ///                end 1, note length 2, note, budget kind 1 (zero for none), and with a budget amount 4, member 8,
 ///                service length 2, service
-///     instance   instance 8, lowest unanswered 8, last contact 8, principal length 1, principal; least recent first,
+///     instance   instance 8, lowest unanswered 8, last contact 8, identity length 1, identity; least recent first,
 ///                each followed by its requests
 ///     request    sequence 8, content hash 8, claim 8, kind 1, answer length 2, answer; in the order of sequences
-///     ended      id 8, ended 8, name tag 4, principal tag 4, reason 1, note with its length; oldest first
+///     ended      id 8, ended 8, name tag 4, identity tag 4, reason 1, note with its length; oldest first
 ///     tenure     claim 8, token 8, granted 8 and ended 8 in log time, granted 8 and ended 8 in wall-clock time,
 ///                last renewal 8 in wall-clock time (zero if unknown), time without a leader 8,
 ///                reason 1, name length 1, label length 1, note length 2, name, label, note,
-///                principal length 1, principal; in the order of recording
+///                identity length 1, identity; in the order of recording
 ///     job        period 8, awaited since 8, name and owner with two-byte lengths, last success and last failure as
 ///                ``JobRun``, count 1, each ``Completion``, count 1, each ``FailedAttempts``; after the tenures, in the
 ///                byte order of names

@@ -28,7 +28,7 @@ extension StateMachine {
         case .release(let claim): work = endWork(claimStore.claim(claim.id), at: time, pending)
         case .complete(let claim): work = completionWork(claimStore.claim(claim.id), at: time, pending)
         case .cancel(let cancel):
-            work = endWork(claim(cancelledBy: cancel, of: command.header.principal), at: time, pending)
+            work = endWork(claim(cancelledBy: cancel, of: command.header.identity), at: time, pending)
         case .forceEnd(let end): work = Work.record + endWork(claimStore.claim(end.claim.id), at: time, pending)
         case .transfer(let transfer): work = transferWork(of: transfer, at: time, pending)
         case .update(let update):
@@ -51,8 +51,8 @@ extension StateMachine {
     ) -> Int {
         // Usually each command acknowledges one request.
         if let previous, command.header.lowestUnanswered.rawValue &- previous.rawValue <= 16 { return 0 }
-        let principal = separatesRequestsByPrincipal ? command.header.principal : RawSpan()
-        let instance = requestStore.instance(command.header.request.instance, of: principal).map {
+        let identity = separatesRequestsByIdentity ? command.header.identity : RawSpan()
+        let instance = requestStore.instance(command.header.request.instance, of: identity).map {
             requestStore.instances[$0]
         }
         guard let start = previous ?? instance?.lowestUnanswered, command.header.lowestUnanswered > start else {
@@ -164,15 +164,15 @@ extension StateMachine {
 
     /// The claim that a cancel would end.
     private func claim(cancelledBy cancel: borrowing CancelView, of sender: RawSpan) -> ClaimSlot? {
-        let principal = separatesRequestsByPrincipal ? sender : RawSpan()
-        if let instance = requestStore.instance(cancel.target.instance, of: principal),
+        let identity = separatesRequestsByIdentity ? sender : RawSpan()
+        if let instance = requestStore.instance(cancel.target.instance, of: identity),
             let request = requestStore.request(cancel.target.sequence, of: instance)
         {
             return claimStore.claim(requestStore.requests[request].claimID)
         }
         guard let lease = claimStore.lease(named: cancel.name),
             let id = claimStore.claim(
-                of: cancel.target, inLease: lease, principal: principal, ofAnyPrincipal: !separatesRequestsByPrincipal)
+                of: cancel.target, inLease: lease, identity: identity, ofAnyIdentity: !separatesRequestsByIdentity)
         else { return nil }
         return claimStore.claim(id)
     }

@@ -38,8 +38,8 @@ extension LeaseholdError {
         case .versionRequired: self = .refused(.versionRequired)
         case .recordQuotaExceeded(let prefix): self = .refused(.recordQuotaExceeded(prefix: prefix))
         case .nameReserved: self = .refused(.nameReserved)
-        case .denied(let principal, let right, let name, let readable):
-            self = .notDone(.denied(Self.describeDenial(of: right, to: principal, name: name, readable: readable)))
+        case .denied(let identity, let right, let name, let readable):
+            self = .notDone(.denied(Self.describeDenial(of: right, to: identity, name: name, readable: readable)))
         case .attemptsExhausted(let failed):
             self = .refused(.attemptsExhausted(occurrence: failed.occurrence, attempts: Int(failed.count)))
         // `alreadyDone` answers only `runJob`, which handles it as a result.
@@ -61,13 +61,13 @@ extension LeaseholdError {
     private static let maxListedPrefixes = 8
 
     private static func describeDenial(
-        of right: Right, to principal: String, name: String, readable: [String]
+        of right: Right, to identity: String, name: String, readable: [String]
     ) -> String {
-        let who = principal.isEmpty ? "a client without an identity" : principal
+        let who = identity.isEmpty ? "a client without an identity" : identity
         guard right != .administer else { return "\(who) is no administrator" }
         // The denial of a command omits a name that the client may not read.
         let isNameOmitted = name.isEmpty && right.includes(.hold)
-        let advice = right.advice(for: principal, prefix: isNameOmitted ? nil : name)
+        let advice = right.advice(for: identity, prefix: isNameOmitted ? nil : name)
         let action = right.action(on: name)
         guard !readable.isEmpty else { return "\(who) may not \(action): no rule allows it; \(advice)" }
         let list = readable.prefix(maxListedPrefixes).joined(separator: ", ")

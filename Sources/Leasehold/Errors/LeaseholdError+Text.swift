@@ -111,7 +111,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .versionMismatch(let current): "the record has version \(current): read it again, then repeat the change"
         case .versionRequired: "the write must name the version that it replaces, or the claim of an exclusive lease"
         case .recordQuotaExceeded(""):
-            "the records of the cluster or of this principal have reached their limit: delete some"
+            "the records of the cluster or of this identity have reached their limit: delete some"
         case .recordQuotaExceeded(let prefix): "the quota of \(prefix) allows no further record: delete some"
         case .nameReserved:
             "leases under k8s/ and consul/ are acquired only through the interfaces for Kubernetes and Consul"

@@ -76,7 +76,7 @@ internal import LeaseholdBase
         /// The write of a record must name the version that it replaces.
         case versionRequired
         /// There are as many records as an operator allows under this prefix of names. If it is empty, the records of
-        /// the cluster or of this principal have reached their limit.
+        /// the cluster or of this identity have reached their limit.
         case recordQuotaExceeded(prefix: String)
         /// Leases under `k8s/` and `consul/` are acquired only through the interfaces for these systems.
         case nameReserved

@@ -8,7 +8,7 @@ public struct PastTenure: Hashable, Sendable {
     /// The holder's label.
     public let holder: String
     /// The verified identity of the holder, such as `client/worker`. Empty without TLS.
-    public let principal: String
+    public let identity: String
     /// The fencing token of the tenure.
     public let token: Lease.Token
     /// Identifies the claim.
@@ -28,7 +28,7 @@ public struct PastTenure: Hashable, Sendable {
 
     init(_ tenure: TenureView) {
         holder = tenure.holder
-        principal = tenure.principal
+        identity = tenure.identity
         token = Lease.Token(tenure.token)
         claimID = Lease.ClaimID(tenure.claimID)
         duration = Duration(tenure.duration)

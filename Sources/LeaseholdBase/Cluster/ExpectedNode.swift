@@ -8,11 +8,11 @@ package struct ExpectedNode: Hashable, Sendable, CustomStringConvertible {
 
     package init(id: NodeID? = nil, peerAddress: String? = nil) { (self.id, self.peerAddress) = (id, peerAddress) }
 
-    /// Whether a certificate for the principal identifies this node.
-    package func isIdentified(by principal: Principal) -> Bool {
-        switch principal.kind {
+    /// Whether a certificate for the identity identifies this node.
+    package func isIdentified(by identity: Identity) -> Bool {
+        switch identity.kind {
         case .node(let node): node == id
-        case .namedNode, .anyNode: peerAddress.map(principal.mayBeNode) ?? true
+        case .namedNode, .anyNode: peerAddress.map(identity.mayBeNode) ?? true
         case .anonymous, .client, .administrator, .other: false
         }
     }
@@ -22,7 +22,7 @@ package struct ExpectedNode: Hashable, Sendable, CustomStringConvertible {
     }
 }
 
-extension Principal.Kind {
+extension Identity.Kind {
     /// Whether this is a node: by its ID, by its name, or any.
     package var isNode: Bool {
         switch self {
@@ -32,8 +32,8 @@ extension Principal.Kind {
     }
 }
 
-extension Principal {
-    /// Creates the principal that names the host of a peer address. Nil for a Unix domain socket, and for a host that is
+extension Identity {
+    /// Creates the identity that names the host of a peer address. Nil for a Unix domain socket, and for a host that is
     /// too long or invalid.
     package init?(nodeAt peerAddress: String) {
         guard !peerAddress.hasPrefix("unix:"), let (host, _) = peerAddress.split(atLast: ":") else { return nil }
@@ -41,17 +41,17 @@ extension Principal {
         guard kind == .namedNode else { return nil }
     }
 
-    /// Whether the other side of a connection with this principal may be the node at a peer address, whatever its ID is.
+    /// Whether the other side of a connection with this identity may be the node at a peer address, whatever its ID is.
     /// Without TLS, it may be any node. A certificate for an ID proves no address.
     package func mayBeNode(at peerAddress: String) -> Bool {
         switch kind {
         case .anonymous, .anyNode: true
-        case .namedNode: self == Principal(nodeAt: peerAddress)
+        case .namedNode: self == Identity(nodeAt: peerAddress)
         case .node, .client, .administrator, .other: false
         }
     }
 
-    /// Whether a certificate for this principal identifies a member.
+    /// Whether a certificate for this identity identifies a member.
     package func identifies(_ member: Member) -> Bool {
         ExpectedNode(id: member.id, peerAddress: member.peerAddress).isIdentified(by: self)
     }

@@ -1,9 +1,9 @@
-/// Shares a limited resource between principals, such as the room in a queue, the memory of buffers or the time of a
+/// Shares a limited resource between identities, such as the room in a queue, the memory of buffers or the time of a
 /// turn. The unit is up to the caller.
 ///
-/// A principal gets more only while it has at most three times as much as remains free. So a single principal can use
+/// An identity gets more only while it has at most three times as much as remains free. So a single identity can use
 /// three quarters of the capacity, `n` greedy ones converge to equal parts, and `1 / (3n + 1)` of the capacity stays
-/// free for principals that use little. Nothing has to be configured for a principal, and nothing is stored for one that
+/// free for identities that use little. Nothing has to be configured for an identity, and nothing is stored for one that
 /// uses nothing. This is the dynamic threshold of shared-memory switches (Choudhury and Hahne, 1998).
 ///
 ///     guard share.admits(cost, for: owner) else { return refuse() }
@@ -11,9 +11,9 @@
 ///     …
 ///     share.release(cost, of: owner)
 ///
-/// The shares converge only if units are released. If a principal can keep them, take them back from ``largestUser``.
+/// The shares converge only if units are released. If an identity can keep them, take them back from ``largestUser``.
 public struct FairShare: Sendable {
-    /// The user of a share: a principal, or the address of a client that is not identified yet.
+    /// The user of a share: an identity, or the address of a client that is not identified yet.
     @frozen public struct Owner: Hashable, Sendable, BitwiseCopyable {
         @usableFromInline let hash: UInt64
 

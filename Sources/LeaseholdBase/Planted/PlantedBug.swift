@@ -81,9 +81,9 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case validityFromForwarding = "validity-from-forwarding"
 
     // MARK: Identity
-    case principalBelieved = "principal-believed"
-    case channelAssertsPrincipal = "channel-asserts-principal"
-    case requestsWithoutPrincipal = "requests-without-principal"
+    case identityBelieved = "identity-believed"
+    case channelAssertsIdentity = "channel-asserts-identity"
+    case requestsWithoutIdentity = "requests-without-identity"
     case removedNodeTrusted = "removed-node-trusted"
 
     // MARK: Rights
@@ -203,7 +203,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
 
     // MARK: Floods
     case workNotEstimated = "work-not-estimated"
-    case sharesIgnorePrincipal = "shares-ignore-principal"
+    case sharesIgnoreIdentity = "shares-ignore-identity"
     case powerlessCommandLogged = "powerless-command-logged"
     case readBeforeApply = "read-before-apply"
 

@@ -56,7 +56,7 @@ extension ClientCore {
         case .renew, .transferLease, .command:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.
             complete(index, with: .notDone(.declined(.ended(.restored))))
-        case .acquire, .get, .list, .token, .history, .queue, .status, .settings, .rights, .credentials, .checkCaller,
+        case .acquire, .get, .list, .token, .history, .queue, .status, .settings, .rights, .credentials, .checkIdentity,
             .readIndex,
             .members, .records, .jobs:
             restart(index)

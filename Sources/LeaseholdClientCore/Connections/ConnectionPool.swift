@@ -138,7 +138,7 @@ struct ConnectionPool: Sendable {
         dialTiming.recordSuccess()
         if let node = endpoints[index].node, node != welcome.node { endpoints[index].hasChangedNodes = true }
         endpoints[index].node = welcome.node
-        endpoints[index].principal = welcome.principal
+        endpoints[index].identity = welcome.identity
         (endpoints[index].forwardingPausedUntil, endpoints[index].forwardingFailures) = (.zero, 0)
         endpoints[index].nextPingAt = now
         // A node has accepted the identity, so this error no longer explains a failure.

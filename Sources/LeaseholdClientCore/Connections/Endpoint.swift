@@ -56,8 +56,8 @@ struct Endpoint: Sendable {
     var node: NodeID?
     /// The node that another one has reported at this address. No other node is accepted there.
     var expectedNode: NodeID?
-    /// The client's principal, as the node has verified it for the current connection.
-    var principal = ""
+    /// The client's identity, as the node has verified it for the current connection.
+    var identity = ""
     /// The node is the leader, as reported by itself or by another node.
     var isLeader = false
     var breaker = CircuitBreaker()

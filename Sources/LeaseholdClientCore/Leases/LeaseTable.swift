@@ -144,7 +144,7 @@ struct LeaseTable: Sendable {
     /// Encodes a renewal. Leases that were lost (trap 65), or that may no longer be renewed (trap 52), are removed from
     /// it.
     /// - Returns: False if no lease is left.
-    mutating func encodeRenewal(_ request: inout PendingRequest, principal: String, now: MonotonicTime) -> Bool {
+    mutating func encodeRenewal(_ request: inout PendingRequest, identity: String, now: MonotonicTime) -> Bool {
         renewalItems.removeAll(keepingCapacity: true)
         // A node sends records for the first claims of a renewal.
         func wantsRecord(_ handle: LeaseHandle) -> Bool {
@@ -161,7 +161,7 @@ struct LeaseTable: Sendable {
                 return true
             }
             let details = leases[index].details
-            renewalItems.append(Renewal(claimID: details.claim, name: details.name, principal: principal))
+            renewalItems.append(Renewal(claimID: details.claim, name: details.name, identity: identity))
             if leases[index].wantsRecord, leases[index].isWaiting {
                 renewalItems[renewalItems.count - 1].wantsRecord = true
             }

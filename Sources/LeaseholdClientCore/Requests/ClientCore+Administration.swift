@@ -27,10 +27,10 @@ extension ClientCore {
     }
 
     /// Asks whether the caller of a gateway may use the cluster. Only a refusal needs a leader.
-    package mutating func checkCaller(
-        _ request: CallerCheckRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
+    package mutating func checkIdentity(
+        _ request: IdentityCheckRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
-        let index = try submit(.checkCaller, .checkCaller, timeout: timeout, now: now)
+        let index = try submit(.checkIdentity, .checkIdentity, timeout: timeout, now: now)
         requests[index].allowsStale = true
         request.encode(into: &requests[index].body)
         return requests.handle(index)

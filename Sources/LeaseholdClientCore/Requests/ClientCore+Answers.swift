@@ -131,7 +131,7 @@ extension ClientCore {
         case (.rights, .rights): .rights(try decodeRights(answer.body))
         case (.credentials, .credentials): .credentials(try CredentialsResponse(decoding: answer.body).page)
         case (.readIndex, .readIndex): .readIndex(try ReadMetadata(decoding: answer.body).index)
-        case (.callerStatus, .checkCaller): .callerStatus(try CallerStatus(decoding: answer.body))
+        case (.identityStatus, .checkIdentity): .identityStatus(try IdentityStatus(decoding: answer.body))
         case (.members, .members), (.members, .changeMembers): .members(try MemberList(decoding: answer.body))
         case (.snapshot, .snapshot): .snapshot(try SnapshotResponse(decoding: answer.body))
         default: throw .invalid

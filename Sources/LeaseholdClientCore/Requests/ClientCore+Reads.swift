@@ -18,10 +18,10 @@ extension ClientCore {
     }
 
     /// Reads a page of leases whose names begin with a prefix, in byte order, after a name.
-    /// - Parameter wantsPrincipals: Includes the principals of the holders, if this client is an administrator.
+    /// - Parameter wantsIdentities: Includes the identities of the holders, if this client is an administrator.
     package mutating func list(
         prefix: String, after: String = "", limit: Int = WireLimits.pageLeases, stale: Bool = false,
-        wantsPrincipals: Bool = false, timeout: Nanoseconds? = nil,
+        wantsIdentities: Bool = false, timeout: Nanoseconds? = nil,
         now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         guard prefix.utf8.count <= Limits.nameBytes, after.utf8.count <= Limits.nameBytes else {
@@ -30,7 +30,7 @@ extension ClientCore {
         let index = try submit(.list, .list, timeout: timeout, now: now)
         requests[index].allowsStale = stale
         ListRequest.encode(
-            prefix: prefix, after: after, limit: limit, stale: stale, wantsPrincipals: wantsPrincipals,
+            prefix: prefix, after: after, limit: limit, stale: stale, wantsIdentities: wantsIdentities,
             into: &requests[index].body)
         return requests.handle(index)
     }

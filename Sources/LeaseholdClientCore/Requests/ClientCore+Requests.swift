@@ -94,7 +94,7 @@ extension ClientCore {
 
     /// Renews claims that the client does not manage, up to ``ClientLimits/claimsPerRenewal`` in one request.
     ///
-    /// The request has no ID, because a repeated renewal does no harm. It is retried until its timeout. The principals
+    /// The request has no ID, because a repeated renewal does no harm. It is retried until its timeout. The identities
     /// in the items are replaced by the client's own.
     package mutating func renew(
         _ items: [Renewal], timeout: Nanoseconds? = nil, attemptTimeout: Nanoseconds? = nil, now: MonotonicTime

@@ -33,8 +33,8 @@ extension ClientCore {
             requests[index].tokenFloor = cluster.witness.highestToken
         }
         let kind = requests[index].kind
-        let principal = connections.endpoints[endpoint].principal
-        requests.encode(index, instance: instance, principal: principal, newestLogTime: cluster.newestLogTime)
+        let identity = connections.endpoints[endpoint].identity
+        requests.encode(index, instance: instance, identity: identity, newestLogTime: cluster.newestLogTime)
         if !requests[index].isExemptFromLimits, requests[index].pinnedEndpoint < 0 {
             guard connections.endpoints[endpoint].breaker.wouldAdmit(now: context.now) else {
                 context.marks.hit(.breakerBlockedRequest)
@@ -52,7 +52,7 @@ extension ClientCore {
             TransferRequest.setSource(connections.reportedNode, in: &requests[index].body)
         }
         if kind == .keepAlive {
-            guard leases.encodeRenewal(&requests[index], principal: principal, now: context.now) else {
+            guard leases.encodeRenewal(&requests[index], identity: identity, now: context.now) else {
                 requests.remove(index)
                 return true
             }

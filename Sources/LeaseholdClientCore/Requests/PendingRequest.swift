@@ -41,7 +41,7 @@ struct PendingRequest: Sendable {
 
     // What is sent.
     /// A command gets its header and its bytes when it is sent for the first time. A renewal has no header, and gets its
-    /// principals and its bytes at each attempt.
+    /// identities and its bytes at each attempt.
     var command: Command.Operation? { didSet { traits = command?.traits } }
     private(set) var traits: CommandTraits?
     var operation = RequestOperation.command

@@ -3,7 +3,8 @@ enum RequestKind: Sendable {
     case acquire, renew, transferLease
     /// Any other command of a caller. ``CommandTraits`` says how it is treated.
     case command
-    case get, list, token, history, queue, status, settings, rights, credentials, checkCaller, readIndex, records, jobs
+    case get, list, token, history, queue, status, settings, rights, credentials, checkIdentity, readIndex, records,
+        jobs
     /// Waits until one of some claims leaves its queue.
     case followClaims
     /// Reads the assignment of a partition group, or waits for its change.
@@ -21,7 +22,7 @@ enum RequestKind: Sendable {
     /// Whether a missing answer means that nothing was done.
     var isReadOnly: Bool {
         switch self {
-        case .get, .list, .token, .history, .queue, .status, .settings, .rights, .credentials, .checkCaller,
+        case .get, .list, .token, .history, .queue, .status, .settings, .rights, .credentials, .checkIdentity,
             .readIndex, .members,
             .snapshot, .records, .jobs, .followClaims, .assignment:
             true

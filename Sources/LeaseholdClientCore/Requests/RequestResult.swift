@@ -63,8 +63,8 @@ package enum RequestAnswer: Sendable, Equatable {
     indirect case credentials(CredentialPage)
     /// An entry that includes everything that was acknowledged before the request.
     case readIndex(LogIndex)
-    /// To ``ClientCore/checkCaller(_:timeout:now:)``.
-    indirect case callerStatus(CallerStatus)
+    /// To ``ClientCore/checkIdentity(_:timeout:now:)``.
+    indirect case identityStatus(IdentityStatus)
     /// To ``ClientCore/transferLeadership(to:timeout:now:)``: the new leader.
     case leadershipTransferred(LeaderHint)
     /// To ``ClientCore/getMembers(timeout:now:)`` and ``ClientCore/changeMembers(_:timeout:now:)``.

@@ -219,10 +219,10 @@ struct RequestTable: Sendable {
     ///
     /// All attempts have the same bytes (trap 24), except for the lowest unanswered number. With an old one, the
     /// cluster could refuse the request for what it remembers of this client, and always would.
-    /// - Parameter principal: The client's principal at the node that gets the first attempt. If another node verifies
+    /// - Parameter identity: The client's identity at the node that gets the first attempt. If another node verifies
     ///   another one, it refuses the command, whose claim would not belong to the client.
-    mutating func encode(_ index: Int, instance: ClientInstance, principal: String, newestLogTime: LogTime) {
-        guard slots[index].hasRequestID else { return encodeRenewal(index, principal: principal) }
+    mutating func encode(_ index: Int, instance: ClientInstance, identity: String, newestLogTime: LogTime) {
+        guard slots[index].hasRequestID else { return encodeRenewal(index, identity: identity) }
         let callerID = slots[index].callerID
         if slots[index].sequence != nil {
             guard callerID == nil else { return }
@@ -233,22 +233,22 @@ struct RequestTable: Sendable {
         let header = RequestHeader(
             request: callerID?.request ?? RequestID(instance: instance, sequence: sequence),
             lowestUnanswered: callerID?.lowestUnanswered ?? sequences.lowestUnanswered,
-            newestSeen: callerID?.newestSeen ?? newestLogTime, principal: principal)
+            newestSeen: callerID?.newestSeen ?? newestLogTime, identity: identity)
         guard var operation = slots[index].command else { return }
         if case .forceEnd(var end) = operation, end.by.isEmpty {
-            end.by = principal
+            end.by = identity
             operation = .forceEnd(end)
         }
         Command(header, operation).encode(into: &slots[index].body)
     }
 
-    /// Encodes a caller's renewal for the principal of the client.
-    private mutating func encodeRenewal(_ index: Int, principal: String) {
+    /// Encodes a caller's renewal for the identity of the client.
+    private mutating func encodeRenewal(_ index: Int, identity: String) {
         guard case .renew(var items) = slots[index].command else { return }
         // Without this reference to the items, changing them copies nothing.
         slots[index].command = nil
-        for position in items.indices where items[position].principal != principal {
-            items[position].principal = principal
+        for position in items.indices where items[position].identity != identity {
+            items[position].identity = identity
         }
         slots[index].body.removeAll(keepingCapacity: true)
         Command.renew(items).encode(into: &slots[index].body)

@@ -8,7 +8,7 @@ package struct AffectedHolders: Sendable {
     private struct Holder {
         let lease: String
         let claim: ClaimID
-        let principal: String
+        let identity: String
     }
 
     private let old: ClusterRights
@@ -27,17 +27,17 @@ package struct AffectedHolders: Sendable {
         (old, new) = (current, changed)
     }
 
-    /// Adds the affected holders of a page that was requested with principals.
+    /// Adds the affected holders of a page that was requested with identities.
     package mutating func add(_ page: LeasePageResponse) {
         let held = page.page.leases.flatMap { lease in lease.holders.map { (lease.name, $0.claimID) } }
-        for ((name, claim), principal) in zip(held, page.principals) {
-            let (who, lease) = (Array(principal.utf8), Array(name.utf8))
+        for ((name, claim), identity) in zip(held, page.identities) {
+            let (who, lease) = (Array(identity.utf8), Array(name.utf8))
             guard unsafe old.allows(who.span.bytes, .hold, lease.span.bytes),
                 unsafe !new.allows(who.span.bytes, .hold, lease.span.bytes)
             else { continue }
             count += 1
             guard holders.count < Self.maxListed else { continue }
-            holders.append(Holder(lease: name, claim: claim, principal: principal))
+            holders.append(Holder(lease: name, claim: claim, identity: identity))
         }
     }
 
@@ -45,7 +45,7 @@ package struct AffectedHolders: Sendable {
     package var error: CommandError? {
         guard count > 0 else { return nil }
         let list = holders.map { holder in
-            "\(holder.lease) (\(holder.principal.isEmpty ? "a client without an identity" : holder.principal))"
+            "\(holder.lease) (\(holder.identity.isEmpty ? "a client without an identity" : holder.identity))"
         }
         let more = count > holders.count ? " and \(count - holders.count) others" : ""
         return CommandError(
@@ -60,7 +60,7 @@ package struct AffectedHolders: Sendable {
                         holders.map {
                             .object([
                                 ("name", .string($0.lease)), ("claim", .decimalString($0.claim.rawValue)),
-                                ("principal", .string($0.principal)),
+                                ("identity", .string($0.identity)),
                             ])
                         })
                 ),

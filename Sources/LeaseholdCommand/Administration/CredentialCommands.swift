@@ -9,7 +9,7 @@ internal import LeaseholdWire
 extension Subcommand {
     static let credentialCreate = Subcommand(
         name: "credential create",
-        parameters: [.required("PRINCIPAL")],
+        parameters: [.required("IDENTITY")],
         flags: [
             .value("ttl", "DURATION", "how long the credential is valid, such as 90d (default: until it is revoked)"),
             .value("note", "TEXT", "what the credential is for; at most 255 bytes"),
@@ -25,12 +25,12 @@ extension Subcommand {
             leasehold list --credential-file worker.credential
             """
     ) { (arguments) throws(CommandError) -> Int32 in
-        let (principal, note) = (arguments.positionals[0], arguments.text("note") ?? "")
+        let (identity, note) = (arguments.positionals[0], arguments.text("note") ?? "")
         // In a file of rules, these characters would give the name another meaning.
-        guard Principal(principal)?.kind == .client, !principal.utf8.contains(where: "* ".utf8.contains) else {
+        guard Identity(identity)?.kind == .client, !identity.utf8.contains(where: "* ".utf8.contains) else {
             throw CommandError(
                 .usage,
-                "a credential identifies a client such as client/worker, not '\(principal)'; administrators need a "
+                "a credential identifies a client such as client/worker, not '\(identity)'; administrators need a "
                     + "certificate")
         }
         guard note.utf8.count <= Limits.noteBytes, printable(note) == note else {
@@ -46,7 +46,7 @@ extension Subcommand {
             throw CommandError(error)
         }
         var session = try ClientSession(arguments)
-        let outcome = try session.changeCredentials(.create(hash, principal: principal, note: note, ttl: ttl))
+        let outcome = try session.changeCredentials(.create(hash, identity: identity, note: note, ttl: ttl))
         guard case .created(let id) = outcome else {
             throw CommandError(
                 .overloaded,
@@ -55,7 +55,7 @@ extension Subcommand {
                         ? ". Or \(Limits.rules) clients have had one, which is the limit without TLS" : ""))
         }
         let result = JSON.object([
-            ("id", .decimalString(id.rawValue)), ("principal", .string(principal)), ("secret", .string(secret)),
+            ("id", .decimalString(id.rawValue)), ("identity", .string(identity)), ("secret", .string(secret)),
         ])
         try arguments.output.write(result, done: "credential \(id) was created") { "\(secret)\n" }
         return 0
@@ -72,7 +72,7 @@ extension Subcommand {
         let credentials = try session.readCredentials()
         let values = credentials.map { credential in
             JSON.object([
-                ("id", .decimalString(credential.id.rawValue)), ("principal", .string(credential.principal)),
+                ("id", .decimalString(credential.id.rawValue)), ("identity", .string(credential.identity)),
                 ("note", .string(credential.note)), ("creator", .string(credential.creator)),
                 ("created_at_ms", .number(credential.createdAt.rawValue / 1_000_000)),
                 (
@@ -83,14 +83,14 @@ extension Subcommand {
         }
         try arguments.output.write(.array(values)) {
             var table = Table([
-                .number("id"), .text("principal"), .text("created (UTC)"), .text("expires (UTC)"), .text("creator"),
+                .number("id"), .text("identity"), .text("created (UTC)"), .text("expires (UTC)"), .text("creator"),
                 .text("note"),
             ])
             for credential in credentials {
                 let created = calendarTime(credential.createdAt)
                 let expires = credential.expiresAt == .never ? "never" : calendarTime(credential.expiresAt)
                 table.append([
-                    "\(credential.id)", credential.principal, created, expires, credential.creator, credential.note,
+                    "\(credential.id)", credential.identity, created, expires, credential.creator, credential.note,
                 ])
             }
             return table.isEmpty ? "there are no credentials\n" : table.text

@@ -8,19 +8,19 @@ internal import LeaseholdWire
 extension Subcommand {
     static let rightsGrant = Subcommand(
         name: "rights grant",
-        parameters: [.required("PRINCIPAL"), .required("RIGHT"), .optional("PREFIX")],
+        parameters: [.required("IDENTITY"), .required("RIGHT"), .optional("PREFIX")],
         flags: Flag.client,
         summary: "Add a rule that gives a right to a client.",
         details: """
             With TLS, a client has no rights until a rule gives them. The rights read, hold and manage apply to the leases
-            whose names begin with PREFIX, or to all. The right backup allows leasehold snapshot save. A principal may end
+            whose names begin with PREFIX, or to all. The right backup allows leasehold snapshot save. An identity may end
             with *. If the rule exists, nothing changes. To remove a rule, use leasehold rights set.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rights grant client/worker hold jobs/"
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals
-        let rule = try parseRule(principal: words[0], right: words[1], prefix: words.count > 2 ? words[2] : "")
+        let rule = try parseRule(identity: words[0], right: words[1], prefix: words.count > 2 ? words[2] : "")
         var session = try ClientSession(arguments)
         let (rules, version) = try session.grant(rule)
         try report(rules, version: version, to: arguments.output)
@@ -53,8 +53,8 @@ extension Subcommand {
         ] + Flag.client,
         summary: "Replace the rules that give rights to leases.",
         details: """
-            Each line of the file has a principal, a right (read, hold, manage or backup) and the beginning of the lease names.
-            A principal may end with *. Without the third column, a rule applies to all leases. Only administrators can
+            Each line of the file has an identity, a right (read, hold, manage or backup) and the beginning of the lease names.
+            An identity may end with *. Without the third column, a rule applies to all leases. Only administrators can
             change rules.
 
             Begin with the output of leasehold rights show. If the rules have changed since, the command refuses the file. A
@@ -95,9 +95,9 @@ extension Subcommand {
 
     static let rightsCheck = Subcommand(
         name: "rights check",
-        parameters: [.required("PRINCIPAL"), .required("RIGHT"), .optional("NAME")],
+        parameters: [.required("IDENTITY"), .required("RIGHT"), .optional("NAME")],
         flags: Flag.client,
-        summary: "Tell whether a principal has a right to a lease, or to all.",
+        summary: "Tell whether an identity has a right to a lease, or to all.",
         details: "If it may not, the command exits with 77 (denied).",
         prerequisite: "as an administrator",
         example: "leasehold rights check client/worker hold jobs/nightly"
@@ -106,12 +106,12 @@ extension Subcommand {
         let right = try parseRight(words[1])
         var session = try ClientSession(arguments)
         let rights = try session.readRights()
-        let (principal, name) = (Array(words[0].utf8), Array(words[2].utf8))
-        guard unsafe rights.allows(principal.span.bytes, right, name.span.bytes) else {
-            throw CommandError(.denied(principal: words[0], right, name: words[2]))
+        let (identity, name) = (Array(words[0].utf8), Array(words[2].utf8))
+        guard unsafe rights.allows(identity.span.bytes, right, name.span.bytes) else {
+            throw CommandError(.denied(identity: words[0], right, name: words[2]))
         }
         let result = JSON.object([
-            ("principal", .string(words[0])), ("right", .string(right.name)), ("name", .string(words[2])),
+            ("identity", .string(words[0])), ("right", .string(right.name)), ("name", .string(words[2])),
         ])
         let done = "\(words[0]) may \(right.action(on: words[2]))"
         try arguments.output.write(result, done: done) { done + "\n" }
@@ -120,32 +120,32 @@ extension Subcommand {
 
     static let rightsBlock = Subcommand(
         name: "rights block",
-        parameters: [.required("PRINCIPAL")],
+        parameters: [.required("IDENTITY")],
         flags: Flag.client,
-        summary: "Deny everything to a principal, and end its connections.",
+        summary: "Deny everything to an identity, and end its connections.",
         details: """
-            Use it when a certificate or its key was stolen. Leases of the principal end at their deadlines. The command waits
-            until all reachable nodes have ended the connections, and names the others. Credentials that the principal has
+            Use it when a certificate or its key was stolen. Leases of the identity end at their deadlines. The command waits
+            until all reachable nodes have ended the connections, and names the others. Credentials that the identity has
             created for others remain valid, so the command lists them.
             """,
         prerequisite: "as an administrator",
         example: "leasehold rights block client/worker"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let principal = try parsePrincipal(arguments.positionals[0])
+        let identity = try parseIdentity(arguments.positionals[0])
         var session = try ClientSession(arguments)
-        try session.changeRights(.block(principal))
-        let index = try session.get(principal, stale: false).metadata.index
+        try session.changeRights(.block(identity))
+        let index = try session.get(identity, stale: false).metadata.index
         let nodes = try ClusterProbe.waitUntilApplied(index, from: try arguments.endpoints())
-        let credentials = try session.readCredentials().filter { $0.creator == principal }.map(\.id.description)
+        let credentials = try session.readCredentials().filter { $0.creator == identity }.map(\.id.description)
         let result = JSON.object([
-            ("principal", .string(principal)), ("blocked", .bool(true)),
+            ("identity", .string(identity)), ("blocked", .bool(true)),
             ("applied", .array(nodes.applied.map { .number($0.rawValue) })),
             ("missing", .array(nodes.missing.map { .number($0.rawValue) })),
             ("created_credentials", .array(credentials.map { .string($0) })),
         ])
-        try arguments.output.write(result, done: "\(principal) is blocked") {
+        try arguments.output.write(result, done: "\(identity) is blocked") {
             var fields = [
-                ("principal", principal), ("blocked", "yes"),
+                ("identity", identity), ("blocked", "yes"),
                 ("enforced", "by node \(nodes.applied.map(\.description).joined(separator: ", "))"),
             ]
             if !nodes.missing.isEmpty {
@@ -163,18 +163,18 @@ extension Subcommand {
 
     static let rightsUnblock = Subcommand(
         name: "rights unblock",
-        parameters: [.required("PRINCIPAL")],
+        parameters: [.required("IDENTITY")],
         flags: Flag.client,
-        summary: "End the block of a principal.",
+        summary: "End the block of an identity.",
         prerequisite: "as an administrator",
         example: "leasehold rights unblock client/worker"
     ) { (arguments) throws(CommandError) -> Int32 in
-        let principal = try parsePrincipal(arguments.positionals[0])
+        let identity = try parseIdentity(arguments.positionals[0])
         var session = try ClientSession(arguments)
-        try session.changeRights(.unblock(principal))
-        let result = JSON.object([("principal", .string(principal)), ("blocked", .bool(false))])
-        try arguments.output.write(result, done: "\(principal) is not blocked") {
-            fieldTable([("principal", principal), ("blocked", "no")])
+        try session.changeRights(.unblock(identity))
+        let result = JSON.object([("identity", .string(identity)), ("blocked", .bool(false))])
+        try arguments.output.write(result, done: "\(identity) is not blocked") {
+            fieldTable([("identity", identity), ("blocked", "no")])
         }
         return 0
     }
@@ -217,7 +217,7 @@ extension ClientSession {
         var after = ""
         while true {
             resetDeadline()
-            let answer = try list("", after: after, stale: false, wantsPrincipals: true)
+            let answer = try list("", after: after, stale: false, wantsIdentities: true)
             affected.add(answer)
             guard answer.page.hasMore, let last = answer.page.leases.last else { break }
             after = last.name

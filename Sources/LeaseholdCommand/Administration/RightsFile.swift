@@ -10,35 +10,35 @@ package func parseRight(_ text: String) throws(CommandError) -> Right {
     return right
 }
 
-/// Whether a pattern can match a principal: `client/…`, `admin/…`, `cn/…`, a URI, or everybody. Without its kind, the
+/// Whether a pattern can match an identity: `client/…`, `admin/…`, `cn/…`, a URI, or everybody. Without its kind, the
 /// name of a client would match nobody.
 private func namesKind(_ pattern: String) -> Bool {
     pattern == "*" || pattern.utf8.contains(UInt8(ascii: "/")) || pattern.utf8.contains(UInt8(ascii: ":"))
 }
 
-/// Checks that a principal can exist.
-package func parsePrincipal(_ text: String) throws(CommandError) -> String {
-    guard Principal(text) != nil, !text.isEmpty else {
-        throw CommandError(.usage, "'\(text)' is no principal, such as client/worker or admin/ana")
+/// Checks that an identity can exist.
+package func parseIdentity(_ text: String) throws(CommandError) -> String {
+    guard Identity(text) != nil, !text.isEmpty else {
+        throw CommandError(.usage, "'\(text)' is no identity, such as client/worker or admin/ana")
     }
     return text
 }
 
 /// Parses a rule that a file can contain.
-package func parseRule(principal: String, right: String, prefix: String) throws(CommandError) -> RightsRule {
-    let rule = RightsRule(principal: principal, right: try parseRight(right), prefix: prefix)
+package func parseRule(identity: String, right: String, prefix: String) throws(CommandError) -> RightsRule {
+    let rule = RightsRule(identity: identity, right: try parseRight(right), prefix: prefix)
     guard rule.right != .backup || prefix.isEmpty else {
         throw CommandError(.usage, "a backup contains all leases, so its rule takes no prefix")
     }
     guard rule.isValid else {
         throw CommandError(.usage, "names have up to 255 bytes without control characters, and * only at their end")
     }
-    guard namesKind(principal) else {
-        throw CommandError(.usage, "no client is called '\(principal)'; did you mean client/\(principal)?")
+    guard namesKind(identity) else {
+        throw CommandError(.usage, "no client is called '\(identity)'; did you mean client/\(identity)?")
     }
     // Such a rule would change on its way through rights show and rights set.
-    guard !principal.utf8.contains(UInt8(ascii: " ")), !prefix.hasPrefix(" "), !prefix.hasSuffix(" ") else {
-        throw CommandError(.usage, "a rule can have no spaces in its principal, or around its prefix")
+    guard !identity.utf8.contains(UInt8(ascii: " ")), !prefix.hasPrefix(" "), !prefix.hasSuffix(" ") else {
+        throw CommandError(.usage, "a rule can have no spaces in its identity, or around its prefix")
     }
     return rule
 }
@@ -50,7 +50,7 @@ func requireWithinLimits(_ rules: [RightsRule], context: String) throws(CommandE
     throw CommandError(
         .usage,
         "\(context): there can be \(Limits.rules) rules with \(Limits.ruleBytes >> 10) KiB of text, and "
-            + "\(Limits.rulesPerPrincipal) of them may match one principal")
+            + "\(Limits.rulesPerIdentity) of them may match one identity")
 }
 
 /// A file of rules.
@@ -65,7 +65,7 @@ package struct RightsFile: Hashable, Sendable {
         var rules: [RightsRule] = []
         for (number, line) in text.fileLines.enumerated() {
             let words = Self.words(of: line)
-            guard let principal = words.first, !principal.hasPrefix("#") else {
+            guard let identity = words.first, !identity.hasPrefix("#") else {
                 if words.count == 3, words[0] == "#", words[1] == "version",
                     let number = words[2].split(at: " ").first.flatMap({ UInt64($0) })
                 {
@@ -76,10 +76,10 @@ package struct RightsFile: Hashable, Sendable {
             let location = "\(path), line \(number + 1)"
             guard words.count > 1 else {
                 throw CommandError(
-                    .usage, "\(location): a rule needs a principal, a right and the beginning of the lease names")
+                    .usage, "\(location): a rule needs an identity, a right and the beginning of the lease names")
             }
             let prefix = words.count > 2 ? words[2] : ""
-            do { rules.append(try parseRule(principal: principal, right: words[1], prefix: prefix)) } catch {
+            do { rules.append(try parseRule(identity: identity, right: words[1], prefix: prefix)) } catch {
                 throw CommandError(.usage, "\(location): \(error.message)")
             }
         }
@@ -110,7 +110,7 @@ extension ClusterRights {
     var jsonRules: [JSON] {
         rules.map {
             .object([
-                ("principal", .string($0.principal)), ("right", .string($0.right.name)), ("prefix", .string($0.prefix)),
+                ("identity", .string($0.identity)), ("right", .string($0.right.name)), ("prefix", .string($0.prefix)),
             ])
         }
     }
@@ -123,7 +123,7 @@ extension ClusterRights {
 
     /// The rules and blocks, in the form of a file.
     package var list: String {
-        let lines = rules.map { "\($0.principal) \($0.right.name) \($0.prefix)" }
+        let lines = rules.map { "\($0.identity) \($0.right.name) \($0.prefix)" }
         return (lines + blocked.map { "# blocked: \(printable($0))" }).map { $0 + "\n" }.joined()
     }
 }

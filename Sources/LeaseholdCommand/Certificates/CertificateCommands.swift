@@ -29,10 +29,10 @@ extension Subcommand {
             "leasehold cert create certs --nodes a.example,b.example,c.example --admin ana --host leases.example.com"
     ) { (arguments) throws(CommandError) -> Int32 in
         let nodes = try arguments.nodes().map { (node) throws(CommandError) in
-            try node.adding(hosts: arguments.hosts(of: node.principal))
+            try node.adding(hosts: arguments.hosts(of: node.fullName))
         }
         let identities = nodes + [try CertificateIdentity(.admin, arguments.text("admin") ?? "admin")]
-        try arguments.checkHostOwners(nodes.map(\.principal), in: arguments.positionals[0])
+        try arguments.checkHostOwners(nodes.map(\.fullName), in: arguments.positionals[0])
         let folder = try AuthorityFolder.create(arguments.positionals[0], identities, lifetime: arguments.lifetime())
         let (path, admin) = (shellQuoted(folder.path), identities[nodes.count].folderName)
         let first = "\(path)/\(nodes[0].folderName)"
@@ -88,11 +88,11 @@ extension Subcommand {
         ) { (arguments) throws(CommandError) -> Int32 in
             let name = arguments.positionals[1]
             let owner = try kind == .node ? CertificateIdentity(node: name) : CertificateIdentity(kind, name)
-            let identity = try owner.adding(hosts: arguments.hosts(of: owner.principal))
+            let identity = try owner.adding(hosts: arguments.hosts(of: owner.fullName))
             let folder = try AuthorityFolder(arguments.positionals[0]).issue(identity, lifetime: arguments.lifetime())
             try arguments.output.write(
-                .object([("principal", .string(identity.principal)), ("folder", .string(folder))])
-            ) { "\(folder)/ identifies \(identity.principal)\n" }
+                .object([("identity", .string(identity.fullName)), ("folder", .string(folder))])
+            ) { "\(folder)/ identifies \(identity.fullName)\n" }
             return 0
         }
     }
@@ -128,9 +128,9 @@ extension Subcommand {
         prerequisite: "after leasehold cert create certs", example: "leasehold cert renew certs"
     ) { (arguments) throws(CommandError) -> Int32 in
         let (folder, hosts) = (try AuthorityFolder(arguments.positionals[0]), try arguments.hosts())
-        try arguments.checkHostOwners(folder.identities().map(\.identity.principal), in: folder.path)
+        try arguments.checkHostOwners(folder.identities().map(\.identity.fullName), in: folder.path)
         let identities = try folder.renew(lifetime: arguments.lifetime()) { identity in
-            hosts.filter { $0.owner == identity.principal || ($0.owner == nil && identity.kind == .node) }.map(\.host)
+            hosts.filter { $0.owner == identity.fullName || ($0.owner == nil && identity.kind == .node) }.map(\.host)
         }
         try write(identities, to: arguments.output)
         return 0
@@ -169,7 +169,7 @@ extension Subcommand {
             .array(
                 rows.map { identity, days in
                     .object([
-                        ("principal", .string(identity.identity.principal)), ("folder", .string(identity.path)),
+                        ("identity", .string(identity.identity.fullName)), ("folder", .string(identity.path)),
                         ("valid_until_ms", .number(identity.certificate.validUntil.rawValue / 1_000_000)),
                         ("days_left", .number(days)),
                     ])
@@ -178,7 +178,7 @@ extension Subcommand {
             var table = Table([.text("identity"), .text("folder"), .text("valid until (UTC)"), .number("days left")])
             for (identity, days) in rows {
                 table.append([
-                    identity.identity.principal, identity.path, calendarTime(identity.certificate.validUntil),
+                    identity.identity.fullName, identity.path, calendarTime(identity.certificate.validUntil),
                     "\(days)",
                 ])
             }
@@ -202,28 +202,28 @@ extension Arguments {
         return nodes
     }
 
-    /// Throws if `--host` limits a host to a principal that is not among these.
-    fileprivate func checkHostOwners(_ principals: [String], in folder: String) throws(CommandError) {
-        for case (let owner?, _) in try hosts() where !principals.contains(owner) {
+    /// Throws if `--host` limits a host to an identity that is not among these.
+    fileprivate func checkHostOwners(_ identities: [String], in folder: String) throws(CommandError) {
+        for case (let owner?, _) in try hosts() where !identities.contains(owner) {
             throw CommandError(.usage, "--host names \(owner), which has no certificate in \(folder)")
         }
     }
 
-    /// The hosts in `--host` for everybody, and those for this principal.
-    fileprivate func hosts(of principal: String) throws(CommandError) -> [String] {
-        try hosts().filter { $0.owner == nil || $0.owner == principal }.map(\.host)
+    /// The hosts in `--host` for everybody, and those for this identity.
+    fileprivate func hosts(of identity: String) throws(CommandError) -> [String] {
+        try hosts().filter { $0.owner == nil || $0.owner == identity }.map(\.host)
     }
 
-    /// The hosts in `--host`, each with the principal that it is limited to.
+    /// The hosts in `--host`, each with the identity that it is limited to.
     fileprivate func hosts() throws(CommandError) -> [(owner: String?, host: String)] {
         var hosts: [(owner: String?, host: String)] = []
         for item in (text("host") ?? "").split(at: ",", omittingEmptySubsequences: text("host") == nil) {
             let parts = item.split(at: "=", maxSplits: 1)
             var owner = parts.count == 2 ? parts[0] : nil
             if let node = owner, !node.contains("/") {
-                owner = (try? CertificateIdentity(node: node))?.principal ?? node
+                owner = (try? CertificateIdentity(node: node))?.fullName ?? node
             }
-            guard let host = parts.last, owner.map({ Principal($0)?.kind ?? .other }) != .other else {
+            guard let host = parts.last, owner.map({ Identity($0)?.kind ?? .other }) != .other else {
                 throw CommandError(.usage, "--host takes a list such as leases.example.com,b.example=10.0.0.2")
             }
             hosts.append((owner, host))

@@ -21,7 +21,7 @@ package struct CertificateIdentity: Hashable, Sendable {
 
     /// Creates an identity, with checked names.
     package init(_ kind: Kind, _ name: String, hosts: [String] = []) throws(CommandError) {
-        let found = Principal("\(kind.rawValue)/\(name)")?.kind
+        let found = Identity("\(kind.rawValue)/\(name)")?.kind
         let isValid =
             kind == .node
             ? name == Self.anyNode || found == .namedNode && CertificateRequest.isHost(name)
@@ -46,7 +46,7 @@ package struct CertificateIdentity: Hashable, Sendable {
     /// Reads a node as the command line names it: `any`, `HOST` or `HOST:PORT`.
     package init(node text: String) throws(CommandError) {
         let named = [text, "\(text):1", "[\(text)]:1"].lazy.filter { Endpoint($0) != nil }.first
-        let host = named.flatMap { Principal(nodeAt: $0)?.description.removingPrefix("node/") }
+        let host = named.flatMap { Identity(nodeAt: $0)?.description.removingPrefix("node/") }
         try self.init(.node, text == "any" ? Self.anyNode : host ?? text)
     }
 
@@ -59,9 +59,9 @@ package struct CertificateIdentity: Hashable, Sendable {
     init(_ certificate: Certificate, path: String) throws(CommandError) {
         let prefix = "leasehold:"
         let uri = certificate.uris.map { String(decoding: $0, as: UTF8.self) }.first { $0.hasPrefix(prefix) }
-        let principal = uri?.removingPrefix(prefix) ?? ""
-        let parts = principal == "node" ? [principal, Self.anyNode] : principal.split(at: "/", maxSplits: 1)
-        guard parts.count == 2, Principal(principal) != nil, let kind = Kind(rawValue: parts[0]) else {
+        let fullName = uri?.removingPrefix(prefix) ?? ""
+        let parts = fullName == "node" ? [fullName, Self.anyNode] : fullName.split(at: "/", maxSplits: 1)
+        guard parts.count == 2, Identity(fullName) != nil, let kind = Kind(rawValue: parts[0]) else {
             throw CommandError(.certificateInvalid, "\(path) contains no certificate that leasehold cert has made")
         }
         // Both forms of the loopback address are added again.
@@ -70,7 +70,7 @@ package struct CertificateIdentity: Hashable, Sendable {
     }
 
     /// The name of the verified identity.
-    package var principal: String { name == Self.anyNode ? "node" : "\(kind.rawValue)/\(name)" }
+    package var fullName: String { name == Self.anyNode ? "node" : "\(kind.rawValue)/\(name)" }
 
     /// The name of its folder.
     package var folderName: String {
@@ -86,8 +86,8 @@ package struct CertificateIdentity: Hashable, Sendable {
         let days = days ?? (kind == .node ? 5 * 365 : 365)
         let lifetime = Nanoseconds.seconds(Int64(days - stagger(days, position: position)) * 86_400)
         return CertificateRequest(
-            role: kind == .node || !hosts.isEmpty ? .server : .client, uri: "leasehold:\(principal)",
-            commonName: principal, hosts: hosts, lifetime: min(lifetime, authorityEnds))
+            role: kind == .node || !hosts.isEmpty ? .server : .client, uri: "leasehold:\(fullName)",
+            commonName: fullName, hosts: hosts, lifetime: min(lifetime, authorityEnds))
     }
 
     /// How many days earlier than others the certificate of a node expires. The first expiration then costs one node, and

@@ -150,7 +150,7 @@ struct DevCluster: ~Copyable {
         guard plan.certificates != nil else { return }
         var session = try ClientSession(plan.ids.map(plan.clientEndpoint), Self.readyTimeout)
         guard try session.readRights().version == 0 else { return }
-        try session.changeRights(.setRules([RightsRule(principal: "*", right: .hold, prefix: "")], replacing: 0))
+        try session.changeRights(.setRules([RightsRule(identity: "*", right: .hold, prefix: "")], replacing: 0))
     }
 
     /// A temporary cluster throws at a closed pipe: its parent may have ended before this process could know it.

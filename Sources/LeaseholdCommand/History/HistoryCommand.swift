@@ -39,14 +39,14 @@ extension HistoryReport {
     package var table: String {
         guard !tenures.isEmpty else { return "no past tenures are known\n" }
         // Without TLS, nobody has an identity.
-        let hasPrincipals = tenures.contains { !$0.principal.isEmpty }
+        let hasIdentities = tenures.contains { !$0.identity.isEmpty }
         var columns: [Table.Column] = [.text("from (UTC)"), .number("lasted"), .text("holder")]
-        if hasPrincipals { columns.append(.text("identity")) }
+        if hasIdentities { columns.append(.text("identity")) }
         columns += [.number("token"), .text("ended")]
         var table = Table(columns)
         for tenure in tenures {
             var cells = [calendarTime(tenure.grantedAt), formatRemaining(tenure.duration), tenure.holder]
-            if hasPrincipals { cells.append(tenure.principal) }
+            if hasIdentities { cells.append(tenure.identity) }
             cells += ["\(tenure.token)", Self.describeEnd(tenure) + Self.describeCircumstances(tenure)]
             table.append(cells)
         }

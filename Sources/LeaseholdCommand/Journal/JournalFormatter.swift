@@ -139,10 +139,10 @@ package enum JournalFormatter {
         case .forgetJob(let name): "forget the job \(name)"
         case .endQuarantine: "end the quarantine"
         case .changeRights(.setRules(let rules, _)): "set \(rules.count) rules"
-        case .changeRights(.block(let principal)): "block \(principal)"
-        case .changeRights(.unblock(let principal)): "unblock \(principal)"
-        case .changeCredentials(.create(_, let principal, _, _)):
-            "create a credential for \(principal)"
+        case .changeRights(.block(let identity)): "block \(identity)"
+        case .changeRights(.unblock(let identity)): "unblock \(identity)"
+        case .changeCredentials(.create(_, let identity, _, _)):
+            "create a credential for \(identity)"
         case .changeCredentials(.revoke(let id)): "revoke credential \(id)"
         }
     }

@@ -36,12 +36,12 @@ extension Subcommand {
 extension ClientSession {
     /// Reads the page of leases after a name.
     mutating func list(
-        _ prefix: String, after: String, stale: Bool, wantsPrincipals: Bool = false
+        _ prefix: String, after: String, stale: Bool, wantsIdentities: Bool = false
     ) throws(CommandError) -> LeasePageResponse {
         let timeout = remaining
         let answer = try perform { (core, now) throws(SubmissionError) in
             try core.list(
-                prefix: prefix, after: after, stale: stale, wantsPrincipals: wantsPrincipals,
+                prefix: prefix, after: after, stale: stale, wantsIdentities: wantsIdentities,
                 timeout: timeout,
                 now: now)
         }

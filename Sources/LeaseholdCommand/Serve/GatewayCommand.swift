@@ -38,7 +38,7 @@ extension Subcommand {
         configuration.isDirect = arguments.has(Flag.httpDirect.name)
         let refusalLog = Monitor(RefusalLog())
         configuration.reportRefusal = { address, reason in
-            let message = "\(RefusedCaller(address: address, reason: reason))"
+            let message = "\(RefusedClient(address: address, reason: reason))"
             guard let line = refusalLog.withLock({ $0.line(for: message, now: SystemClocks.monotonic) }) else { return }
             EventLogWriter().write(line)
         }

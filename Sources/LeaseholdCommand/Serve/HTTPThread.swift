@@ -26,12 +26,12 @@ struct HTTPThread {
             configuration.publishHTTPCertificates = { current in certificates.withLock { $0 = current } }
             http.certificates = { certificates.withLock { $0 } }
         }
-        let refused = Monitor(RefusedCallers())
+        let refused = Monitor(RefusedClients())
         http.reportRefusal = { address, reason in
-            refused.withLock { $0.add(RefusedCaller(address: address, reason: reason)) }
+            refused.withLock { $0.add(RefusedClient(address: address, reason: reason)) }
         }
         http.reportHeldBack = { EventLogWriter().write(.connectionsHeldBack($0)) }
-        configuration.takeRefusedCallers = { refused.withLock { exchange(&$0, with: RefusedCallers()) } }
+        configuration.takeRefusedClients = { refused.withLock { exchange(&$0, with: RefusedClients()) } }
         // The thread creates the gateway, which cannot move to another thread, and reports whether the port is open.
         let started = Monitor<Result<Void, GatewayError>?>(nil)
         isRunning = Monitor(true)

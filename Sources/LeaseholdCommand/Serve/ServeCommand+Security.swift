@@ -46,7 +46,7 @@ extension Subcommand {
         let httpFolder = arguments.text(Flag.httpTLS.name)
         guard let folder = DialCertificates.folder else {
             if httpFolder == nil { return nil }
-            throw CommandError(.usage, "--http-tls needs --tls DIR, whose CAs identify the callers")
+            throw CommandError(.usage, "--http-tls needs --tls DIR, whose CAs identify the clients")
         }
         var configuration = CertificateStore.Configuration(folder: folder, node: node)
         if let httpAddresses {

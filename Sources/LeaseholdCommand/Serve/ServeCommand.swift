@@ -139,7 +139,7 @@ extension Subcommand {
             replica.takeSnapshots(afterLogBytes: bytes)
         }
         let clientCounts = 1...ReplicaLimits.clientConnections
-        replica.maxConnectionsPerPrincipal = try arguments.integer("max-clients-per-identity", in: clientCounts)
+        replica.maxConnectionsPerIdentity = try arguments.integer("max-clients-per-identity", in: clientCounts)
         var configuration = ServerConfiguration(
             replica: replica, directory: try DevClusterLayout.directory(try arguments.required("data")),
             clientEndpoint: client,

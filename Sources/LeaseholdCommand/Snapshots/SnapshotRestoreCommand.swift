@@ -21,7 +21,7 @@ extension Subcommand {
                 "quarantine", "TIME",
                 "grant no leases for this long (default 24h; snapshot inspect proposes a shorter time)"),
             .boolean("no-quarantine", "grant leases immediately; only fencing tokens protect against old clients"),
-            .repeated("block", "WHO", "also block this principal, such as client/worker; can be given several times"),
+            .repeated("block", "WHO", "also block this identity, such as client/worker; can be given several times"),
             .boolean("drop-rights", "leave out the rules of the backup; with TLS, clients then have no rights"),
             .boolean("drop-credentials", "leave out the credentials of the backup"),
             .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_TLS; without one: no TLS)"),
@@ -46,7 +46,7 @@ extension Subcommand {
             requested a longer one since. leasehold quarantine end ends the quarantine early.
 
             The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
-            lost: use --block for principals that were blocked since, and revoke credentials again. Without TLS, a
+            lost: use --block for identities that were blocked since, and revoke credentials again. Without TLS, a
             cluster has no administrators who could change the rules. So a backup with rules needs --tls or
             --drop-rights.
             """,
@@ -65,7 +65,7 @@ extension Subcommand {
         var rights = RestoredRights(
             usesTLS: DialCertificates.folder != nil, dropsRules: arguments.has("drop-rights"),
             dropsCredentials: arguments.has("drop-credentials"))
-        for principal in arguments.texts("block") { rights.blocked.append(try parsePrincipal(principal)) }
+        for identity in arguments.texts("block") { rights.blocked.append(try parseIdentity(identity)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
             quarantine: try quarantine(arguments), rights: rights)
@@ -104,7 +104,7 @@ package struct RestoredRights: Hashable, Sendable {
     package let dropsRules: Bool
     /// Whether to leave out the credentials.
     package let dropsCredentials: Bool
-    /// Principals to block, in addition to those of the backup.
+    /// Identities to block, in addition to those of the backup.
     package var blocked: [String]
 
     package init(
@@ -148,12 +148,12 @@ package struct RestoredNode {
                     + "with --drop-rights")
         }
         let itself = ExpectedNode(peerAddress: node.peerAddress)
-        let blocked = (rights.blocked + backup.machine.rights.blocked).compactMap { Principal($0) }
-        if let principal = blocked.first(where: itself.isIdentified) {
+        let blocked = (rights.blocked + backup.machine.rights.blocked).compactMap { Identity($0) }
+        if let identity = blocked.first(where: itself.isIdentified) {
             let advice =
-                principal.kind == .anyNode
+                identity.kind == .anyNode
                 ? "replace the CA instead" : "give it another name"
-            throw CommandError(.usage, "\(principal) is the new node itself, and is blocked; \(advice)")
+            throw CommandError(.usage, "\(identity) is the new node itself, and is blocked; \(advice)")
         }
         let plan: Restoration
         let seed = try CommandError.randomBits()
@@ -265,7 +265,7 @@ package struct RestoredNode {
             plan.rights.areRestricted
             ? "These rules and blocks apply in the new cluster:\n\(plan.rights.list)"
             : "There are no rules and no blocks in the new cluster. With TLS, clients have no rights.\n"
-        let lines = credentials.map { "\($0.id) \($0.principal) \"\(printable($0.note))\"\n" }
+        let lines = credentials.map { "\($0.id) \($0.identity) \"\(printable($0.note))\"\n" }
         let secrets = lines.isEmpty ? "" : "These credentials are valid in the new cluster:\n\(lines.joined())"
         return "\n\(list)\(secrets)Changes, blocks and revocations after the backup are lost: repeat them with "
             + "leasehold rights and leasehold credential.\n"

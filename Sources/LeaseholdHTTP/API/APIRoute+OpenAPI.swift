@@ -140,7 +140,7 @@ extension APIRoute {
         ("last_failure", runKeys + " reason"), ("problems", "code node cause next_step"),
         (
             "tenures",
-            "token claim holder principal granted_at_ms ended_at_ms duration_ms renewed_at_ms without_leader_ms "
+            "token claim holder identity granted_at_ms ended_at_ms duration_ms renewed_at_ms without_leader_ms "
                 + "reason by note successor succeeded"
         ),
         (

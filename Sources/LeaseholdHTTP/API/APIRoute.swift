@@ -86,7 +86,7 @@ package struct APIRoute: Sendable {
     package static let all: [APIRoute] = [
         APIRoute(
             .post, prefix + "acquire", .acquire,
-            "Acquire a lease, or wait in the queue for it. If a blocking caller disconnects, the request is cancelled",
+            "Acquire a lease, or wait in the queue for it. If a blocking client disconnects, the request is cancelled",
             [
                 name, APIParameter("ttl", .duration(), "how long the lease lives without renewal (default 15s)"),
                 APIParameter("holder", .text, "a label for people (default: the address of the caller)"),

@@ -9,8 +9,8 @@ internal import LeaseholdWire
 /// A claim that has to wait is kept alive in one of three ways:
 ///
 /// - Without blocking, the response reports the claim, and only the caller renews it.
-/// - For a blocking caller, the client core renews it, and cancels it when the caller disconnects.
-/// - For a blocking caller with a request ID, this call renews it. Nothing ends it, because the caller may wait for it
+/// - For a blocking client, the client core renews it, and cancels it when the caller disconnects.
+/// - For a blocking client with a request ID, this call renews it. Nothing ends it, because the caller may wait for it
 ///   at another server too.
 struct AcquireCall: HTTPCall {
     private enum Step {

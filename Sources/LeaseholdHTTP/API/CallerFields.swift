@@ -32,7 +32,7 @@ package struct CallerFields: Sendable {
 
     /// The request ID for an `Idempotency-Key`.
     package static func requestID(ofKey key: String) -> CallerRequestID {
-        // All nodes and all versions must agree on this hash. The cluster separates instances by principal. The shift
+        // All nodes and all versions must agree on this hash. The cluster separates instances by identity. The shift
         // and the low bit avoid zero and the highest numbers, which are reserved.
         CallerRequestID(key: unsafe ClientInstance(SeededHash(seed: 0)(Array(key.utf8).span.bytes) >> 1 | 1))
     }

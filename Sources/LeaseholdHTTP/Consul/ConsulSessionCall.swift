@@ -145,7 +145,7 @@ struct ConsulSessionCall: HTTPCall {
 }
 
 extension HTTPError {
-    /// The session exists, and another principal has created it.
+    /// The session exists, and another identity has created it.
     static var foreignSession: HTTPError {
         HTTPError(.denied, "Permission denied: the session belongs to another client")
     }

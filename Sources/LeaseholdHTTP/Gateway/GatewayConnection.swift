@@ -14,7 +14,7 @@ struct GatewayConnection {
     }
 
     /// The identity of a caller, and the proof with which a client acts for it.
-    typealias Caller = (identity: CallerIdentity, proof: IdentityProof)
+    typealias Caller = (identity: PresentedIdentity, proof: IdentityProof)
     /// A request whose caller is not known yet. Without `isComplete`, its body is still in the input.
     typealias Request = (http: HTTPRequest, isComplete: Bool)
 
@@ -23,9 +23,9 @@ struct GatewayConnection {
     /// The address of the client, as a label.
     var address = ""
     /// What the certificate of the client proves, or why it proves nothing. Nil without TLS.
-    var certificate: Result<Principal, HTTPError>?
+    var certificate: Result<Identity, HTTPError>?
     /// The verified identity that ``owner`` stands for.
-    var caller: CallerIdentity?
+    var caller: PresentedIdentity?
     var owner = ConnectionOwner.anonymous
     var holdings = GatewayShares.Holdings()
     /// Whether the connection is in the queue of the gateway.

@@ -29,7 +29,7 @@ extension GatewayCore {
         if request.usesWatch { try reserve(1, of: .streams, for: id) }
         connections[id.slot].call = request.makeCall(context)
         if connections[id.slot].call?.channel.isBlocking == true { blockingCount += 1 }
-        callers.beginUse(of: connections[id.slot].client)
+        identities.beginUse(of: connections[id.slot].client)
         continueCall(of: id, .begin, now)
     }
 
@@ -157,7 +157,7 @@ extension GatewayCore {
         release(.streams, of: id)
         release(.lists, of: id)
         connections[id.slot].deferredPage = nil
-        callers.endUse(of: client, now: now)
+        identities.endUse(of: client, now: now)
         driver.scheduleTurn(of: client)
     }
 

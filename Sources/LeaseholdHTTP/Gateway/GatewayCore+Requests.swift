@@ -19,7 +19,7 @@ extension GatewayCore {
         connections[id.slot].idleSince = now
         connections[id.slot].lastReadAt = now
         if settings.policy.isEncrypted {
-            connections[id.slot].certificate = Result { () throws(HTTPError) in try driver.principal(of: id) }
+            connections[id.slot].certificate = Result { () throws(HTTPError) in try driver.identity(of: id) }
         }
         setCaller(nil, of: id)
         guard connectionCount > settings.maxConnections, !makeRoom(for: id, now) else { return }
@@ -47,7 +47,7 @@ extension GatewayCore {
             streamCount -= 1
             clients[client].forget(stream.watch)
             driver[client].unwatch(stream.watch, now: now)
-            callers.endUse(of: client, now: now)
+            identities.endUse(of: client, now: now)
             driver.scheduleTurn(of: client)
         }
         for resource in GatewayShares.Resource.allCases { release(resource, of: id) }
@@ -138,7 +138,7 @@ extension GatewayCore {
             guard access != .anybody, let caller = try caller(of: http, on: id) else {
                 return try perform(request, access, by: Self.ownClient, id, now)
             }
-            let client = callers.client(of: caller.identity)
+            let client = identities.client(of: caller.identity)
             setCaller(client == nil ? nil : caller.identity, of: id)
             guard access == .withRights, let client else { return try beginCheck(of: caller, access, request, id, now) }
             try perform(request, access, by: client, id, now)
@@ -181,7 +181,7 @@ extension GatewayCore {
         var page = driver.processMetrics()
         metrics.write(to: &page)
         page.addGauge("leasehold_http_connections", "Open HTTP connections.", connectionCount)
-        page.addGauge("leasehold_http_callers", "HTTP identities with channels to the nodes.", callers.count)
+        page.addGauge("leasehold_http_identities", "HTTP identities with channels to the nodes.", identities.count)
         return HTTPResponse(page.text, mediaType: MetricsPage.mediaType)
     }
 

@@ -71,7 +71,7 @@ extension GatewayCore {
         guard largest == previous, now >= flood.nextNotice, settings.policy.isEncrypted else { return }
         let name =
             switch connections[slot].caller {
-            case .certificate(let principal)?: "\(principal)"
+            case .certificate(let identity)?: "\(identity)"
             case .credential?, nil: "the client"
             }
         flood.nextNotice = now + Flood.noticeInterval
@@ -107,7 +107,7 @@ extension GatewayCore {
                 }
             let caller =
                 switch connections[id.slot].caller {
-                case .certificate(let principal)?: "\(principal)"
+                case .certificate(let identity)?: "\(identity)"
                 case .credential?: "the credential"
                 case nil: "the server"
                 }

@@ -35,7 +35,7 @@ extension GatewayCore {
             throw Self.tooManyStreams
         }
         driver.scheduleTurn(of: client)
-        callers.beginUse(of: client)
+        identities.beginUse(of: client)
         clients[client].follow(watch, on: id)
         let format = HTTPEventStream(accept: request.value(of: "accept"))
         connections[id.slot].stream = GatewayConnection.Stream(

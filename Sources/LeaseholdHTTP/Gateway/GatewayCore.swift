@@ -30,7 +30,7 @@ package struct GatewayCore {
     private var isStopping = false
     /// Indexed like the clients of the driver.
     var clients = [WaitingConnections()]
-    var callers: CallerTable
+    var identities: IdentityTable
     /// Clients that were shut down in this turn. Their last events arrive in the next one.
     var removedClients: [Int] = []
     /// Indices of clients that can be used again.
@@ -60,7 +60,7 @@ package struct GatewayCore {
     /// Creates a gateway, and starts its own client.
     package init(_ settings: GatewaySettings, client: ClientCore, driver: any GatewayDriver) {
         (self.settings, self.driver) = (settings, driver)
-        callers = CallerTable(capacity: settings.maxCallers)
+        identities = IdentityTable(capacity: settings.maxIdentities)
         shares = GatewayShares(maxConnections: settings.maxConnections, seed: (try? driver.drawBits()) ?? 0)
         metrics = HTTPMetrics(version: settings.version)
         driver.start(client, at: Self.ownClient, as: nil)
@@ -75,7 +75,7 @@ package struct GatewayCore {
     /// When the next turn is due.
     package var deadline: MonotonicTime {
         if queue.contains(where: { !isBlocked($0) }) { return .zero }
-        let timers = connectionCount > 0 || callers.count > 0 ? min(nextCheck, nextTimer) : .never
+        let timers = connectionCount > 0 || identities.count > 0 ? min(nextCheck, nextTimer) : .never
         return min(timers, probeDeadline, leaderLossDeadline)
     }
 

@@ -34,9 +34,9 @@ package protocol GatewayDriver: AnyObject {
     func abort(_ id: ConnectionID)
     /// Whether others cannot read a connection: it is encrypted, or stays on this machine.
     func isPrivate(_ id: ConnectionID) -> Bool
-    /// The principal in the certificate of an encrypted connection.
+    /// The identity in the certificate of an encrypted connection.
     /// - Throws: 401 if the client has shown no valid certificate.
-    func principal(of id: ConnectionID) throws(HTTPError) -> Principal
+    func identity(of id: ConnectionID) throws(HTTPError) -> Identity
 
     // MARK: The process
 

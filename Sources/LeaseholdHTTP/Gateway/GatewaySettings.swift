@@ -19,7 +19,7 @@ package struct GatewaySettings: Sendable {
     package var requestTimeout = Nanoseconds.seconds(10)
     package var maxConnections = HTTPLimits.connections
     /// The limit on identities with channels to the nodes.
-    package var maxCallers = HTTPLimits.callers
+    package var maxIdentities = HTTPLimits.callers
 
     /// The nodes, for messages.
     let endpointList: String

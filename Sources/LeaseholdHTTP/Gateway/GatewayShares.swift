@@ -75,10 +75,10 @@ struct GatewayShares {
     subscript(resource: Resource) -> FairShare { shares[resource.rawValue] }
 
     /// The owner for a verified identity.
-    func owner(_ identity: CallerIdentity) -> ConnectionOwner {
+    func owner(_ identity: PresentedIdentity) -> ConnectionOwner {
         switch identity {
         case .credential(let credential): .caller(FairShare.Owner(number: hash(credential.prefix)))
-        case .certificate(let principal): .caller(FairShare.Owner(unsafe principal.bytes.span.bytes, hash: hash))
+        case .certificate(let identity): .caller(FairShare.Owner(unsafe identity.bytes.span.bytes, hash: hash))
         }
     }
 

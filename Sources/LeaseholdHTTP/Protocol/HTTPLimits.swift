@@ -20,7 +20,7 @@ package enum HTTPLimits {
     /// (``HTTPStatus/tooManyRequests`` if none is).
     package static let callers = 10_000
     /// How long an identity without requests keeps its channels.
-    package static let callerIdleTime = Nanoseconds.seconds(60)
+    package static let identityIdleTime = Nanoseconds.seconds(60)
     /// Event streams of all callers (``HTTPStatus/tooManyRequests``).
     package static let streams = 1_000
     /// The bodies of all requests without a response (``HTTPStatus/tooManyRequests``).

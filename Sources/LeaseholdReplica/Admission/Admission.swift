@@ -1,10 +1,10 @@
 internal import LeaseholdBase
 
-/// Decides whether a node takes on a request. All queues of requests are shared between principals by ``FairShare``.
+/// Decides whether a node takes on a request. All queues of requests are shared between identities by ``FairShare``.
 ///
 /// Each resource has two pools: one for urgent requests, on which a lease depends, and one for all others. A request
 /// takes units of its pool with a ticket, and returns them when it leaves its queue. So a flood delays a renewal only
-/// by what the pools can hold, and is refused before a principal that asks for little.
+/// by what the pools can hold, and is refused before an identity that asks for little.
 struct Admission: Sendable {
     /// What requests compete for.
     enum Resource: UInt8, CaseIterable, Sendable {
@@ -42,8 +42,8 @@ struct Admission: Sendable {
         var isUrgent = false
     }
 
-    /// The principals whose requests were refused.
-    var heldBack = HeldBackPrincipals()
+    /// The identities whose requests were refused.
+    var heldBack = ThrottledIdentities()
     private var pools = [FairShare](repeating: FairShare(capacity: 0), count: 2 * Resource.allCases.count)
     private let hash: SeededHash
 
@@ -60,19 +60,19 @@ struct Admission: Sendable {
         }
     }
 
-    /// The owner of a principal's shares.
-    func owner(_ principal: RawSpan) -> FairShare.Owner {
+    /// The owner of an identity's shares.
+    func owner(_ identity: RawSpan) -> FairShare.Owner {
         #if PLANTED_BUGS
-        if planted(.sharesIgnorePrincipal) { return FairShare.Owner(number: 0) }
+        if planted(.sharesIgnoreIdentity) { return FairShare.Owner(number: 0) }
         #endif
-        return FairShare.Owner(principal, hash: hash)
+        return FairShare.Owner(identity, hash: hash)
     }
 
     /// Whether the share of a ticket's owner has room for it.
     func admits(_ ticket: Ticket) -> Bool {
         let pool = Self.pool(ticket.resource, isUrgent: ticket.isUrgent)
         if pools[pool].admits(ticket.units, for: ticket.owner) { return pools[pool].capacity > 0 }
-        // The size of a local read is known only afterwards, so one principal can exceed the capacity by one response.
+        // The size of a local read is known only afterwards, so one identity can exceed the capacity by one response.
         return ticket.resource == .localReads && pools[pool].used < 2 * pools[pool].capacity
             && pools[pool].usage(of: ticket.owner) == 0
     }
@@ -148,7 +148,7 @@ package struct AdmissionLimits: Sendable {
     /// The units of a command with this estimated work: at most three fifths of its pool.
     ///
     /// A command that filled the pool would have all others refused until it is applied, and its sender can repeat it.
-    /// It would also never be admitted at a busy leader. A principal still has only one such command at a time.
+    /// It would also never be admitted at a busy leader. An identity still has only one such command at a time.
     func charge(_ work: Int, isUrgent: Bool) -> Int {
         max(min(work, (isUrgent ? urgent : ordinary).proposalWork / 5 * 3), minProposalWork, 1)
     }

@@ -2,18 +2,18 @@ internal import LeaseholdBase
 internal import LeaseholdWire
 
 extension Replica {
-    /// Takes units of a principal's share for a request, or refuses the request as `overloaded`.
+    /// Takes units of an identity's share for a request, or refuses the request as `overloaded`.
     /// - Returns: The ticket, which the caller must release. Nil if the request was refused.
     mutating func admit(
-        _ requester: Requester, as principal: RawSpan, to resource: Admission.Resource, units: Int, isUrgent: Bool,
+        _ requester: Requester, as identity: RawSpan, to resource: Admission.Resource, units: Int, isUrgent: Bool,
         scope: Refusal.Scope = .node
     ) -> Admission.Ticket? {
         let units = resource == .proposals ? configuration.admissionLimits.charge(units, isUrgent: isUrgent) : units
         let ticket = Admission.Ticket(
-            owner: admission.owner(principal), units: units, resource: resource, isUrgent: isUrgent)
+            owner: admission.owner(identity), units: units, resource: resource, isUrgent: isUrgent)
         guard admission.admits(ticket) else {
             output.hit(.shareUsedUp)
-            admission.heldBack.record(ticket, of: principal)
+            admission.heldBack.record(ticket, of: identity)
             let message = "this client has used its share of the requests that may wait at this node"
             refuseRequest(requester, with: Refusal(.overloaded, scope: scope, retryAfter: retryDelay, message: message))
             return nil
@@ -22,8 +22,8 @@ extension Replica {
         return ticket
     }
 
-    /// Names the principal that is held back most, at a limited rate.
-    mutating func logHeldBackPrincipal(now: TimeReading) {
+    /// Names the identity that is held back most, at a limited rate.
+    mutating func logThrottledIdentity(now: TimeReading) {
         if let line = admission.heldBack.takeLogLine(now: now.monotonic) { log(.warning, "held_back", line) }
     }
 

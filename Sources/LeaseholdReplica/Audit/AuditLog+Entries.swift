@@ -35,7 +35,7 @@ extension AuditLog {
         _ header: EntryHeader
     ) {
         begin(header)
-        lines.add("principal", output.principalBytes(of: event))
+        lines.add("identity", output.identityBytes(of: event))
         lines.add("action", action)
         if let note = event.note { lines.add("subject", digits: note.successor.rawValue) }
         lines.add("name", output.nameBytes(of: event))
@@ -73,7 +73,7 @@ extension AuditLog {
         default: break
         }
         guard let command = try? Command(decoding: payload) else { return }
-        let change = Change(header: header, principal: command.header.principal)
+        let change = Change(header: header, identity: command.header.identity)
         if case .refused(.denied(_, let right, let name, _)) = outcome {
             return write(change, "denied", name: name, note: right.name)
         }
@@ -91,12 +91,12 @@ extension AuditLog {
             let replaced = output.replacedRules ?? []
             for rule in replaced where !rules.contains(rule) { write(change, "remove_rule", rule) }
             for rule in rules where !replaced.contains(rule) { write(change, "add_rule", rule) }
-        case .changeRights(.block(let principal)): write(change, "block", subject: principal)
-        case .changeRights(.unblock(let principal)): write(change, "unblock", subject: principal)
-        case .changeCredentials(.create(_, let principal, let note, _)):
-            write(change, "create_credential", subject: "\(header.index)", note: note, outcome: principal)
+        case .changeRights(.block(let identity)): write(change, "block", subject: identity)
+        case .changeRights(.unblock(let identity)): write(change, "unblock", subject: identity)
+        case .changeCredentials(.create(_, let identity, let note, _)):
+            write(change, "create_credential", subject: "\(header.index)", note: note, outcome: identity)
             guard output.replacedRules != nil else { return }
-            write(change, "add_rule", RightsRule(principal: principal, right: .hold, prefix: ""))
+            write(change, "add_rule", RightsRule(identity: identity, right: .hold, prefix: ""))
         case .changeCredentials(.revoke(let id)): write(change, "revoke_credential", subject: "\(id)")
         // Their effects are events of leases.
         case .acquire, .renew, .release, .cancel, .update, .forceEnd, .transfer, .complete, .writeRecord: return
@@ -106,11 +106,11 @@ extension AuditLog {
     /// The entry of a change, and who has made it.
     private struct Change {
         var header: EntryHeader
-        var principal: String
+        var identity: String
     }
 
     private mutating func write(_ change: Change, _ action: String, _ rule: RightsRule) {
-        write(change, action, subject: rule.principal, name: rule.prefix, note: rule.right.name)
+        write(change, action, subject: rule.identity, name: rule.prefix, note: rule.right.name)
     }
 
     private mutating func write(
@@ -118,7 +118,7 @@ extension AuditLog {
         outcome: String = ""
     ) {
         begin(change.header)
-        lines.add("principal", change.principal)
+        lines.add("identity", change.identity)
         lines.add("action", action)
         lines.add("subject", subject)
         lines.add("name", name)
@@ -134,7 +134,7 @@ extension AuditLog {
     /// A joint membership has the new voters, so the final one that follows it changes nothing.
     mutating func writeMembers(_ payload: RawSpan, _ header: EntryHeader) {
         let (previous, next) = replaceMembership(payload)
-        let change = Change(header: header, principal: Membership.requester(inEntry: payload))
+        let change = Change(header: header, identity: Membership.requester(inEntry: payload))
         let removed = previous.members.filter { next.member($0.id) == nil }
         for node in (removed + next.members).map(\.id) {
             let (old, new) = (previous.roleName(of: node), next.roleName(of: node))

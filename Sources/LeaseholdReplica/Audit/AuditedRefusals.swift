@@ -3,14 +3,14 @@ internal import LeaseholdBase
 /// Refusals that have no entry in the log: of connections, and of requests without the necessary right.
 ///
 /// Any client can cause them. Each caller therefore gets at most one line per second, with the number of its refusals.
-/// If there are too many callers, the others share a line.
+/// If there are too many identities, the others share a line.
 struct AuditedRefusals: Sendable {
-    /// How many callers get their own lines: this many with a principal, and this many without one.
+    /// How many callers get their own lines: this many with an identity, and this many without one.
     static let capacity = 64
     private static let interval: Nanoseconds = .seconds(1)
 
     private struct Caller: Sendable {
-        var principal: String
+        var identity: String
         var address: String
         /// The first refusal since the last line.
         var action = ""
@@ -24,17 +24,17 @@ struct AuditedRefusals: Sendable {
 
     /// Counts a refusal.
     /// - Parameters:
-    ///   - principal: Who was refused, if that is known.
+    ///   - identity: Who was refused, if that is known.
     ///   - address: Where an unknown caller has connected from, without its port.
     mutating func record(
-        _ action: String, principal: String = "", address: String = "", name: String = "", note: String, count: Int = 1
+        _ action: String, identity: String = "", address: String = "", name: String = "", note: String, count: Int = 1
     ) {
-        var position = callers.firstIndex { $0.principal == principal && $0.address == address }
+        var position = callers.firstIndex { $0.identity == identity && $0.address == address }
         if position == nil {
             // Clients without an identity cannot use up the lines of the others.
-            let isFull = callers.count { $0.principal.isEmpty == principal.isEmpty } >= Self.capacity
+            let isFull = callers.count { $0.identity.isEmpty == identity.isEmpty } >= Self.capacity
             let caller =
-                isFull ? Caller(principal: "", address: "others") : Caller(principal: principal, address: address)
+                isFull ? Caller(identity: "", address: "others") : Caller(identity: identity, address: address)
             position = isFull ? callers.firstIndex { $0.address == caller.address } : nil
             if position == nil { callers.append(caller) }
         }
@@ -53,7 +53,7 @@ struct AuditedRefusals: Sendable {
             let caller = callers[position]
             lines.begin()
             lines.add("time", now.wall)
-            lines.add("principal", caller.principal)
+            lines.add("identity", caller.identity)
             lines.add("address", caller.address)
             lines.add("action", caller.action)
             lines.add("name", caller.name)

@@ -22,15 +22,15 @@ extension Replica {
 
     /// Audits that a request was denied by the rules.
     mutating func auditDenial(_ error: LeaseError) {
-        guard audit != nil, case .denied(let principal, let right, let name, _) = error else { return }
-        audit?.refusals.record("denied", principal: principal, name: name, note: right.name)
+        guard audit != nil, case .denied(let identity, let right, let name, _) = error else { return }
+        audit?.refusals.record("denied", identity: identity, name: name, note: right.name)
     }
 
     /// Audits that a request was denied for another reason.
     mutating func auditDenial(_ refusal: Refusal, of requester: Requester) {
         guard audit != nil, refusal.code == .denied, let session = sessions[requester.connection] else { return }
         // A forwarded request belongs to a client of the other node, not to that node.
-        let principal = session.isClient ? session.principal.description : ""
-        audit?.refusals.record("denied", principal: principal, note: refusal.message)
+        let identity = session.isClient ? session.identity.description : ""
+        audit?.refusals.record("denied", identity: identity, note: refusal.message)
     }
 }

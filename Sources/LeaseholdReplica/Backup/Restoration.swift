@@ -46,7 +46,7 @@ package struct Restoration: Sendable {
     ///   - dropsRules: Whether to leave out the rules of the backup.
     ///   - usesTLS: Whether the new cluster has administrators.
     ///   - dropsCredentials: Whether to leave out the credentials of the backup.
-    ///   - blocked: Principals to block, in addition to those of the backup.
+    ///   - blocked: Identities to block, in addition to those of the backup.
     package init(
         _ backup: consuming Backup, as node: ListedNode, at clock: WallTime, quarantine: Nanoseconds, seed: UInt64,
         droppingRules dropsRules: Bool = false, usesTLS: Bool = true,

@@ -5,7 +5,7 @@ internal import LeaseholdWire
 ///
 /// The rest of the node treats a channel as a connection: it has a ``Session``, and a `ConnectionID` from a range that no
 /// driver uses. This table knows which connection, its *carrier*, transports it. Channels count against the shares of the
-/// carrier's principal, and take no room from connections.
+/// carrier's identity, and take no room from connections.
 struct ChannelTable: Sendable {
     /// How the frames of a channel reach its client.
     struct Route: Sendable {

@@ -18,7 +18,7 @@ struct CredentialClock: Sendable {
         }
         return
             "the credential has expired at \(calendarTime(credential.expiresAt)) UTC; an administrator can replace it "
-            + "with: leasehold credential create \(shellQuoted(credential.principal)) --ttl TIME"
+            + "with: leasehold credential create \(shellQuoted(credential.identity)) --ttl TIME"
     }
 
     /// Returns whether the credentials of all connections have to be admitted again.

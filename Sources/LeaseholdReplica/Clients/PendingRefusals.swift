@@ -11,8 +11,8 @@ struct PendingRefusals: Sendable {
     enum Cause: Sendable {
         /// The handshake has a credential with this hash.
         case unknownCredential(CredentialHash)
-        /// The handshake identifies a principal that is blocked.
-        case blocked(Principal)
+        /// The handshake identifies an identity that is blocked.
+        case blocked(Identity)
         /// The rules do not allow this request to watch a name or prefix.
         case deniedWatch(CorrelationID, name: [UInt8], Admission.Ticket)
     }

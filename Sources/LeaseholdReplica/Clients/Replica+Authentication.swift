@@ -35,14 +35,14 @@ extension Replica {
     /// Authenticates a node of the cluster that acts for a client.
     private mutating func authenticate(_ session: Session, asMemberFor name: [UInt8]) {
         #if PLANTED_BUGS
-        if planted(.channelAssertsPrincipal), session.connection.isChannel,
-            let principal = unsafe Principal(name.span.bytes)
+        if planted(.channelAssertsIdentity), session.connection.isChannel,
+            let identity = unsafe Identity(name.span.bytes)
         {
-            return identify(session.connection, as: principal, by: .anyNode)
+            return identify(session.connection, as: identity, by: .anyNode)
         }
         #endif
         // A channel has no certificate. Its carrier has no other proof.
-        let certificate = sessions[transport(of: session.connection)]?.principal ?? .anonymous
+        let certificate = sessions[transport(of: session.connection)]?.identity ?? .anonymous
         let isRemoved =
             if case .node(let node) = certificate.kind { isInitialized && raft.isRemoved(node) } else { false }
         guard certificate.kind.isNode, !isRemoved else {
@@ -54,27 +54,27 @@ extension Replica {
         guard isInitialized, let node = member(identifiedBy: certificate) else {
             return refuseIdentity(session.connection, .notReady, "this node does not know \(certificate) as a member")
         }
-        guard let principal = unsafe Principal(name.span.bytes), principal != .anonymous else {
-            return refuseIdentity(session.connection, .malformed, "the handshake names no principal")
+        guard let identity = unsafe Identity(name.span.bytes), identity != .anonymous else {
+            return refuseIdentity(session.connection, .malformed, "the handshake names no identity")
         }
         identify(
-            session.connection, as: principal,
+            session.connection, as: identity,
             by: certificate.kind == .anyNode ? .anyNode : .member(node, certificate: certificate))
     }
 
     /// Records who a client is, and completes its handshake.
     private mutating func identify(
-        _ connection: ConnectionID, as principal: Principal, by proof: Session.Proof
+        _ connection: ConnectionID, as identity: Identity, by proof: Session.Proof
     ) {
         // A gateway ends all calls of a caller when one node refuses it.
-        if isBlocked(principal) { return deferRefusal(of: connection, for: .blocked(principal)) }
+        if isBlocked(identity) { return deferRefusal(of: connection, for: .blocked(identity)) }
         if case .credential(let credential) = proof, !output.channels.admitCredential(credential, on: connection) {
             return refuseIdentity(connection, .tooManyConnections, "the credential has too many channels")
         }
         sessions.update(connection) {
-            ($0.principal, $0.proof, $0.identityProblem) = (principal, proof, nil)
+            ($0.identity, $0.proof, $0.identityProblem) = (identity, proof, nil)
         }
-        if !connection.isChannel, let reason = connectionLimitReason(for: principal) {
+        if !connection.isChannel, let reason = connectionLimitReason(for: identity) {
             return refuseIdentity(connection, .tooManyConnections, reason)
         }
         completeHandshake(connection)
@@ -110,14 +110,14 @@ extension Replica {
     /// Returns false if this node does not know the credential.
     mutating func acceptCredential(_ hash: CredentialHash, of connection: ConnectionID) -> Bool {
         guard let credential = machine.credentials.credential(withHash: hash),
-            let principal = Principal(credential.principal)
+            let identity = Identity(credential.identity)
         else {
             return false
         }
         if let reason = sessions.credentialClock.admit(credential) {
             refuseIdentity(connection, .authentication, reason)
         } else {
-            identify(connection, as: principal, by: .credential(credential.id))
+            identify(connection, as: identity, by: .credential(credential.id))
         }
         return true
     }
@@ -127,30 +127,30 @@ extension Replica {
     /// Tells a gateway whether its caller may use the cluster. Only a confirmed leader refuses a caller, because the
     /// credential or a rule may be new. Any node accepts a known caller, so that it can read status and metrics during an
     /// outage.
-    mutating func handleCallerCheck(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
-        guard let request = try? CallerCheckRequest(decoding: body) else {
+    mutating func handleIdentityCheck(_ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading) {
+        guard let request = try? IdentityCheckRequest(decoding: body) else {
             return refuseRequest(requester, with: .unreadable)
         }
         let status = status(of: request.caller)
         if status == .refused || status != .accepted && request.needsRights {
-            return addRead(.caller(request.caller), from: requester, as: principal, now: now)
+            return addRead(.caller(request.caller), from: requester, as: identity, now: now)
         }
         respondToRead(.caller(request.caller), from: requester, staleness: .zero)
     }
 
     /// Whether a caller may use the cluster, by the entries that this node has applied.
-    func status(of caller: CallerIdentity) -> CallerStatus {
-        let principal: Principal? =
+    func status(of caller: PresentedIdentity) -> IdentityStatus {
+        let identity: Identity? =
             switch caller {
             case .credential(let hash):
                 machine.credentials.credential(withHash: hash).flatMap {
-                    sessions.credentialClock.hasExpired($0) ? nil : Principal($0.principal)
+                    sessions.credentialClock.hasExpired($0) ? nil : Identity($0.identity)
                 }
-            case .certificate(let principal): principal
+            case .certificate(let identity): identity
             }
-        guard let principal, !isBlocked(principal) else { return .refused }
-        return unsafe machine.rights.allowsAnyLease(principal.bytes.span.bytes, .read)
-            ? .accepted : .withoutRights(principal)
+        guard let identity, !isBlocked(identity) else { return .refused }
+        return unsafe machine.rights.allowsAnyLease(identity.bytes.span.bytes, .read)
+            ? .accepted : .withoutRights(identity)
     }
 
     // MARK: Revocation
@@ -180,7 +180,7 @@ extension Replica {
         for connection in sessions.connections {
             guard let session = sessions[connection] else { continue }
             if case .peer(let sender) = session.role,
-                let reason = peers.nameRefusal(of: sender.node, as: session.principal, peerContext)
+                let reason = peers.nameRefusal(of: sender.node, as: session.identity, peerContext)
             {
                 refuseConnection(connection, .authentication, reason)
             }

@@ -3,7 +3,7 @@ internal import LeaseholdWire
 
 /// Channels, with which a gateway carries many identities over one connection.
 ///
-/// Each channel proves its own principal, as a connection would. What ends a connection ends only the channel.
+/// Each channel proves its own identity, as a connection would. What ends a connection ends only the channel.
 extension Replica {
     /// The connection of the driver that carries a channel. The ID of such a connection is returned unchanged.
     package func transport(of connection: ConnectionID) -> ConnectionID { output.channels.transport(of: connection) }
@@ -35,7 +35,7 @@ extension Replica {
 
     private mutating func openChannel(_ number: UInt64, on carrier: Session, now: TimeReading) -> ConnectionID? {
         let route = ChannelTable.Route(carrier: carrier.connection, number: number)
-        let owner = unsafe admission.owner(carrier.principal.bytes.span.bytes)
+        let owner = unsafe admission.owner(carrier.identity.bytes.span.bytes)
         switch output.channels.admit(for: owner) {
         case .admitted: break
         case .replacing(let other):
@@ -49,7 +49,7 @@ extension Replica {
         }
         let channel = output.channels.open(route, for: owner)
         output.channels.setBackpressure(on: carrier.connection, carrier.hasBackpressure)
-        // A channel never gets the principal of its carrier.
+        // A channel never gets the identity of its carrier.
         sessions.insert(
             Session(
                 connection: channel, role: .newClient, identityProblem: "a channel needs a credential of its own",
@@ -64,7 +64,7 @@ extension Replica {
         }
     }
 
-    /// Whether a connection may open channels: it has proved its principal itself, and is no channel.
+    /// Whether a connection may open channels: it has proved its identity itself, and is no channel.
     func mayCarryChannels(_ session: Session) -> Bool {
         guard case .client = session.role, case .connection = session.proof else { return false }
         return !session.connection.isChannel

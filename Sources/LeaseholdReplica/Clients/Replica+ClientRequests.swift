@@ -49,7 +49,7 @@ extension Replica {
                 driftPartsPerMillion: configuration.clockDriftPartsPerMillion, margin: configuration.validityMargin),
             limits: AdvertisedLimits(
                 shortestTTL: machine.settings.ttlMinimum, longestTTL: machine.settings.ttlMaximum),
-            logTime: appliedLogTime, leader: leaderHint, principal: session.principal.description)
+            logTime: appliedLogTime, leader: leaderHint, identity: session.identity.description)
         output.send(to: connection) { serverHello.encodeFrame(into: &$0) }
     }
 
@@ -78,38 +78,38 @@ extension Replica {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
         if let refusal = refusal(ofCredential: session.credential) { return refuseRequest(requester, with: refusal) }
-        let principal = unsafe session.principal.bytes.span.bytes
-        if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: principal, now: now) { return }
-        performRequest(request.operation, request.body, requester, as: principal, now: now)
+        let identity = unsafe session.identity.bytes.span.bytes
+        if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: identity, now: now) { return }
+        performRequest(request.operation, request.body, requester, as: identity, now: now)
     }
 
     /// Dispatches a request by its operation.
-    /// - Parameter principal: The verified principal of the client.
+    /// - Parameter identity: The verified identity of the client.
     mutating func performRequest(
-        _ operation: RequestOperation?, _ body: RawSpan, _ requester: Requester, as principal: RawSpan,
+        _ operation: RequestOperation?, _ body: RawSpan, _ requester: Requester, as identity: RawSpan,
         now: TimeReading
     ) {
-        if let operation, let error = authorizationError(for: principal, operation, body) {
-            return denyRequest(operation, body, requester, as: principal, with: error, now: now)
+        if let operation, let error = authorizationError(for: identity, operation, body) {
+            return denyRequest(operation, body, requester, as: identity, with: error, now: now)
         }
         switch operation {
-        case .command: handleCommand(body, requester, as: principal, now: now)
+        case .command: handleCommand(body, requester, as: identity, now: now)
         case .get, .list, .token, .history, .queue, .settings, .members, .rights, .credentials, .readIndex, .records,
             .jobs:
-            handleRead(operation ?? .get, body, requester, as: principal, now: now)
-        case .checkCaller: handleCallerCheck(body, requester, as: principal, now: now)
+            handleRead(operation ?? .get, body, requester, as: identity, now: now)
+        case .checkIdentity: handleIdentityCheck(body, requester, as: identity, now: now)
         case .status:
             let units = ReplicaLimits.statusBytes + health.statusTextBytes
-            guard admit(requester, as: principal, to: .localReads, units: units, isUrgent: true) != nil else { return }
+            guard admit(requester, as: identity, to: .localReads, units: units, isUrgent: true) != nil else { return }
             respondStatus(to: requester, now: now)
         case .transfer: handleTransferRequest(body, requester, now: now)
-        case .changeMembers: handleMembershipChange(body, requester, as: principal, now: now)
-        case .initialize: handleInitializeRequest(body, requester, as: principal, now: now)
+        case .changeMembers: handleMembershipChange(body, requester, as: identity, now: now)
+        case .initialize: handleInitializeRequest(body, requester, as: identity, now: now)
         case .snapshot: handleSnapshotRequest(body, requester, now: now)
-        case .watch: handleWatchRequest(body, requester, as: principal, now: now)
+        case .watch: handleWatchRequest(body, requester, as: identity, now: now)
         case .cancelWatch: handleCancelWatchRequest(body, requester)
-        case .followClaims: handleFollowClaimsRequest(body, requester, as: principal, now: now)
-        case .assignment: handleAssignmentRequest(body, requester, as: principal, now: now)
+        case .followClaims: handleFollowClaimsRequest(body, requester, as: identity, now: now)
+        case .assignment: handleAssignmentRequest(body, requester, as: identity, now: now)
         case nil:
             refuseRequest(
                 requester, with: Refusal(.notSupported, message: "this node does not know that operation"))

@@ -13,7 +13,7 @@ extension Replica {
             let sessions = sessions
             pendingRefusals.removeHandshakes { sessions[$0] == nil }
         }
-        // A watch has a ticket. A client in its handshake has no principal, and needs a connection for each try.
+        // A watch has a ticket. A client in its handshake has no identity, and needs a connection for each try.
         guard client.isWatch || pendingRefusals.handshakeCount < ReplicaLimits.pendingRefusals else {
             return refuseAsNotReady(client, because: "too many clients wait for that check")
         }
@@ -89,15 +89,15 @@ extension Replica {
             guard sessions[client.connection]?.pendingHandshake != nil, !acceptCredential(hash, of: client.connection)
             else { return }
             refuseIdentity(client.connection, .authentication, "the credential is wrong, has expired, or was revoked")
-        case .blocked(let principal):
+        case .blocked(let identity):
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
-            if isBlocked(principal) { return refuseBlocked(client.connection, principal) }
+            if isBlocked(identity) { return refuseBlocked(client.connection, identity) }
             // The credential may have been revoked during the wait, so the client presents it again.
-            refuseIdentity(client.connection, .notReady, "\(principal) was unblocked during the handshake")
+            refuseIdentity(client.connection, .notReady, "\(identity) was unblocked during the handshake")
         case .deniedWatch(let correlation, let name, _):
             let requester = Requester(connection: client.connection, correlation: correlation)
-            let principal = sessions[client.connection]?.principal.bytes ?? []
-            guard let error = unsafe machine.readError(for: principal.span.bytes, name: name.span.bytes) else {
+            let identity = sessions[client.connection]?.identity.bytes ?? []
+            guard let error = unsafe machine.readError(for: identity.span.bytes, name: name.span.bytes) else {
                 return refuseRequest(requester, with: Refusal(.notReady, scope: .request, retryAfter: .milliseconds(5)))
             }
             refuseInvalidRequest(requester, with: error)
@@ -117,10 +117,10 @@ extension Replica {
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             refuseIdentity(
                 client.connection, .notReady, "this node cannot check whether the credential is new: \(reason)")
-        case .blocked(let principal):
+        case .blocked(let identity):
             guard sessions[client.connection]?.pendingHandshake != nil else { return }
             refuseIdentity(
-                client.connection, .notReady, "this node cannot check whether \(principal) is still blocked: \(reason)")
+                client.connection, .notReady, "this node cannot check whether \(identity) is still blocked: \(reason)")
         case .deniedWatch(let correlation, _, _):
             let message = "this node cannot check whether a new rule allows the watch: \(reason)"
             refuseRequest(

@@ -6,60 +6,60 @@ internal import Raft
 
 /// What callers may do at this node. The state machine decides; commands are checked again when they are applied.
 extension Replica {
-    /// Returns the error if a principal may not request an operation, or nil. Commands are checked after decoding.
+    /// Returns the error if an identity may not request an operation, or nil. Commands are checked after decoding.
     func authorizationError(
-        for principal: RawSpan, _ operation: RequestOperation, _ body: RawSpan
+        for identity: RawSpan, _ operation: RequestOperation, _ body: RawSpan
     ) -> LeaseError? {
-        if principal.byteCount == 0, machine.rights.areOpenWithoutTLS { return nil }
+        if identity.byteCount == 0, machine.rights.areOpenWithoutTLS { return nil }
         switch operation {
         case .command, .status, .members, .settings, .cancelWatch, .readIndex, .followClaims: return nil
         // An empty node has no rules, and checks the certificate. Any other node only names its cluster.
         case .initialize: return nil
-        case .snapshot: return machine.authorizationError(for: principal, .backup, name: RawSpan())
-        case .changeMembers, .transfer, .rights, .credentials: return machine.administrationError(for: principal)
-        case .checkCaller:
-            guard case .certificate? = try? CallerCheckRequest(decoding: body).caller else { return nil }
-            if Principal.Kind(of: principal)?.isNode == true { return nil }
-            return machine.administrationError(for: principal)
+        case .snapshot: return machine.authorizationError(for: identity, .backup, name: RawSpan())
+        case .changeMembers, .transfer, .rights, .credentials: return machine.administrationError(for: identity)
+        case .checkIdentity:
+            guard case .certificate? = try? IdentityCheckRequest(decoding: body).caller else { return nil }
+            if Identity.Kind(of: identity)?.isNode == true { return nil }
+            return machine.administrationError(for: identity)
         case .get:
             guard let request = try? GetRequest(decoding: body) else { return nil }
-            return readError(for: principal, name: request.name)
+            return readError(for: identity, name: request.name)
         case .list, .jobs:
             guard let request = try? ListRequest(decoding: body) else { return nil }
-            return readError(for: principal, name: request.prefix)
+            return readError(for: identity, name: request.prefix)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { return nil }
-            return readError(for: principal, name: request.name)
+            return readError(for: identity, name: request.name)
         case .history, .queue:
             guard let request = try? HistoryRequest(decoding: body) else { return nil }
-            return readError(for: principal, name: request.name)
+            return readError(for: identity, name: request.name)
         case .records:
             guard let request = try? RecordsRequest(decoding: body) else { return nil }
-            return unsafe readError(for: principal, name: Array(request.name.utf8).span.bytes)
+            return unsafe readError(for: identity, name: Array(request.name.utf8).span.bytes)
         case .assignment:
             guard let prefix = try? AssignmentRequest(decoding: body).prefix else { return nil }
-            return unsafe readError(for: principal, name: prefix.span.bytes)
+            return unsafe readError(for: identity, name: prefix.span.bytes)
         case .watch:
             guard let request = try? WatchRequest(decoding: body) else { return nil }
-            return readError(for: principal, name: request.text)
+            return readError(for: identity, name: request.text)
         }
     }
 
     /// A denial repeats the name, and is audited with it. So its length is checked first.
-    private func readError(for principal: RawSpan, name: RawSpan) -> LeaseError? {
-        name.namePrefixError ?? machine.authorizationError(for: principal, .read, name: name)
+    private func readError(for identity: RawSpan, name: RawSpan) -> LeaseError? {
+        name.namePrefixError ?? machine.authorizationError(for: identity, .read, name: name)
     }
 
-    /// Returns the error if a principal may no longer read what it has asked for, or nil.
-    func authorizationError(for principal: RawSpan, _ query: ReadQuery) -> LeaseError? {
+    /// Returns the error if an identity may no longer read what it has asked for, or nil.
+    func authorizationError(for identity: RawSpan, _ query: ReadQuery) -> LeaseError? {
         switch query {
         case .settings, .members, .denial, .outcomeWithoutEntry, .readIndex, .caller: return nil
-        case .rights, .credentials: return machine.administrationError(for: principal)
+        case .rights, .credentials: return machine.administrationError(for: identity)
         case .records(let request):
-            return unsafe machine.authorizationError(for: principal, .read, name: Array(request.name.utf8).span.bytes)
+            return unsafe machine.authorizationError(for: identity, .read, name: Array(request.name.utf8).span.bytes)
         case .get(let name, _), .list(let name, _, _, _), .token(_, let name), .history(let name),
             .queue(let name), .jobs(let name, _, _):
-            return unsafe machine.authorizationError(for: principal, .read, name: name.span.bytes)
+            return unsafe machine.authorizationError(for: identity, .read, name: name.span.bytes)
         }
     }
 
@@ -68,7 +68,7 @@ extension Replica {
     /// since. Only requests that every node serves from its own state are denied at once. A watch is denied once this
     /// node has caught up, and an assignment only by a node that is current enough to serve it.
     mutating func denyRequest(
-        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan,
+        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as identity: RawSpan,
         with error: LeaseError, now: TimeReading
     ) {
         guard case .denied = error else { return refuseInvalidRequest(requester, with: error) }
@@ -76,7 +76,7 @@ extension Replica {
         if operation == .watch, planted(.watchDeniedByOldRules) { return refuseInvalidRequest(requester, with: error) }
         #endif
         if operation == .watch, let request = try? WatchRequest(decoding: body) {
-            guard let ticket = admit(requester, as: principal, to: .deferredRefusals, units: 1, isUrgent: false) else {
+            guard let ticket = admit(requester, as: identity, to: .deferredRefusals, units: 1, isUrgent: false) else {
                 return
             }
             return deferRefusal(
@@ -89,9 +89,9 @@ extension Replica {
             return
         }
         guard isServedByEveryNode(operation, body) else {
-            return addRead(.denial(error, isOfRead: operation != .command), from: requester, as: principal, now: now)
+            return addRead(.denial(error, isOfRead: operation != .command), from: requester, as: identity, now: now)
         }
-        respondFromOwnState(to: .denial(error, isOfRead: true), from: requester, as: principal, now: now)
+        respondFromOwnState(to: .denial(error, isOfRead: true), from: requester, as: identity, now: now)
     }
 
     /// Denies a request. The client repeats it if it has gained the right while a quorum confirmed this node as the
@@ -99,14 +99,14 @@ extension Replica {
     /// - Parameter isOfRead: Whether to add the prefixes that the client may read. They can be 500 times as large as
     ///   the request, so they are collected only here, where the response counts against its share.
     mutating func respondToDeniedRequest(_ requester: Requester, with error: LeaseError, isOfRead: Bool) {
-        if isOfRead, case .denied(let principal, .read, let name, _) = error,
+        if isOfRead, case .denied(let identity, .read, let name, _) = error,
             let error = unsafe machine.readError(
-                for: Array(principal.utf8).span.bytes, name: Array(name.utf8).span.bytes)
+                for: Array(identity.utf8).span.bytes, name: Array(name.utf8).span.bytes)
         {
             return refuseInvalidRequest(requester, with: error)
         }
-        if case .denied(let principal, let right, let name, _) = error,
-            unsafe machine.rights.allows(Array(principal.utf8).span.bytes, right, Array(name.utf8).span.bytes)
+        if case .denied(let identity, let right, let name, _) = error,
+            unsafe machine.rights.allows(Array(identity.utf8).span.bytes, right, Array(name.utf8).span.bytes)
         {
             return refuseRequest(requester, with: Refusal(.notReady, scope: .request, retryAfter: .milliseconds(5)))
         }
@@ -127,15 +127,15 @@ extension Replica {
     /// member, and the sender would lose its connection before the answer.
     func blockRefusal(_ command: RawSpan) -> Refusal? {
         guard let command = try? Command(decoding: command),
-            case .changeRights(.block(let principal)) = command.operation
+            case .changeRights(.block(let identity)) = command.operation
         else {
             return nil
         }
-        if principal == command.header.principal {
-            let message = "\(principal) cannot block itself: use the certificate of another administrator"
+        if identity == command.header.identity {
+            let message = "\(identity) cannot block itself: use the certificate of another administrator"
             return Refusal(.denied, message: message)
         }
-        guard let blocked = Principal(principal), let node = member(identifiedBy: blocked) else { return nil }
+        guard let blocked = Identity(identity), let node = member(identifiedBy: blocked) else { return nil }
         if blocked.kind == .anyNode {
             let message =
                 "every member may use the certificate for any node: replace the CA with leasehold cert authority"
@@ -146,22 +146,22 @@ extension Replica {
 
     // MARK: Losing a right
 
-    /// Ends the connections of blocked principals, and those with a watch that is no longer allowed.
+    /// Ends the connections of blocked identities, and those with a watch that is no longer allowed.
     ///
     /// Such a watch is not denied here, because a later entry may have restored the right already. The client requests
     /// it again from its position, and is denied then.
     mutating func enforceRights() {
         turn.applyWork += (sessions.allSlotCount + watches.count) * ReplicaLimits.recheckWork
         for connection in sessions.connections {
-            guard let principal = sessions[connection]?.principal, isBlocked(principal) else { continue }
+            guard let identity = sessions[connection]?.identity, isBlocked(identity) else { continue }
             #if PLANTED_BUGS
             if planted(.blockedConnectionStays) { continue }
             #endif
-            refuseBlocked(connection, principal)
+            refuseBlocked(connection, identity)
         }
         let forbidden = watches.watchers.connections { connection, name in
-            let principal = sessions[connection]?.principal.bytes ?? []
-            return unsafe machine.readError(for: principal.span.bytes, name: name) != nil
+            let identity = sessions[connection]?.identity.bytes ?? []
+            return unsafe machine.readError(for: identity.span.bytes, name: name) != nil
         }
         for connection in forbidden {
             output.hit(.watchDenied)
@@ -169,18 +169,18 @@ extension Replica {
         }
     }
 
-    func isBlocked(_ principal: Principal) -> Bool { unsafe machine.rights.isBlocked(principal.bytes.span.bytes) }
+    func isBlocked(_ identity: Identity) -> Bool { unsafe machine.rights.isBlocked(identity.bytes.span.bytes) }
 
-    mutating func refuseBlocked(_ connection: ConnectionID, _ principal: Principal) {
-        output.hit(.blockedPrincipalRefused)
+    mutating func refuseBlocked(_ connection: ConnectionID, _ identity: Identity) {
+        output.hit(.blockedIdentityRefused)
         refuseIdentity(
             connection, .authentication,
-            "\(principal) is blocked; an administrator can end that with leasehold rights unblock \(principal)")
+            "\(identity) is blocked; an administrator can end that with leasehold rights unblock \(identity)")
     }
 }
 
 extension StateMachine {
-    fileprivate func administrationError(for principal: RawSpan) -> LeaseError? {
-        authorizationError(for: principal, .administer, name: RawSpan())
+    fileprivate func administrationError(for identity: RawSpan) -> LeaseError? {
+        authorizationError(for: identity, .administer, name: RawSpan())
     }
 }

@@ -20,13 +20,13 @@ struct Session: Sendable {
         case discoveryLink
     }
 
-    /// What proves the principal of a client.
+    /// What proves the identity of a client.
     enum Proof: Sendable {
         /// The connection itself, by a certificate or by being anonymous.
         case connection
         case credential(CredentialID)
         /// A node of the cluster, which has verified the client and acts for it.
-        case member(NodeID, certificate: Principal)
+        case member(NodeID, certificate: Identity)
         /// The same with a certificate for any node, which does not tell which member it is.
         case anyNode
     }
@@ -41,10 +41,10 @@ struct Session: Sendable {
     let connection: ConnectionID
     /// Who is at the other end.
     var role: Role
-    /// The verified principal of the other end. Connections that this node has dialed have none: the driver checks the
+    /// The verified identity of the other end. Connections that this node has dialed have none: the driver checks the
     /// other node before it reports them.
-    var principal = Principal.anonymous
-    /// What proves the principal.
+    var identity = Identity.anonymous
+    /// What proves the identity.
     var proof = Proof.connection
     /// Why the other end has not proved who it is, although the connection uses TLS. Only a credential can still
     /// identify it.
@@ -97,7 +97,7 @@ struct Session: Sendable {
     var isAnonymous: Bool {
         switch role {
         case .link, .discoveryLink: false
-        default: principal == .anonymous && identityProblem == nil
+        default: identity == .anonymous && identityProblem == nil
         }
     }
 
@@ -135,8 +135,8 @@ struct SessionTable: Sendable {
     private(set) var clientCount = 0
     /// How many clients and nodes have connected to this node without an identity.
     private(set) var anonymousCount = 0
-    /// The number of connections of each principal but the anonymous one. Never iterated.
-    private var countByPrincipal: [Principal: Int] = [:]
+    /// The number of connections of each identity but the anonymous one. Never iterated.
+    private var countByIdentity: [Identity: Int] = [:]
     /// The slots of the connections that other nodes keep to this one, in ascending order.
     private var peerSlots: [Int] = []
     /// The slots that may have a deadline, each once. Most connections have none.
@@ -186,9 +186,9 @@ struct SessionTable: Sendable {
         let slot = session.connection.slot
         if session.isClient { clientCount += change }
         if session.isAnonymous { anonymousCount += change }
-        if session.principal != .anonymous {
-            let count = connectionCount(of: session.principal) + change
-            countByPrincipal[session.principal] = count > 0 ? count : nil
+        if session.identity != .anonymous {
+            let count = connectionCount(of: session.identity) + change
+            countByIdentity[session.identity] = count > 0 ? count : nil
         }
         if case .peer = session.role {
             let position = peerSlots.firstIndex { $0 >= slot } ?? peerSlots.count
@@ -250,9 +250,9 @@ struct SessionTable: Sendable {
         return channelByClient[client]
     }
 
-    /// How many connections a principal has to this node.
+    /// How many connections an identity has to this node.
     /// - Complexity: O(1).
-    func connectionCount(of principal: Principal) -> Int { countByPrincipal[principal] ?? 0 }
+    func connectionCount(of identity: Identity) -> Int { countByIdentity[identity] ?? 0 }
 
     /// The number of slots, used or not.
     var slotCount: Int { slots.count }

@@ -102,11 +102,11 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case renewalsBatched
     /// Routine renewals were left to a later turn.
     case renewalsDeferred
-    /// A request was refused because its principal had used its share.
+    /// A request was refused because its identity had used its share.
     case shareUsedUp
     /// Committed entries were left to the next turn.
     case applyDeferred
-    /// A command of a principal without rights and claims was answered without an entry.
+    /// A command of an identity without rights and claims was answered without an entry.
     case answeredWithoutEntry
     /// A request was refused because the log was full.
     case logFullRefused
@@ -198,8 +198,8 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case watchRefused
     /// A connection was closed because its client has lost the right to a watch.
     case watchDenied
-    /// A connection of a blocked principal was refused or ended.
-    case blockedPrincipalRefused
+    /// A connection of a blocked identity was refused or ended.
+    case blockedIdentityRefused
     /// A channel within a connection has completed its handshake.
     case channelIdentified
     /// A client was notified that its waiting claim was granted.

@@ -31,9 +31,9 @@ extension Automation {
     // MARK: Requests
 
     /// Whether a caller may found the cluster. With TLS, that is an administrator or a declared node.
-    func allowsInitialization(by principal: Principal, usesTLS: Bool) -> Bool {
-        if principal == .anonymous { return !usesTLS }
-        return principal.kind == .administrator || declaration.list.names.contains { principal.mayBeNode(at: $0) }
+    func allowsInitialization(by identity: Identity, usesTLS: Bool) -> Bool {
+        if identity == .anonymous { return !usesTLS }
+        return identity.kind == .administrator || declaration.list.names.contains { identity.mayBeNode(at: $0) }
     }
 
     /// Handles the request of an authorized caller at an empty node.

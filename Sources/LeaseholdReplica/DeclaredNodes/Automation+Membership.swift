@@ -80,7 +80,7 @@ extension Automation {
         #else
         let isForced = false
         #endif
-        switch raft.proposeMembershipChange(change, isForced: isForced, requestedBy: Self.principal, now: now)
+        switch raft.proposeMembershipChange(change, isForced: isForced, requestedBy: Self.identity, now: now)
         {
         case .refused(let refusal):
             let message = Refusal(refusal, retryAfter: .zero).message

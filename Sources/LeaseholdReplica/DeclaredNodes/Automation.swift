@@ -10,7 +10,7 @@ internal import Raft
 /// ``StopWait``.
 struct Automation: Sendable {
     /// Who requests automatic membership changes, in the log and the audit log.
-    static var principal: String { "automation" }
+    static var identity: String { "automation" }
     static var idleMessage: String { "the voters are the declared nodes" }
 
     private(set) var declaration: Declaration

@@ -77,17 +77,17 @@ extension Replica {
         let (report, context) = (try NodeReport(decoding: body), automationContext(at: now))
         if case .discoveryLink = session.role {
             // Blocks are otherwise checked only for accepted connections.
-            let isBlocked = Principal(nodeAt: report.peerAddress).map(isBlocked) ?? false
+            let isBlocked = Identity(nodeAt: report.peerAddress).map(isBlocked) ?? false
             do throws(StopReason) {
                 let isAccepted = try automation?.value.handleReportResponse(
                     report, on: connection, isBlocked: isBlocked, context, &peers, &output)
                 if isAccepted != true { closeConnection(connection) }
             } catch { terminate(error) }
-        } else if session.principal.mayBeNode(at: report.peerAddress) {
+        } else if session.identity.mayBeNode(at: report.peerAddress) {
             sessions.update(connection) { $0.role = .discovery }
             automation?.value.handleReportRequest(report, session, context, &peers, &output)
         } else {
-            let reason = "the certificate is that of \(session.principal), and not of the node at \(report.peerAddress)"
+            let reason = "the certificate is that of \(session.identity), and not of the node at \(report.peerAddress)"
             refuseIdentity(connection, .authentication, reason)
         }
     }
@@ -95,12 +95,12 @@ extension Replica {
     // MARK: Founding a cluster
 
     mutating func handleInitializeRequest(
-        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
         guard let request = try? InitializeRequest(decoding: body) else {
             return refuseRequest(requester, with: .unreadable)
         }
-        let (caller, usesTLS) = (Principal(principal) ?? .anonymous, protection.certificateEnds != nil)
+        let (caller, usesTLS) = (Identity(identity) ?? .anonymous, protection.certificateEnds != nil)
         if !isInitialized, automation?.value.allowsInitialization(by: caller, usesTLS: usesTLS) == false {
             let message = "founding a cluster needs the certificate of an administrator, or --config of a declared node"
             return refuseRequest(requester, with: Refusal(.denied, message: message))

@@ -7,7 +7,7 @@ internal import Raft
 extension ForwardedRequests {
     /// Sends an admitted request to the leader.
     mutating func send(
-        _ request: ClientRequestView, _ operation: RequestOperation, of requester: Requester, as principal: RawSpan,
+        _ request: ClientRequestView, _ operation: RequestOperation, of requester: Requester, as identity: RawSpan,
         over route: Route, _ ticket: Admission.Ticket, _ sessions: borrowing SessionTable, now: MonotonicTime,
         _ output: inout TurnOutput
     ) {
@@ -23,7 +23,7 @@ extension ForwardedRequests {
         let start = output.bytes.count
         let session = sessions[requester.connection]
         _ = ForwardedRequest.encodeFrame(
-            operation, body: request.body, as: principal, credential: session?.credential ?? CredentialID(0),
+            operation, body: request.body, as: identity, credential: session?.credential ?? CredentialID(0),
             actingNode: session?.actingNode ?? NodeID(0), correlation: correlation, timeout: request.timeout,
             into: &output.bytes)
         output.send(from: start, to: route.connection)
@@ -77,8 +77,8 @@ extension ForwardedRequest {
         // In plaintext, nobody has an identity, and no node can claim one for its clients.
         let canVouch =
             switch session.role {
-            case _ where session.principal.kind == .anonymous: principal.byteCount == 0
-            case .peer(let sender): raft.membership.member(sender.node).map(session.principal.identifies) ?? false
+            case _ where session.identity.kind == .anonymous: identity.byteCount == 0
+            case .peer(let sender): raft.membership.member(sender.node).map(session.identity.identifies) ?? false
             default: false
             }
         guard canVouch else {

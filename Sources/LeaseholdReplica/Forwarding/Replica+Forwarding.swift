@@ -17,10 +17,10 @@ internal import Raft
 extension Replica {
     // MARK: At the follower
 
-    /// Forwards a client's request to the leader, with the principal that this node has verified.
+    /// Forwards a client's request to the leader, with the identity that this node has verified.
     /// - Returns: False if no leader accepts it. Then nothing was sent.
     mutating func forwardToLeader(
-        _ request: ClientRequestView, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ request: ClientRequestView, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) -> Bool {
         guard let operation = request.operation, operation.isForwardable, stopState == .running,
             let route = forwardingRoute
@@ -35,19 +35,19 @@ extension Replica {
             refuseRequest(requester, with: Refusal(.malformed, message: "the request is too long"))
             return true
         }
-        guard let ticket = admitForForwarding(operation, request.body, requester, as: principal) else {
+        guard let ticket = admitForForwarding(operation, request.body, requester, as: identity) else {
             output.hit(.forwardingRefused)
             return true
         }
         forwarded.send(
-            request, operation, of: requester, as: principal, over: route, ticket, sessions, now: now.monotonic, &output
+            request, operation, of: requester, as: identity, over: route, ticket, sessions, now: now.monotonic, &output
         )
         return true
     }
 
     /// Reserves forwarding capacity for a request and its response, or refuses the request.
     private mutating func admitForForwarding(
-        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan
+        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as identity: RawSpan
     ) -> Admission.Ticket? {
         let isUrgent = operation.isUrgent(body)
         // A client that does not read its responses gets no more of them. At the leader, such reads are paused.
@@ -58,18 +58,18 @@ extension Replica {
         // Estimating the response reads this node's state, and can take as long as a stale read.
         guard
             var estimation = admit(
-                requester, as: principal, to: .localReads, units: 1, isUrgent: isUrgent, scope: .forwarder)
+                requester, as: identity, to: .localReads, units: 1, isUrgent: isUrgent, scope: .forwarder)
         else {
             return nil
         }
-        let isAllowed = authorizationError(for: principal, operation, body) == nil
-        let responseBytes = machine.estimatedResponseBytes(operation, body, for: principal, isAllowed: isAllowed)
+        let isAllowed = authorizationError(for: identity, operation, body) == nil
+        let responseBytes = machine.estimatedResponseBytes(operation, body, for: identity, isAllowed: isAllowed)
         if operation == .get || operation == .history {
             estimation.units = responseBytes - ReplicaLimits.forwardedResponseBytes
             admission.take(estimation)
         }
         return admit(
-            requester, as: principal, to: .forwarding, units: body.byteCount + responseBytes, isUrgent: isUrgent,
+            requester, as: identity, to: .forwarding, units: body.byteCount + responseBytes, isUrgent: isUrgent,
             scope: .forwarder)
     }
 
@@ -130,6 +130,6 @@ extension Replica {
             output.hit(.forwardedRequestRefused)
             return respondNotLeader(to: requester)
         }
-        performRequest(request.operation, request.body, requester, as: request.principal, now: now)
+        performRequest(request.operation, request.body, requester, as: request.identity, now: now)
     }
 }

@@ -6,7 +6,7 @@ internal import LeaseholdWire
 /// How much room a follower reserves for the response to a forwarded request.
 extension StateMachine {
     /// The estimated size of a response. This node's own state shows how many claims a lease has.
-    func estimatedResponseBytes(_ operation: RequestOperation, _ body: RawSpan, for principal: RawSpan, isAllowed: Bool)
+    func estimatedResponseBytes(_ operation: RequestOperation, _ body: RawSpan, for identity: RawSpan, isAllowed: Bool)
         -> Int
     {
         if operation == .list || operation == .jobs { return ReplicaLimits.forwardedPageBytes }
@@ -20,7 +20,7 @@ extension StateMachine {
         // is one) to a client that may not read it.
         guard isAllowed else { return ReplicaLimits.forwardedResponseBytes }
         if operation == .command {
-            return ReplicaLimits.forwardedResponseBytes + estimatedRecordBytes(inResponseTo: body, for: principal)
+            return ReplicaLimits.forwardedResponseBytes + estimatedRecordBytes(inResponseTo: body, for: identity)
         }
         if operation == .records, let request = try? RecordsRequest(decoding: body) {
             let name = Array(request.name.utf8)
@@ -40,9 +40,9 @@ extension StateMachine {
         return ReplicaLimits.forwardedResponseBytes
     }
 
-    private func estimatedRecordBytes(inResponseTo body: RawSpan, for principal: RawSpan) -> Int {
+    private func estimatedRecordBytes(inResponseTo body: RawSpan, for identity: RawSpan) -> Int {
         guard recordCount > 0, let command = try? CommandView(body), command.wantedRecordCount > 0,
-            command.acts(onlyFor: principal)
+            command.acts(onlyFor: identity)
         else { return 0 }
         // Most renewals of a waiting claim grant nothing, but a holder gets its record each time that it asks.
         if command.kind == .renew {

@@ -10,7 +10,7 @@ extension MembershipOperations {
     /// has ended. If the membership already reflects the change, the response follows at once.
     /// - Returns: Nil if the operator waits.
     mutating func handleChangeRequest(
-        _ request: MembershipChangeRequest, _ requester: Requester, as principal: Principal, levels: CommandLevels,
+        _ request: MembershipChangeRequest, _ requester: Requester, as identity: Identity, levels: CommandLevels,
         isLevelChanging: Bool, _ raft: borrowing RaftNode, _ peers: Peers, now: MonotonicTime,
         _ output: inout TurnOutput
     ) -> OperationResult? {
@@ -32,7 +32,7 @@ extension MembershipOperations {
         if let pending = change {
             return .retryLater(.changeInProgress, "another change is under way: \(pending.change.summary)")
         }
-        begin(request.change, isForced: request.isForced, requester, as: principal, now: now)
+        begin(request.change, isForced: request.isForced, requester, as: identity, now: now)
         return nil
     }
 
@@ -52,11 +52,11 @@ extension MembershipOperations {
         return reason.map { Refusal(.levelUnsupported, message: $0) }
     }
 
-    /// The change that is not in the log yet, once the rights of its principal are known.
+    /// The change that is not in the log yet, once the rights of its identity are known.
     func changeToPropose(_ raft: borrowing RaftNode, applied: LogIndex) -> PendingMembershipChange? {
         guard let pending = change, !pending.isProposed else { return nil }
         // A new leader may not have applied the block of an administrator yet, which an earlier one has acknowledged.
-        if raft.isLeader, pending.principal != .anonymous, raft.log.term(at: applied) != raft.term { return nil }
+        if raft.isLeader, pending.identity != .anonymous, raft.log.term(at: applied) != raft.term { return nil }
         return pending
     }
 
@@ -66,10 +66,10 @@ extension MembershipOperations {
         _ pending: PendingMembershipChange, isBlocked: Bool, to raft: inout RaftNode, electionTimeout: Nanoseconds,
         now: TimeReading, _ output: inout TurnOutput
     ) -> OperationResult? {
-        guard !isBlocked else { return .refused(Refusal(.denied, message: "\(pending.principal) is blocked")) }
+        guard !isBlocked else { return .refused(Refusal(.denied, message: "\(pending.identity) is blocked")) }
         let result = raft.proposeMembershipChange(
             pending.change, isForced: pending.isForced, heardSince: pending.requestedAt,
-            requestedBy: pending.principal.description, now: now)
+            requestedBy: pending.identity.description, now: now)
         switch result {
         case .appended:
             changeProposed()

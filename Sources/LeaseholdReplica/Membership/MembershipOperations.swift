@@ -12,7 +12,7 @@ struct PendingMembershipChange: Sendable {
     /// Whether to make the change even if the new voters have no quorum that responds.
     let isForced: Bool
     /// Who requested the change first. Empty without an identity.
-    let principal: Principal
+    let identity: Identity
     let requestedAt: MonotonicTime
     /// Whether the change is in the log.
     ///
@@ -80,11 +80,11 @@ struct MembershipOperations: Sendable {
 
     /// Begins a change. There must be none in progress.
     mutating func begin(
-        _ change: MembershipChange, isForced: Bool, _ requester: Requester, as principal: Principal, now: MonotonicTime
+        _ change: MembershipChange, isForced: Bool, _ requester: Requester, as identity: Identity, now: MonotonicTime
     ) {
         precondition(self.change == nil, "one membership change at a time")
         self.change = PendingMembershipChange(
-            change: change, isForced: isForced, principal: principal, requestedAt: now, requesters: [requester])
+            change: change, isForced: isForced, identity: identity, requestedAt: now, requesters: [requester])
     }
 
     /// Records that the change was appended to the log.

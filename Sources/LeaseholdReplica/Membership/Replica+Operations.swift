@@ -6,7 +6,7 @@ internal import Raft
 /// Connects ``MembershipOperations`` with clients and consensus.
 extension Replica {
     mutating func handleMembershipChange(
-        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
         guard let request = try? MembershipChangeRequest(decoding: body) else {
             return refuseRequest(requester, with: .unreadable)
@@ -18,7 +18,7 @@ extension Replica {
         default: break
         }
         let result = operations.handleChangeRequest(
-            request, requester, as: Principal(principal) ?? .anonymous, levels: levels,
+            request, requester, as: Identity(identity) ?? .anonymous, levels: levels,
             isLevelChanging: isLevelChanging, raft, peers, now: now.monotonic, &output)
         if let result { respond(to: requester, with: result) } else { advanceMembershipChange(now: now) }
     }
@@ -30,7 +30,7 @@ extension Replica {
             // Renewals that arrived earlier precede it in the log.
             proposeRenewalBatch(now: now)
             failure = operations.propose(
-                pending, isBlocked: isBlocked(pending.principal), to: &raft,
+                pending, isBlocked: isBlocked(pending.identity), to: &raft,
                 electionTimeout: raft.responseTimeout, now: now, &output)
         }
         guard let result = failure ?? operations.checkChange(raft, now: now.monotonic, &output) else { return }

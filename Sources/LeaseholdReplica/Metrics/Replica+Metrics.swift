@@ -27,10 +27,10 @@ extension Replica {
         page.addGauge("leasehold_idempotency_keys", "Stored requests with a key.", machine.keyedRequestCount)
         page.addGauge("leasehold_state_bytes", "The state that counts against its limit.", machine.stateBytes)
         page.addGauge("leasehold_state_limit_bytes", "The setting state-bytes.", machine.settings.stateBytes)
-        let largest = machine.largestPrincipal ?? (name: "", bytes: 0)
+        let largest = machine.largestIdentity ?? (name: "", bytes: 0)
         page.addGauges(
-            "leasehold_principal_state_bytes", "The state of the largest principal, from a quarter of the limit.",
-            by: "principal", [(largest.name, UInt64(largest.bytes))])
+            "leasehold_identity_state_bytes", "The state of the largest identity, from a quarter of the limit.",
+            by: "identity", [(largest.name, UInt64(largest.bytes))])
         output.metrics.value.write(to: &page)
         admission.heldBack.write(to: &page)
         page.addGauge("leasehold_raft_is_leader", "Whether this node is the leader.", raft.isLeader ? 1 : 0)

@@ -10,40 +10,40 @@ internal import Raft
 /// rename looks like one node that poses as another.
 extension Peers {
     /// Why the sender of a handshake is not who it claims to be, if so.
-    func certificateRefusal(of hello: PeerHello, as principal: Principal, _ context: PeerContext) -> String? {
+    func certificateRefusal(of hello: PeerHello, as identity: Identity, _ context: PeerContext) -> String? {
         let node = hello.sender.node
-        switch principal.kind {
+        switch identity.kind {
         case .node(let verified) where verified != node:
             return "the certificate is that of node \(verified), and not of node \(node)"
-        case .namedNode where !principal.mayBeNode(at: hello.peerAddress):
-            return "the certificate is that of \(principal), and the node advertises another host"
-        default: return nameRefusal(of: node, as: principal, context)
+        case .namedNode where !identity.mayBeNode(at: hello.peerAddress):
+            return "the certificate is that of \(identity), and the node advertises another host"
+        default: return nameRefusal(of: node, as: identity, context)
         }
     }
 
     /// Why a certificate for a name does not prove an ID, if so. The answer changes with the membership.
-    func nameRefusal(of node: NodeID, as principal: Principal, _ context: PeerContext) -> String? {
-        guard principal.kind == .namedNode else { return nil }
+    func nameRefusal(of node: NodeID, as identity: Identity, _ context: PeerContext) -> String? {
+        guard identity.kind == .namedNode else { return nil }
         let (membership, committed) = (context.raft.membership, context.raft.committedMembership)
         let known =
             context.isInitialized
             ? membership.member(node) ?? committed.member(node) : listed.first { $0.id == node }?.member
         if let known {
-            if principal.identifies(known) { return nil }
-            return "the certificate is that of \(principal), and node \(node) is at \(known.peerAddress); a node with "
+            if identity.identifies(known) { return nil }
+            return "the certificate is that of \(identity), and node \(node) is at \(known.peerAddress); a node with "
                 + "another name must join as a new member"
         }
         // Consensus ignores a removed ID. A node that is still joining with an explicit ID may know none of the present members.
         let isJoining = !isDeclared && context.isInitialized && own.node > membership.highestID
-        if context.raft.isRemoved(node) || isJoining || isExpected(principal, in: membership) { return nil }
+        if context.raft.isRemoved(node) || isJoining || isExpected(identity, in: membership) { return nil }
         // Consensus would follow an unknown ID as a leader that was added later (trap 34). A removed node could claim one.
-        return "\(principal) is not a member, and is not in the list of nodes of node \(own.node): add it to that list"
+        return "\(identity) is not a member, and is not in the list of nodes of node \(own.node): add it to that list"
     }
 
     /// Whether the name in a certificate may have a new ID: a member has the name, or the operator has listed it.
-    func isExpected(_ principal: Principal, in membership: Membership) -> Bool {
+    func isExpected(_ identity: Identity, in membership: Membership) -> Bool {
         (membership.members.map(\.peerAddress) + listed.map(\.peerAddress) + declaredNames + reportedNames).contains(
-            where: principal.mayBeNode)
+            where: identity.mayBeNode)
     }
 }
 
@@ -58,7 +58,7 @@ extension Replica {
     }
 
     /// The newest member that a certificate identifies. A voter and its successor share a name, and the successor stays.
-    func member(identifiedBy principal: Principal) -> NodeID? {
-        raft.membership.members.filter(principal.identifies).map(\.id).max()
+    func member(identifiedBy identity: Identity) -> NodeID? {
+        raft.membership.members.filter(identity.identifies).map(\.id).max()
     }
 }

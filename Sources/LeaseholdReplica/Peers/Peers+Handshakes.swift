@@ -39,7 +39,7 @@ extension Peers {
     ) throws(StopReason) -> Bool {
         let connection = session.connection
         // First of all: nothing that the hello says may count if its sender is not who it claims to be.
-        if let message = certificateRefusal(of: hello, as: session.principal, context) {
+        if let message = certificateRefusal(of: hello, as: session.identity, context) {
             close(connection, with: (.authentication, message), &sessions, &output)
             return false
         }

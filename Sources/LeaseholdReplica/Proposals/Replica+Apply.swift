@@ -147,15 +147,15 @@ extension Replica {
         return GrantedRecord(position: position, record: hasRoom ? record : nil)
     }
 
-    /// The notice that a claim holds its lease. Nil if it does not, or belongs to another principal than the connection.
+    /// The notice that a claim holds its lease. Nil if it does not, or belongs to another identity than the connection.
     mutating func grantNotice(of claim: ClaimID, for connection: ConnectionID) -> GrantNotice? {
-        guard let principal = sessions[connection]?.principal.bytes,
-            let (token, ttl) = unsafe machine.tenure(ofHolder: claim, principal: principal.span.bytes)
+        guard let identity = sessions[connection]?.identity.bytes,
+            let (token, ttl) = unsafe machine.tenure(ofHolder: claim, identity: identity.span.bytes)
         else { return nil }
         #if PLANTED_BUGS
         if planted(.noticeWithoutRecord) { return GrantNotice(claim: claim, token: token, ttl: ttl) }
         #endif
-        let owner = unsafe admission.owner(principal.span.bytes)
+        let owner = unsafe admission.owner(identity.span.bytes)
         let granted = grantedRecord(of: claim, for: owner, fits: !hasBackpressure(connection))
         return GrantNotice(claim: claim, token: token, ttl: ttl, granted: granted)
     }

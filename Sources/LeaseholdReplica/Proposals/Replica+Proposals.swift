@@ -11,22 +11,22 @@ extension Replica {
     /// Validates a client command against the local state, then proposes it unchanged.
     ///
     /// The state machine validates it again when it is applied, because the state may have changed by then.
-    /// - Parameter principal: The verified principal of the client. The command must act for it, and for no other.
-    mutating func handleCommand(_ bytes: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
+    /// - Parameter identity: The verified identity of the client. The command must act for it, and for no other.
+    mutating func handleCommand(_ bytes: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading) {
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
         guard bytes.byteCount <= ReplicaLimits.commandBytes else {
             return refuseRequest(requester, with: Refusal(.malformed, message: "the command is too long"))
         }
         do throws(ByteDecodingError) {
             let view = try CommandView(bytes)
-            guard isValid(view, bytes, requester, as: principal, now: now) else { return }
-            if isPowerless(principal) {
-                return addRead(.outcomeWithoutEntry(bytes.copiedBytes), from: requester, as: principal, now: now)
+            guard isValid(view, bytes, requester, as: identity, now: now) else { return }
+            if isPowerless(identity) {
+                return addRead(.outcomeWithoutEntry(bytes.copiedBytes), from: requester, as: identity, now: now)
             }
             if case .renew(let renewals) = view.operation {
-                return addRenewal(view, renewals, requester, as: principal, now: now)
+                return addRenewal(view, renewals, requester, as: identity, now: now)
             }
-            propose(view, bytes, requester, as: principal, now: now)
+            propose(view, bytes, requester, as: identity, now: now)
         } catch {
             let code: RefusalCode = error == .unsupported ? .notSupported : .malformed
             refuseRequest(requester, with: Refusal(code, message: "the command cannot be read"))
@@ -35,18 +35,18 @@ extension Replica {
 
     /// Whether a command is valid and allowed. If not, refuses it.
     private mutating func isValid(
-        _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) -> Bool {
         let changesRights = view.kind == .changeRights
-        if !isVerified(view, for: principal) {
-            refuseRequest(requester, with: foreignPrincipalRefusal(for: principal))
+        if !isVerified(view, for: identity) {
+            refuseRequest(requester, with: foreignIdentityRefusal(for: identity))
         } else if changesRights, let error = machine.authorizationError(for: view) {
             // Validating a list of rules takes milliseconds, so the right is checked first.
             refuseInvalidRequest(requester, with: error)
         } else if let error = view.validationError(under: machine.settings, knownLevel: configuration.knownLevel) {
             refuseInvalidRequest(requester, with: error)
         } else if let error = machine.authorizationError(for: view) {
-            denyRequest(.command, bytes, requester, as: principal, with: error, now: now)
+            denyRequest(.command, bytes, requester, as: identity, with: error, now: now)
         } else if let level = raisedLevel(of: view), let refusal = refusal(ofRaiseTo: level) {
             output.hit(.levelRaiseRefused)
             refuseRequest(requester, with: refusal)
@@ -58,8 +58,8 @@ extension Replica {
         } else if case .renew(let renewals) = view.operation, renewals.hasOverlongName {
             // Renewals are never refused for lack of disk space, so nobody may use them to fill the journal.
             refuseInvalidRequest(requester, with: .nameInvalid)
-        } else if case .renew(let renewals) = view.operation, renewals.count > machine.maxRenewedClaims(of: principal) {
-            let name = Text.string(principal)
+        } else if case .renew(let renewals) = view.operation, renewals.count > machine.maxRenewedClaims(of: identity) {
+            let name = Text.string(identity)
             let message = "no rule allows '\(name)' to hold a lease; \(Right.hold.advice(for: name, prefix: nil))"
             refuseRequest(requester, with: Refusal(.denied, message: message))
         } else {
@@ -68,9 +68,9 @@ extension Replica {
         return false
     }
 
-    /// Appends a valid command to the log, if the share of its principal has room for its work.
+    /// Appends a valid command to the log, if the share of its identity has room for its work.
     private mutating func propose(
-        _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ view: borrowing CommandView, _ bytes: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
         #if PLANTED_BUGS
         if planted(.duplicateFromMemory), let outcome = machine.recordedOutcome(of: bytes) {
@@ -78,7 +78,7 @@ extension Replica {
         }
         #endif
         if view.operation.mayGrowState, let refusal = diskRefusal() { return refuseRequest(requester, with: refusal) }
-        let (client, owner, time) = (view.header.request.instance, admission.owner(principal), nextLogTime(now: now))
+        let (client, owner, time) = (view.header.request.instance, admission.owner(identity), nextLogTime(now: now))
         let work =
             machine.estimatedWork(of: view, at: time, pending: proposals.growth)
             + machine.estimatedWork(
@@ -86,7 +86,7 @@ extension Replica {
                 pending: proposals.growth)
             + bytes.byteCount * Work.byte + dueWorkPerEntry(at: time)
         let isUrgent = view.traits.priority == .urgent
-        guard let ticket = admit(requester, as: principal, to: .proposals, units: work, isUrgent: isUrgent) else {
+        guard let ticket = admit(requester, as: identity, to: .proposals, units: work, isUrgent: isUrgent) else {
             return
         }
         // A release or a block must not overtake the renewals of an earlier turn.
@@ -127,21 +127,21 @@ extension Replica {
         return work
     }
 
-    // MARK: Principals without rights
+    // MARK: Identities without rights
 
-    private func isPowerless(_ principal: RawSpan) -> Bool {
+    private func isPowerless(_ identity: RawSpan) -> Bool {
         #if PLANTED_BUGS
         if planted(.powerlessCommandLogged) { return false }
         #endif
-        return machine.isPowerless(principal)
+        return machine.isPowerless(identity)
     }
 
     /// Answers a command without an entry, after a quorum has confirmed that this node's state is current.
     ///
     /// A new leader may not have applied the entry that has created a claim, and must not tell its holder that the claim
-    /// is unknown. For the same reason, no earlier command of the principal may be pending.
-    mutating func respondWithoutEntry(to command: [UInt8], from requester: Requester, as principal: RawSpan) {
-        guard machine.isPowerless(principal), admission.usage(of: .proposals, by: admission.owner(principal)) == 0,
+    /// is unknown. For the same reason, no earlier command of the identity may be pending.
+    mutating func respondWithoutEntry(to command: [UInt8], from requester: Requester, as identity: RawSpan) {
+        guard machine.isPowerless(identity), admission.usage(of: .proposals, by: admission.owner(identity)) == 0,
             let view = try? CommandView(unsafe command.span.bytes)
         else {
             return refuseRequest(requester, with: Refusal(.notReady, scope: .request, retryAfter: .milliseconds(5)))
@@ -156,20 +156,20 @@ extension Replica {
 
     // MARK: Refusals
 
-    private func isVerified(_ command: borrowing CommandView, for principal: RawSpan) -> Bool {
+    private func isVerified(_ command: borrowing CommandView, for identity: RawSpan) -> Bool {
         #if PLANTED_BUGS
-        if planted(.principalBelieved) { return true }
+        if planted(.identityBelieved) { return true }
         #endif
-        return command.acts(onlyFor: principal)
+        return command.acts(onlyFor: identity)
     }
 
-    /// The refusal of a command that names another principal than that of its connection.
-    private func foreignPrincipalRefusal(for principal: RawSpan) -> Refusal {
-        let own = String(decoding: principal.copiedBytes, as: UTF8.self)
+    /// The refusal of a command that names another identity than that of its connection.
+    private func foreignIdentityRefusal(for identity: RawSpan) -> Refusal {
+        let own = String(decoding: identity.copiedBytes, as: UTF8.self)
         let message =
             own.isEmpty
-            ? "the command names a principal, but this connection has no verified identity"
-            : "the command names another principal than \(own), the verified identity of this connection"
+            ? "the command names an identity, but this connection has no verified identity"
+            : "the command names another identity than \(own), the verified identity of this connection"
         return Refusal(.denied, message: message)
     }
 
@@ -193,12 +193,12 @@ extension Replica {
     /// Adds a renewal to the batch.
     private mutating func addRenewal(
         _ renewal: borrowing CommandView, _ claims: borrowing RenewalsView, _ requester: Requester,
-        as principal: RawSpan, now: TimeReading
+        as identity: RawSpan, now: TimeReading
     ) {
         let work =
             machine.estimatedWork(of: renewal, at: appliedLogTime, pending: proposals.growth) + claims.items.byteCount
             * Work.byte
-        guard let ticket = admit(requester, as: principal, to: .proposals, units: work, isUrgent: true) else { return }
+        guard let ticket = admit(requester, as: identity, to: .proposals, units: work, isUrgent: true) else { return }
         if !proposals.renewals.hasRoom(forBytes: claims.items.byteCount, claimCount: claims.count) {
             proposeRenewalBatch(now: now)
         }

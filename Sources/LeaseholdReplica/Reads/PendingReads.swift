@@ -7,8 +7,8 @@ internal import Raft
 enum ReadQuery: Sendable {
     /// One lease, with the last completion of its work.
     case get(name: [UInt8], after: ClaimID)
-    /// A page of leases. With a reader, the page also has the principals of the holders, if it is an administrator.
-    case list(prefix: [UInt8], after: [UInt8], limit: Int, principalsFor: [UInt8]?)
+    /// A page of leases. With a reader, the page also has the identities of the holders, if it is an administrator.
+    case list(prefix: [UInt8], after: [UInt8], limit: Int, identitiesFor: [UInt8]?)
     case token(FencingToken, name: [UInt8])
     /// The past holders of a lease.
     case history(name: [UInt8])
@@ -17,21 +17,21 @@ enum ReadQuery: Sendable {
     indirect case records(RecordsRequest)
     /// A page of scheduled jobs.
     case jobs(prefix: [UInt8], after: [UInt8], limit: Int)
-    /// The replicated settings, and the quotas for names that this principal may read.
+    /// The replicated settings, and the quotas for names that this identity may read.
     case settings(reader: [UInt8])
     case members
     /// Who may do what.
     case rights
     /// Nothing. The request is denied once this node is known to be up to date.
     indirect case denial(LeaseError, isOfRead: Bool)
-    /// The outcome of a command whose principal can change nothing.
+    /// The outcome of a command whose identity can change nothing.
     case outcomeWithoutEntry([UInt8])
     /// The credentials after this one.
     case credentials(after: CredentialID)
     /// The last applied entry.
     case readIndex
     /// Whether the caller of a gateway may use the cluster.
-    indirect case caller(CallerIdentity)
+    indirect case caller(PresentedIdentity)
 }
 
 /// Linearizable reads on their way to a response.
@@ -39,7 +39,7 @@ enum ReadQuery: Sendable {
 /// A read passes three stages:
 ///
 /// 1. It waits until a quorum confirms that this node still leads, and until its read index is applied.
-/// 2. It waits for a turn that has room for its response. The urgent and the other reads of each principal have a queue
+/// 2. It waits for a turn that has room for its response. The urgent and the other reads of each identity have a queue
 ///    each. The queues take turns, and each sends about as many bytes (deficit round robin, without the deficit).
 /// 3. If its connection is under backpressure, it is paused until the connection has sent what is queued.
 struct PendingReads: Sendable {
@@ -48,8 +48,8 @@ struct PendingReads: Sendable {
         var requester: Requester
         var query: ReadQuery
         var ticket: Admission.Ticket
-        /// The principal of a client whose request was forwarded. Nil: that of the connection.
-        var forwardedPrincipal: [UInt8]?
+        /// The identity of a client whose request was forwarded. Nil: that of the connection.
+        var forwardedIdentity: [UInt8]?
     }
 
     /// The reads that wait for one connection or channel.

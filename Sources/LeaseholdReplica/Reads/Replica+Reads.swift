@@ -10,12 +10,12 @@ extension Replica {
     /// Handles a read. A linearizable read waits until a quorum confirms that this node still leads. A stale read is
     /// answered at once from the entries that are applied here.
     mutating func handleRead(
-        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ operation: RequestOperation, _ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
         let query: ReadQuery
         let isStale: Bool
         do throws(ReadRequestError) {
-            (query, isStale) = try Self.decodeRead(operation, body, as: principal)
+            (query, isStale) = try Self.decodeRead(operation, body, as: identity)
         } catch {
             switch error {
             case .invalidName: return refuseInvalidRequest(requester, with: .nameInvalid)
@@ -23,36 +23,36 @@ extension Replica {
                 return refuseRequest(requester, with: .unreadable)
             }
         }
-        if isStale { return respondFromOwnState(to: query, from: requester, as: principal, now: now) }
+        if isStale { return respondFromOwnState(to: query, from: requester, as: identity, now: now) }
         #if PLANTED_BUGS
         if raft.isLeader, planted(.oldLeaderServesReads) || planted(.tokenCheckedAlone) && operation == .token {
             respondToRead(query, from: requester, staleness: .zero)
             return
         }
         #endif
-        addRead(query, from: requester, as: principal, isUrgent: operation.isUrgent(body), now: now)
+        addRead(query, from: requester, as: identity, isUrgent: operation.isUrgent(body), now: now)
     }
 
-    /// Answers a read at once, if the share of its principal in this turn has room.
+    /// Answers a read at once, if the share of its identity in this turn has room.
     mutating func respondFromOwnState(
-        to query: ReadQuery, from requester: Requester, as principal: RawSpan, now: TimeReading
+        to query: ReadQuery, from requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
         // A driver stops reading from a connection with much output, but not from a channel.
         if output.channels.isWindowFull(requester.connection) { return refuseSlowReader(requester) }
-        guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else { return }
+        guard var ticket = admit(requester, as: identity, to: .localReads, units: 1, isUrgent: false) else { return }
         ticket.units = respondToRead(query, from: requester, staleness: staleness(at: now))
         admission.take(ticket)
     }
 
     /// Adds a read that is answered once a quorum has confirmed that this node still leads.
     mutating func addRead(
-        _ query: ReadQuery, from requester: Requester, as principal: RawSpan, isUrgent: Bool = false,
+        _ query: ReadQuery, from requester: Requester, as identity: RawSpan, isUrgent: Bool = false,
         now: TimeReading
     ) {
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
         // A unit stands for the memory of an ordinary read.
         let units = if case .outcomeWithoutEntry(let command) = query { 1 + command.count / 512 } else { 1 }
-        guard let ticket = admit(requester, as: principal, to: .reads, units: units, isUrgent: isUrgent) else { return }
+        guard let ticket = admit(requester, as: identity, to: .reads, units: units, isUrgent: isUrgent) else { return }
         guard let number = raft.requestRead(now: now) else {
             admission.release(ticket)
             output.hit(.readNotReady)
@@ -61,7 +61,7 @@ extension Replica {
         reads.add(
             PendingReads.Read(
                 number: number, requester: requester, query: query, ticket: ticket,
-                forwardedPrincipal: isForwarded(requester) ? principal.copiedBytes : nil))
+                forwardedIdentity: isForwarded(requester) ? identity.copiedBytes : nil))
     }
 
     private enum ReadRequestError: Error {
@@ -69,7 +69,7 @@ extension Replica {
     }
 
     private static func decodeRead(
-        _ operation: RequestOperation, _ body: RawSpan, as principal: RawSpan
+        _ operation: RequestOperation, _ body: RawSpan, as identity: RawSpan
     ) throws(ReadRequestError) -> (query: ReadQuery, isStale: Bool) {
         func checked(_ name: RawSpan) throws(ReadRequestError) -> [UInt8] {
             guard name.leaseNameError == nil else { throw .invalidName }
@@ -90,7 +90,7 @@ extension Replica {
             }
             let query = ReadQuery.list(
                 prefix: prefix, after: request.after.copiedBytes, limit: request.limit,
-                principalsFor: request.wantsPrincipals ? principal.copiedBytes : nil)
+                identitiesFor: request.wantsIdentities ? identity.copiedBytes : nil)
             return (query, request.stale)
         case .token:
             guard let request = try? TokenRequest(decoding: body) else { throw .malformed }
@@ -106,14 +106,15 @@ extension Replica {
             let name = Array(request.name.utf8)
             if !request.isPrefix || !name.isEmpty { _ = try unsafe checked(name.span.bytes) }
             return (.records(request), request.isStale)
-        case .settings: return (.settings(reader: principal.copiedBytes), false)
+        case .settings: return (.settings(reader: identity.copiedBytes), false)
         case .members: return (.members, false)
         case .rights: return (.rights, false)
         case .credentials:
             guard let after = try? CredentialsRequest.decode(body) else { throw .malformed }
             return (.credentials(after: after), false)
         case .readIndex: return (.readIndex, false)
-        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkCaller, .followClaims,
+        case .command, .status, .transfer, .changeMembers, .snapshot, .watch, .cancelWatch, .checkIdentity,
+            .followClaims,
             .assignment, .initialize:
             throw .malformed
         }
@@ -140,20 +141,20 @@ extension Replica {
                 continue
             }
             admission.release(read.ticket)
-            let principal = read.forwardedPrincipal ?? session?.principal.bytes ?? []
-            reads.charge(session == nil ? 0 : unsafe respond(to: read, as: principal.span.bytes))
+            let identity = read.forwardedIdentity ?? session?.identity.bytes ?? []
+            reads.charge(session == nil ? 0 : unsafe respond(to: read, as: identity.span.bytes))
         }
         if reads.hasConfirmed { output.hit(.readsDeferred) }
     }
 
     /// Answers a confirmed read, and returns its cost in bytes.
-    private mutating func respond(to read: PendingReads.Read, as principal: RawSpan) -> Int {
+    private mutating func respond(to read: PendingReads.Read, as identity: RawSpan) -> Int {
         let start = output.bytes.count
         // The right may have been removed since the request arrived.
-        if let error = authorizationError(for: principal, read.query) {
+        if let error = authorizationError(for: identity, read.query) {
             refuseInvalidRequest(read.requester, with: error)
         } else if case .outcomeWithoutEntry(let command) = read.query {
-            respondWithoutEntry(to: command, from: read.requester, as: principal)
+            respondWithoutEntry(to: command, from: read.requester, as: identity)
         } else {
             return respondToRead(read.query, from: read.requester, staleness: .zero)
         }
@@ -199,7 +200,7 @@ extension Replica {
         case .denial(let error, let isOfRead):
             respondToDeniedRequest(requester, with: error, isOfRead: isOfRead)
             return 0
-        case .outcomeWithoutEntry: preconditionFailure("such a read is confirmed, and answered with its principal")
+        case .outcomeWithoutEntry: preconditionFailure("such a read is confirmed, and answered with its identity")
         case .get(let name, let after):
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
             frame = responseHeader(for: requester, .lease).begin(in: &output.bytes)
@@ -212,13 +213,13 @@ extension Replica {
         case .list(let prefix, let after, let limit, let reader):
             frame = responseHeader(for: requester, .page).begin(in: &output.bytes)
             metadata.encode(into: &output.bytes)
-            let includesPrincipals =
+            let includesIdentities =
                 reader.map { unsafe machine.rights.allows($0.span.bytes, .administer, RawSpan()) } ?? false
-            let maxBytes = includesPrincipals ? 256 << 10 : 512 << 10
+            let maxBytes = includesIdentities ? 256 << 10 : 512 << 10
             examinedClaims = unsafe machine.encodeList(
                 prefix: prefix.span.bytes, after: after.span.bytes, limit: limit,
                 maxBytes: isForwarded(requester) ? ReplicaLimits.forwardedPageBytes : maxBytes,
-                includesPrincipals: includesPrincipals, into: &output.bytes
+                includesIdentities: includesIdentities, into: &output.bytes
             )
         case .token(let token, let name):
             examinedClaims = unsafe machine.claimCount(ofLeaseNamed: name.span.bytes)
@@ -267,7 +268,7 @@ extension Replica {
             let page = machine.credentials.page(after: id, maxBytes: ReplicaLimits.forwardedPageBytes)
             page.encode(into: &output.bytes)
         case .caller(let caller):
-            frame = responseHeader(for: requester, .callerStatus).begin(in: &output.bytes)
+            frame = responseHeader(for: requester, .identityStatus).begin(in: &output.bytes)
             status(of: caller).encode(into: &output.bytes)
         case .readIndex:
             frame = responseHeader(for: requester, .readIndex).begin(in: &output.bytes)

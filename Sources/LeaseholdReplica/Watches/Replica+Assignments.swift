@@ -11,9 +11,9 @@ internal import Raft
 /// with a stalled disk, it forwards their renewals.
 extension Replica {
     /// Responds with an assignment, unless the client has it. Then it responds again when the group changes.
-    /// - Complexity: O(partitions + members), which counts against the principal's share of local reads.
+    /// - Complexity: O(partitions + members), which counts against the identity's share of local reads.
     mutating func handleAssignmentRequest(
-        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
         guard let request = try? AssignmentRequest(decoding: body) else {
             return refuseRequest(requester, with: .unreadable)
@@ -25,7 +25,7 @@ extension Replica {
         let metadata = ReadMetadata(index: appliedIndex, staleness: staleness(at: now))
         if refuseIfBehind(request, requester, now: now) { return }
         if hasBackpressure(requester.connection) { return refuseSlowReader(requester) }
-        guard var ticket = admit(requester, as: principal, to: .localReads, units: 1, isUrgent: false) else { return }
+        guard var ticket = admit(requester, as: identity, to: .localReads, units: 1, isUrgent: false) else { return }
         var examinedClaims = 0
         var content: AssignmentResponse.Content =
             if let worker = request.worker {

@@ -10,7 +10,7 @@ extension Replica {
     /// Responds whether all claims of a request wait. If they do, it responds again when one leaves its queue.
     /// - Complexity: O(claims).
     mutating func handleFollowClaimsRequest(
-        _ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading
+        _ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {
         guard let claims = try? FollowClaimsRequest(decoding: body).claims else {
             return refuseRequest(requester, with: .unreadable)
@@ -21,7 +21,7 @@ extension Replica {
         }
         var shortestTTL = Limits.ttl.upperBound
         for claim in claims {
-            guard let ttl = machine.ttl(ofWaiter: claim, principal: principal) else {
+            guard let ttl = machine.ttl(ofWaiter: claim, identity: identity) else {
                 return respond(to: requester, with: .changed(grantNotice(of: claim, for: requester.connection)))
             }
             shortestTTL = min(shortestTTL, ttl)

@@ -6,7 +6,7 @@ internal import Raft
 
 extension Replica {
     /// Handles a request to watch leases. Every node serves watches, up to the entries that it has applied.
-    mutating func handleWatchRequest(_ body: RawSpan, _ requester: Requester, as principal: RawSpan, now: TimeReading) {
+    mutating func handleWatchRequest(_ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading) {
         guard let request = try? WatchRequest(decoding: body) else {
             return refuseRequest(requester, with: .unreadable)
         }
@@ -27,9 +27,9 @@ extension Replica {
             return refuseRequest(
                 requester, with: Refusal(.overloaded, retryAfter: ReplicaLimits.watchRetryDelay, message: message))
         }
-        let owner = Principal.Kind(of: principal) == .administrator ? RawSpan() : principal
-        guard watches.watchers.count(ownedBy: owner) < ReplicaLimits.watchesPerPrincipal else {
-            let message = "one principal has no more than \(ReplicaLimits.watchesPerPrincipal) watches at a node"
+        let owner = Identity.Kind(of: identity) == .administrator ? RawSpan() : identity
+        guard watches.watchers.count(ownedBy: owner) < ReplicaLimits.watchesPerIdentity else {
+            let message = "one identity has no more than \(ReplicaLimits.watchesPerIdentity) watches at a node"
             return refuseRequest(requester, with: Refusal(.tooManyWatches, message: message))
         }
         startWatch(request, requester, ownedBy: owner, now: now)
@@ -94,7 +94,7 @@ extension Replica {
             guard let connection = sessions.connection(of: event.client),
                 let session = sessions[connection], raft.isLeader || session.usesForwarding
             else { continue }
-            // A client chooses its instance, and may have chosen that of another principal.
+            // A client chooses its instance, and may have chosen that of another identity.
             guard let notice = grantNotice(of: event.claimID, for: connection) else { continue }
             output.hit(.grantNotified)
             output.send(to: connection) { ServerPush.encodeFrame(granted: notice, into: &$0) }

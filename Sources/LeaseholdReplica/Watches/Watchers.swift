@@ -17,7 +17,7 @@ struct Watchers: Sendable {
         var connection: ConnectionID
         /// The correlation number of the watch request, which identifies the watch on its connection.
         var correlation: CorrelationID
-        /// A hash of the principal of the client, or zero if its watches have no share.
+        /// A hash of the identity of the client, or zero if its watches have no share.
         var owner: UInt64
         var topic: UInt32
         /// The position in the topic's list of watches.
@@ -124,10 +124,10 @@ struct Watchers: Sendable {
 
     var count: Int { watches.count }
 
-    /// The number of watches that count against the share of a principal.
-    func count(ownedBy principal: RawSpan) -> Int { countByOwner[owner(principal)] ?? 0 }
+    /// The number of watches that count against the share of an identity.
+    func count(ownedBy identity: RawSpan) -> Int { countByOwner[owner(identity)] ?? 0 }
 
-    private func owner(_ principal: RawSpan) -> UInt64 { principal.byteCount == 0 ? 0 : hash(principal) | 1 }
+    private func owner(_ identity: RawSpan) -> UInt64 { identity.byteCount == 0 ? 0 : hash(identity) | 1 }
 
     /// The number of watches that are behind.
     /// - Complexity: O(watches).
@@ -147,18 +147,18 @@ struct Watchers: Sendable {
     /// - Parameters:
     ///   - next: The number of its first event.
     ///   - position: The position up to which its client has seen everything.
-    ///   - principal: Whose share the watch counts against. Empty for none.
+    ///   - identity: Whose share the watch counts against. Empty for none.
     /// - Returns: The number of its topic.
     mutating func add(
         _ correlation: CorrelationID, of connection: ConnectionID, to text: RawSpan, isPrefix: Bool,
         isOfRecords: Bool = false, from next: Int, after position: EventPosition,
-        ownedBy principal: RawSpan = RawSpan(),
+        ownedBy identity: RawSpan = RawSpan(),
         log: borrowing EventLog, now: MonotonicTime
     ) -> UInt64 {
         let topic =
             topic(of: text, isPrefix: isPrefix, isOfRecords: isOfRecords)
             ?? addTopic(text, isPrefix: isPrefix, isOfRecords: isOfRecords, log)
-        let owner = owner(principal)
+        let owner = owner(identity)
         if owner != 0 { countByOwner[owner, default: 0] += 1 }
         let isBehind = next < log.end
         let slot = watches.insert(

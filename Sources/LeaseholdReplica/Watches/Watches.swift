@@ -70,7 +70,7 @@ struct Watches: Sendable {
     /// Begins a watch.
     /// - Parameter applied: The last applied entry. The watch begins after it if the request has no position.
     mutating func start(
-        _ request: borrowing WatchRequest, for requester: Requester, ownedBy principal: RawSpan = RawSpan(),
+        _ request: borrowing WatchRequest, for requester: Requester, ownedBy identity: RawSpan = RawSpan(),
         applied: LogIndex, now: MonotonicTime
     ) -> StartResult {
         let position = request.position ?? .end(of: applied)
@@ -83,7 +83,7 @@ struct Watches: Sendable {
         let topic = watchers.add(
             requester.correlation, of: requester.connection, to: request.text, isPrefix: request.isPrefix,
             isOfRecords: request.isOfRecords, from: next,
-            after: position, ownedBy: principal, log: log, now: now)
+            after: position, ownedBy: identity, log: log, now: now)
         return .started(topic: topic, after: position, isResumed: isResumed)
     }
 

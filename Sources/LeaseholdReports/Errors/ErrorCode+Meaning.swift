@@ -198,7 +198,7 @@ extension ErrorCode {
         case .deadlock: "`name`"
         case .ended: "`reason`; `run` also `by` `note` `last_attempt`"
         case .held: "`name` `holder` `token` `remaining_ms`"
-        case .losesHolders: "`holder_count` `holders` (`name` `claim` `principal`)"
+        case .losesHolders: "`holder_count` `holders` (`name` `claim` `identity`)"
         case .noQuorum: "`problems`"
         case .outcomeUnknown: "`name` `request` for an acquire"
         case .partitionCountMismatch: "`partition_count`"

@@ -16,7 +16,7 @@ package struct HistoryReport: Sendable {
                     ("token", .decimalString(tenure.token.rawValue)),
                     ("claim", .decimalString(tenure.claimID.rawValue)),
                     ("holder", .string(tenure.holder)),
-                    ("principal", .nullable(tenure.principal.isEmpty ? nil : .string(tenure.principal))),
+                    ("identity", .nullable(tenure.identity.isEmpty ? nil : .string(tenure.identity))),
                     ("granted_at_ms", .number(tenure.grantedAt.rawValue / 1_000_000)),
                     ("ended_at_ms", .number(tenure.endedAt.rawValue / 1_000_000)),
                     ("duration_ms", .number(tenure.duration.milliseconds)),

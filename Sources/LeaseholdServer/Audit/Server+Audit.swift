@@ -17,11 +17,11 @@ extension Server {
     }
 
     mutating func auditRefusal(of connection: ConnectionID, _ reason: String) {
-        if audit != nil { auditRefusal(of: RefusedCaller(address: loop.remoteAddress(of: connection), reason: reason)) }
+        if audit != nil { auditRefusal(of: RefusedClient(address: loop.remoteAddress(of: connection), reason: reason)) }
     }
 
     /// Audits that a caller was refused.
-    mutating func auditRefusal(of caller: RefusedCaller) {
+    mutating func auditRefusal(of caller: RefusedClient) {
         replica.auditRefusedConnection(from: caller.host, reason: caller.reason, count: caller.count)
     }
 }

@@ -28,7 +28,7 @@ package struct Server: ~Copyable {
     /// Credentials of new clients, which are hashed after all effects were performed.
     var credentials: [(connection: ConnectionID, secret: [UInt8])] = []
     var refusalLog = RefusalLog()
-    let takeRefusedCallers: (@Sendable () -> RefusedCallers)?
+    let takeRefusedClients: (@Sendable () -> RefusedClients)?
     let backupProblem: (@Sendable () -> Problem?)?
     var audit: AuditWriter?
     private let readinessReceiver: (@Sendable (MonotonicTime) -> Void)?
@@ -83,7 +83,7 @@ package struct Server: ~Copyable {
         readinessReceiver = configuration.publishReadiness
         stateBytesReceiver = configuration.publishStateBytes
         metricsReceiver = configuration.publishMetrics
-        takeRefusedCallers = configuration.takeRefusedCallers
+        takeRefusedClients = configuration.takeRefusedClients
         backupProblem = configuration.backupProblem
         self.files = files
         signalPolicy = SignalPolicy(hasTerminal: SignalPolicy.dependsOnTerminal)
@@ -236,7 +236,7 @@ package struct Server: ~Copyable {
             let now = SystemClocks.now
             for event in events { handleLoopEvent(event, now) }
             deliverDiskCompletions(now)
-            if now.monotonic >= nextMetrics { reportRefusedCallers(now) }
+            if now.monotonic >= nextMetrics { reportRefusedClients(now) }
             if let notice = loop.takeHeldBackNotice(now: now.monotonic) { log.write(.connectionsHeldBack(notice)) }
             startFileChecks(now)
             try restartIfRestored()

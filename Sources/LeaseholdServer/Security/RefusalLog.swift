@@ -22,7 +22,7 @@ package struct RefusalLog: Sendable {
 }
 
 /// A caller without a valid identity, or without any right.
-package struct RefusedCaller: Sendable, CustomStringConvertible {
+package struct RefusedClient: Sendable, CustomStringConvertible {
     /// Where the caller has connected from.
     package let address: String
     /// Why it was refused.
@@ -36,12 +36,12 @@ package struct RefusedCaller: Sendable, CustomStringConvertible {
     var host: String { address.split(atLast: ":")?.before ?? address }
 
     /// The message for the log, about a caller of the HTTP port.
-    package var description: String { "refused the HTTP caller \(address): \(reason)" }
+    package var description: String { "refused the HTTP client \(address): \(reason)" }
 }
 
 /// The first refusal of each host, with a count. So one host cannot hide the refusals of another.
-package struct RefusedCallers: Sendable {
-    private(set) var callers: [RefusedCaller] = []
+package struct RefusedClients: Sendable {
+    private(set) var callers: [RefusedClient] = []
 
     /// Further hosts share one entry.
     private static let maxHosts = 64
@@ -49,14 +49,14 @@ package struct RefusedCallers: Sendable {
     package init() {}
 
     /// Counts a refusal.
-    package mutating func add(_ caller: RefusedCaller) {
+    package mutating func add(_ caller: RefusedClient) {
         if let known = callers.firstIndex(where: { $0.host == caller.host }) {
             callers[known].count += 1
         } else if callers.count > Self.maxHosts {
             callers[Self.maxHosts].count += 1
         } else {
             callers.append(
-                callers.count < Self.maxHosts ? caller : RefusedCaller(address: "others", reason: caller.reason))
+                callers.count < Self.maxHosts ? caller : RefusedClient(address: "others", reason: caller.reason))
         }
     }
 }

@@ -23,20 +23,20 @@ extension Server {
 
     // MARK: Accepted connections
 
-    /// Passes an accepted connection to the replica, with the principal that it has proved. Refuses it if it has proved
+    /// Passes an accepted connection to the replica, with the identity that it has proved. Refuses it if it has proved
     /// none.
     mutating func handleAccepted(_ connection: ConnectionID, on listener: Int, _ now: TimeReading) {
         let kind: ListenerKind = listener == Tag.clients ? .client : .peer
         let source = kind == .peer ? loop.remoteAddress(of: connection).split(atLast: ":")?.0 : nil
         switch loop.identity(of: connection) {
         case .unencrypted: replica.accepted(connection, on: kind, as: .anonymous, from: source, now: now)
-        case .verified(let principal):
-            if kind == .peer, !principal.kind.isNode {
+        case .verified(let identity):
+            if kind == .peer, !identity.kind.isNode {
                 return refuse(
-                    connection, .authentication, "this port is for nodes, and the certificate is that of \(principal)",
+                    connection, .authentication, "this port is for nodes, and the certificate is that of \(identity)",
                     now)
             }
-            replica.accepted(connection, on: kind, as: principal, from: source, now: now)
+            replica.accepted(connection, on: kind, as: identity, from: source, now: now)
         case .unproved(let reason) where kind == .client:
             replica.acceptedClient(connection, withoutIdentity: reason, now: now)
         case .unproved(let reason): refuse(connection, .authentication, reason, now)
@@ -99,8 +99,8 @@ extension Server {
     }
 
     /// Logs and audits the callers that other threads of the process have refused.
-    mutating func reportRefusedCallers(_ now: TimeReading) {
-        for caller in takeRefusedCallers?().callers ?? [] {
+    mutating func reportRefusedClients(_ now: TimeReading) {
+        for caller in takeRefusedClients?().callers ?? [] {
             if let line = refusalLog.line(for: "\(caller)", count: caller.count, now: now.monotonic) { log.write(line) }
             auditRefusal(of: caller)
         }

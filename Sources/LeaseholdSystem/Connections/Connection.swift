@@ -92,12 +92,12 @@ struct Connection: ~Copyable {
     /// Whether the connection is among the pending handshakes of its listener.
     var isPending = false
     var source = HandshakeSource(address: NetworkSource(rawValue: 0), port: -1)
-    /// Whether the owner of the loop has yet to report the principal.
+    /// Whether the owner of the loop has yet to report the identity.
     var awaitsIdentity = false
     /// Whose share the connection uses. Nil if it is exempt.
     var owner: FairShare.Owner?
     /// The name of ``owner``. Nil: its source.
-    var principal: Principal?
+    var identity: Identity?
     /// The memory that was taken from the owner's share, in bytes.
     var chargedBytes = 0
     /// Whether the connection was read or written since the last sweep.
@@ -161,7 +161,7 @@ struct Connection: ~Copyable {
         isHandshakeQueued = false
         hasBegunHandshake = false
         (handshakeTicket, handshakeCost, isPending, awaitsIdentity) = (nil, .zero, false, false)
-        (owner, principal, chargedBytes, wasUsed, blockedSince, readTurn) = (nil, nil, 0, false, .never, .none)
+        (owner, identity, chargedBytes, wasUsed, blockedSince, readTurn) = (nil, nil, 0, false, .never, .none)
         expectsFirstBytes = false
         input.removeAll(keeping: Connection.retainedCapacity)
         output.removeAll(keeping: Connection.retainedCapacity)

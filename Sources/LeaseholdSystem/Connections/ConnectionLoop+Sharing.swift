@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// What the connections of clients share: memory for buffers, and the bytes that one turn reads.
 ///
-/// A connection belongs to its principal. While that is unknown, it belongs to its source address.
+/// A connection belongs to its identity. While that is unknown, it belongs to its source address.
 struct SharedResources {
     /// The memory of buffers beyond ``Connection/retainedCapacity``, in bytes.
     var buffers = FairShare(capacity: 128 << 20)
@@ -34,21 +34,21 @@ extension ConnectionLoop {
         table.slot(of: id).map { table[$0].awaitsIdentity } ?? false
     }
 
-    /// Records the principal that the caller of an accepted connection has proved, for example with a credential.
-    package mutating func identify(_ id: ConnectionID, as principal: Principal) {
+    /// Records the identity that the caller of an accepted connection has proved, for example with a credential.
+    package mutating func identify(_ id: ConnectionID, as identity: Identity) {
         guard let slot = table.slot(of: id), table[slot].awaitsIdentity else { return }
         table[slot].awaitsIdentity = false
         endHandshake(slot, hasFailed: false)
-        assign(slot, to: principal)
+        assign(slot, to: identity)
     }
 
-    /// Moves a connection to the share of a principal. Anonymous callers keep the share of their address.
-    mutating func assign(_ slot: Int, to principal: Principal) {
-        guard table[slot].owner != nil, principal != .anonymous else { return }
+    /// Moves a connection to the share of an identity. Anonymous callers keep the share of their address.
+    mutating func assign(_ slot: Int, to identity: Identity) {
+        guard table[slot].owner != nil, identity != .anonymous else { return }
         clientSources.insert(table[slot].source.address)
         setCharge(slot, 0)
-        table[slot].owner = unsafe FairShare.Owner(principal.bytes.span.bytes, hash: shared.hash)
-        table[slot].principal = principal
+        table[slot].owner = unsafe FairShare.Owner(identity.bytes.span.bytes, hash: shared.hash)
+        table[slot].identity = identity
         updateCharge(slot)
     }
 
@@ -132,7 +132,7 @@ extension ConnectionLoop {
         for (count, victim) in evictionOrder().enumerated() {
             guard shared.buffers.used > target, shared.isOverBudget || count < Self.maxEarlyEvictions else { return }
             shared.evictionCount += 1
-            shared.evictedOwner = table[victim].principal.map { "\($0)" } ?? "\(table[victim].source.address)"
+            shared.evictedOwner = table[victim].identity.map { "\($0)" } ?? "\(table[victim].source.address)"
             deferClosed(victim, .bufferBudgetExceeded)
         }
     }

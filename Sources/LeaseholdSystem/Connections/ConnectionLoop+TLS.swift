@@ -204,19 +204,19 @@ extension ConnectionLoop {
     }
 
     /// Records what the certificate of an accepted connection proves.
-    private mutating func recordIdentity(_ slot: Int, _ identity: TLSIdentity) {
+    private mutating func recordIdentity(_ slot: Int, _ result: TLSIdentity) {
         let callers = listeners[table[slot].listener].security?.callers
-        guard case .verified(let principal) = identity else {
+        guard case .verified(let identity) = result else {
             if callers == .httpClients { endHandshake(slot, hasFailed: false) }
             return
         }
         if callers == .nodes {
-            guard principal.kind.isNode else { return }
+            guard identity.kind.isNode else { return }
             // Behind a NAT, a node connects from another address than the one that is dialed.
             memberSources.insert(table[slot].source.address)
         }
         endHandshake(slot, hasFailed: false)
-        assign(slot, to: principal)
+        assign(slot, to: identity)
     }
 
     private mutating func finishHandshake(_ slot: Int, _ session: TLSSession, _ events: inout [LoopEvent]) {

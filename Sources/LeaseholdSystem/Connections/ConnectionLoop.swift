@@ -125,7 +125,7 @@ package struct ConnectionLoop: ~Copyable {
     /// Accepts connections from a listener, up to a limit.
     /// - Parameters:
     ///   - security: How the connections are protected. Nil: they do not use TLS.
-    ///   - isShared: Whether the principals of the connections share the budget for buffers and the reads of a turn.
+    ///   - isShared: Whether the identities of the connections share the budget for buffers and the reads of a turn.
     ///     However many of them are ready, each turn also serves the other connections and the wake-ups.
     package mutating func listen(
         _ listener: consuming Listener, tag: Int, limits: ConnectionLimits = ConnectionLimits(),

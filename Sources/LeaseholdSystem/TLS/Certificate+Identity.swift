@@ -19,13 +19,13 @@ extension Certificate {
     /// side has sent, the URI proves nothing: any other CA below the same root can issue it.
     package var hasAuthorityURI: Bool { uris.contains { $0.elementsEqual(Self.authorityURI.utf8) } }
 
-    /// Returns the principal that a verified chain identifies.
+    /// Returns the identity that a verified chain identifies.
     /// - Parameters:
     ///   - chain: The verified certificates. The owner's comes first, the trusted CA last.
     ///   - authorityKeys: The ``keyHash`` of each Leasehold CA in `ca.crt`.
-    package static func principal(
+    package static func identity(
         ofVerified chain: [Certificate], authorityKeys: [[UInt8]]
-    ) throws(UnclearIdentity) -> Principal {
+    ) throws(UnclearIdentity) -> Identity {
         guard let own = chain.first, chain.count <= maxChainLength else {
             throw UnclearIdentity(description: "its chain has more than \(maxChainLength) certificates")
         }
@@ -34,7 +34,7 @@ extension Certificate {
             throw UnclearIdentity(description: "the Leasehold CA has not signed it directly")
         }
         do throws(CertificateNameError) {
-            return try Principal(
+            return try Identity(
                 certificateURIs: own.uris, commonName: own.commonName, isFromLeaseholdCA: authority != nil)
         } catch { throw UnclearIdentity(description: "\(error)") }
     }

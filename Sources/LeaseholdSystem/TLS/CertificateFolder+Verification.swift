@@ -16,15 +16,15 @@ extension CertificateFolder {
         }
         if let own = dialing.certificate {
             let names = own.uris.compactMap { String(decoding: $0, as: UTF8.self).removingPrefix("leasehold:") }
-            let principals = names.compactMap { Principal($0) }
-            guard principals.contains(where: node.isIdentified) else {
+            let identities = names.compactMap { Identity($0) }
+            guard identities.contains(where: node.isIdentified) else {
                 let uris = [
-                    node.id.map { "node/\($0)" }, node.peerAddress.flatMap { Principal(nodeAt: $0)?.description },
+                    node.id.map { "node/\($0)" }, node.peerAddress.flatMap { Identity(nodeAt: $0)?.description },
                     "node",
                 ]
                 throw error(
                     in: Self.certificatesName,
-                    "it is the certificate of \(principals.first?.description ?? own.subject), and this is \(node); it needs the URI "
+                    "it is the certificate of \(identities.first?.description ?? own.subject), and this is \(node); it needs the URI "
                         + uris.compactMap { $0.map { "leasehold:\($0)" } }.joined(separator: " or "))
             }
         }

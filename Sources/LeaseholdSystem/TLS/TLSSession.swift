@@ -192,8 +192,8 @@ package import LeaseholdBase
 package enum TLSIdentity: Hashable, Sendable {
     /// The connection is not encrypted, and proves nothing.
     case unencrypted
-    /// The other side has proved that it is this principal.
-    case verified(Principal)
+    /// The other side has proved that it is this identity.
+    case verified(Identity)
     /// The connection is encrypted, but the other side has not proved who it is. Contains the reason.
     case unproved(String)
 }
@@ -215,7 +215,7 @@ extension TLSSession {
         guard unsafe leasehold_tls_has_protocol(raw) != 0 || context.protocolName == .http else {
             return .unproved("the client has named no protocol (ALPN); this port is for leasehold clients or nodes")
         }
-        do throws(UnclearIdentity) { return .verified(try verifiedPrincipal()) } catch {
+        do throws(UnclearIdentity) { return .verified(try verifiedIdentity()) } catch {
             return .unproved("the certificate \(certificate.subject) does not say who its owner is: \(error)")
         }
     }
@@ -236,21 +236,21 @@ extension TLSSession {
             if unsafe leasehold_tls_is_host(raw, host) != 0 { return nil }
             return .untrusted("it is not for \(host)")
         }
-        let principal: Principal
-        do throws(UnclearIdentity) { principal = try verifiedPrincipal() } catch {
+        let identity: Identity
+        do throws(UnclearIdentity) { identity = try verifiedIdentity() } catch {
             return .untrusted("\(error)")
         }
-        guard principal.kind.isNode else {
-            return .untrusted("it belongs to \(principal), which is not a node")
+        guard identity.kind.isNode else {
+            return .untrusted("it belongs to \(identity), which is not a node")
         }
-        if let node, !node.isIdentified(by: principal) {
-            return .untrusted("it belongs to \(principal), and \(node) was meant")
+        if let node, !node.isIdentified(by: identity) {
+            return .untrusted("it belongs to \(identity), and \(node) was meant")
         }
         return nil
     }
 
-    private func verifiedPrincipal() throws(UnclearIdentity) -> Principal {
-        try Certificate.principal(ofVerified: verifiedChain(), authorityKeys: context.authorityKeys)
+    private func verifiedIdentity() throws(UnclearIdentity) -> Identity {
+        try Certificate.identity(ofVerified: verifiedChain(), authorityKeys: context.authorityKeys)
     }
 
     /// When the first certificate of ``verifiedChain()`` expires. It decodes no names and keys.

@@ -5,7 +5,7 @@ package enum AuthenticationMethod: UInt8, Hashable, Sendable {
     case none = 0
     /// The proof is a credential. It takes precedence over a certificate.
     case credential = 1
-    /// A node of the cluster acts for a principal that it has verified. The proof is the name of that principal.
+    /// A node of the cluster acts for an identity that it has verified. The proof is the name of that identity.
     /// Requires the certificate of that node.
     case member = 2
 }
@@ -14,8 +14,8 @@ package enum AuthenticationMethod: UInt8, Hashable, Sendable {
 package enum IdentityProof: Hashable, Sendable {
     /// The secret of a credential.
     case credential([UInt8])
-    /// A principal that this node of the cluster has verified.
-    case verifiedByMember(Principal)
+    /// An identity that this node of the cluster has verified.
+    case verifiedByMember(Identity)
 }
 
 /// A client's first frame. With a proof, the client sends nothing more until it has received the ``ServerHello``.
@@ -46,7 +46,7 @@ package struct ClientHello: Hashable, Sendable {
         self.init(cluster: cluster, instance: instance)
         switch proof {
         case .credential(let secret): (authentication, proofBytes) = (.credential, secret)
-        case .verifiedByMember(let principal): (authentication, proofBytes) = (.member, principal.bytes)
+        case .verifiedByMember(let identity): (authentication, proofBytes) = (.member, identity.bytes)
         case nil: break
         }
     }

@@ -35,8 +35,8 @@ package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     case credentials = 16
     /// Asks a leader which entry it has applied. No body.
     case readIndex = 17
-    /// Asks whether the caller of a gateway may use the cluster: ``CallerIdentity``.
-    case checkCaller = 18
+    /// Asks whether the caller of a gateway may use the cluster: ``PresentedIdentity``.
+    case checkIdentity = 18
     /// Reads records: ``RecordsRequest``.
     case records = 19
     /// Asks for a notice when one of some claims leaves its queue: ``FollowClaimsRequest``.
@@ -54,7 +54,7 @@ package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     package var isForwardable: Bool {
         switch self {
         case .command, .get, .list, .settings, .transfer, .changeMembers, .members, .token, .history, .queue, .rights,
-            .credentials, .readIndex, .checkCaller, .records, .jobs, .assignment:
+            .credentials, .readIndex, .checkIdentity, .records, .jobs, .assignment:
             true
         case .status, .snapshot, .watch, .cancelWatch, .followClaims, .initialize: false
         }
@@ -177,8 +177,8 @@ package struct ListRequest: ~Escapable {
     package let after: RawSpan
     /// The maximum number of leases, at most ``WireLimits/pageLeases``. Zero in the request means the maximum.
     package let limit: Int
-    /// Whether the response should contain the principals of the holders. Only administrators get them.
-    package let wantsPrincipals: Bool
+    /// Whether the response should contain the identities of the holders. Only administrators get them.
+    package let wantsIdentities: Bool
 
     @_lifetime(copy body)
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
@@ -187,21 +187,21 @@ package struct ListRequest: ~Escapable {
         prefix = try reader.slice(Int(try reader.uint16()))
         after = try reader.slice(Int(try reader.uint16()))
         let limit = Int(try reader.uint32())
-        wantsPrincipals = try reader.flag()
+        wantsIdentities = try reader.flag()
         try reader.skipOptionalFields()
         try reader.expectEnd()
         self.limit = limit == 0 ? WireLimits.pageLeases : Swift.min(limit, WireLimits.pageLeases)
     }
 
     package static func encode(
-        prefix: String, after: String, limit: Int, stale: Bool, wantsPrincipals: Bool = false,
+        prefix: String, after: String, limit: Int, stale: Bool, wantsIdentities: Bool = false,
         into bytes: inout [UInt8]
     ) {
         bytes.append(flag: stale)
         bytes.append(longText: prefix, upTo: 65_535)
         bytes.append(longText: after, upTo: 65_535)
         bytes.append(uint32: UInt32(clamping: limit))
-        bytes.append(flag: wantsPrincipals)
+        bytes.append(flag: wantsIdentities)
         bytes.appendNoOptionalFields()
     }
 }

@@ -44,8 +44,8 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
     case credentials = 19
     /// The last entry that the leader has applied: ``ReadMetadata``.
     case readIndex = 20
-    /// A ``CallerStatus``.
-    case callerStatus = 21
+    /// A ``IdentityStatus``.
+    case identityStatus = 21
     /// A ``RecordsResponse``.
     case records = 22
     /// A ``FollowedClaims``. A second one may follow, with the same correlation ID.

@@ -1,7 +1,7 @@
 internal import LeaseModel
 package import LeaseholdBase
 
-/// Asks any node whether claims of the client's principal still wait, and for a notice when one no longer does.
+/// Asks any node whether claims of the client's identity still wait, and for a notice when one no longer does.
 ///
 ///     | count u16 | claim u64 … | optional …
 ///

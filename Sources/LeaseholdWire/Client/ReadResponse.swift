@@ -72,22 +72,22 @@ package struct LeaseResponse: Hashable, Sendable {
 package struct LeasePageResponse: Hashable, Sendable {
     package var metadata: ReadMetadata
     package var page: LeaseViewPage
-    /// The principal of each holder in the page, lease by lease. Empty unless an administrator has requested them.
-    package var principals: [String]
+    /// The identity of each holder in the page, lease by lease. Empty unless an administrator has requested them.
+    package var identities: [String]
 
-    package init(metadata: ReadMetadata, page: LeaseViewPage, principals: [String] = []) {
+    package init(metadata: ReadMetadata, page: LeaseViewPage, identities: [String] = []) {
         self.metadata = metadata
         self.page = page
-        self.principals = principals
+        self.identities = identities
     }
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         metadata = try ReadMetadata(decoding: &reader)
         page = try LeaseViewPage(decoding: &reader)
-        principals = []
-        while reader.remaining > 0 { principals.append(try reader.longText(upTo: Principal.maxBytes)) }
-        guard principals.isEmpty || principals.count == page.leases.reduce(0, { $0 + $1.holders.count }) else {
+        identities = []
+        while reader.remaining > 0 { identities.append(try reader.longText(upTo: Identity.maxBytes)) }
+        guard identities.isEmpty || identities.count == page.leases.reduce(0, { $0 + $1.holders.count }) else {
             throw .invalid
         }
     }

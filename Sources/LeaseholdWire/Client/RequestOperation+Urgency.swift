@@ -15,7 +15,7 @@ extension RequestOperation {
         case .get, .records: return Self.isForeignRenewalUrgent && isReadBeforeRenewal(body)
         case .followClaims, .members: return true
         case .list, .status, .settings, .transfer, .changeMembers, .snapshot, .token, .history, .watch, .cancelWatch,
-            .queue, .rights, .credentials, .readIndex, .checkCaller, .jobs, .assignment, .initialize:
+            .queue, .rights, .credentials, .readIndex, .checkIdentity, .jobs, .assignment, .initialize:
             return false
         }
     }

@@ -79,14 +79,14 @@ package struct ServerHello: Hashable, Sendable {
     /// The log time of the last entry that the node has applied. Clients send it in their requests.
     package var logTime: LogTime
     package var leader: LeaderHint
-    /// The client's principal, as the node has verified it. Empty without an identity. The client names it in its
+    /// The client's identity, as the node has verified it. Empty without an identity. The client names it in its
     /// commands.
-    package var principal: String
+    package var identity: String
 
     package init(
         protocolVersion: UInt16 = ProtocolRange.current.newest, cluster: ClusterID,
         node: NodeID, validityRule: ValidityRule = ValidityRule(), limits: AdvertisedLimits = AdvertisedLimits(),
-        logTime: LogTime, leader: LeaderHint, principal: String = ""
+        logTime: LogTime, leader: LeaderHint, identity: String = ""
     ) {
         self.protocolVersion = protocolVersion
         self.cluster = cluster
@@ -95,7 +95,7 @@ package struct ServerHello: Hashable, Sendable {
         self.limits = limits
         self.logTime = logTime
         self.leader = leader
-        self.principal = principal
+        self.identity = identity
     }
 
     package func encodeFrame(into bytes: inout [UInt8]) {
@@ -113,7 +113,7 @@ package struct ServerHello: Hashable, Sendable {
         bytes.append(nanoseconds: limits.longestTTL)
         bytes.append(uint64: logTime.rawValue)
         leader.encode(into: &bytes)
-        bytes.append(shortText: principal)
+        bytes.append(shortText: identity)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -135,7 +135,7 @@ package struct ServerHello: Hashable, Sendable {
         limits.longestTTL = try reader.nanoseconds()
         logTime = LogTime(try reader.uint64())
         leader = try LeaderHint(decoding: &reader)
-        principal = try reader.shortText(upTo: Principal.maxBytes)
+        identity = try reader.shortText(upTo: Identity.maxBytes)
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -4,8 +4,8 @@ package import LeaseholdBase
 ///
 ///     | frame header | number u64 | byteCount u32 | action u8 | byteCount bytes of whole frames …
 ///
-/// A channel is a connection within a connection. It begins with a ``ClientHello`` that has a proof, and has a
-/// principal of its own. Its bytes follow the header unchanged, so an error in them ends only the channel.
+/// A channel is a connection within a connection. It begins with a ``ClientHello`` that has a proof, and has an
+/// identity of its own. Its bytes follow the header unchanged, so an error in them ends only the channel.
 package struct ChannelHeader: Hashable, Sendable {
     /// What happens to a channel. The numbers never change.
     package enum Action: UInt8, Sendable {

@@ -68,11 +68,11 @@ extension Membership {
     }
 
     /// The payload of an entry: the membership, and the verified identity of the requester, with a one-byte length.
-    func payload(requestedBy principal: String) -> [UInt8] {
+    func payload(requestedBy identity: String) -> [UInt8] {
         var bytes = encoded()
-        guard !principal.isEmpty else { return bytes }
-        bytes.append(UInt8(truncatingIfNeeded: principal.utf8.count))
-        bytes.append(contentsOf: principal.utf8)
+        guard !identity.isEmpty else { return bytes }
+        bytes.append(UInt8(truncatingIfNeeded: identity.utf8.count))
+        bytes.append(contentsOf: identity.utf8)
         return bytes
     }
 

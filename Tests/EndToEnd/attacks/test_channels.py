@@ -68,7 +68,7 @@ def test_channel_has_the_rights_of_its_credential_and_none_of_the_gateway(cluste
         assert wire.code_of(gateway.ask(wire.GET, wire.get_body(b"jobs/a"), 20)) == "denied", "a read beside the channel"
 
 
-def test_only_a_member_asserts_a_principal(cluster):
+def test_only_a_member_asserts_an_identity(cluster):
     for identity, expected in (
         (None, "authentication"),
         (cluster.identity, "authentication"),

@@ -44,11 +44,11 @@ def connect(node, name):
     return contextlib.closing(Connection(node.client_address, tls=f"{node.cluster.certs}/{name}", timeout=10))
 
 
-def acquire(connection, name, principal, **fields):
+def acquire(connection, name, identity, **fields):
     """Acquires a lease for a minute. Returns the claim."""
     sequence = connection.correlation + 1
     command = wire.acquire(
-        connection.instance, sequence, connection.welcome["log_time"], name, MINUTE, principal=principal, **fields
+        connection.instance, sequence, connection.welcome["log_time"], name, MINUTE, identity=identity, **fields
     )
     answer = connection.ask(wire.COMMAND, command, 10)
     assert answer.get("outcome") == "acquired", f"outcome of an acquire of {name} ({answer})"

@@ -25,7 +25,7 @@ RESERVED_CONNECTIONS = 64
 #: The node may open this many files. So it is full with fewer than its usual 10,000 connections.
 DESCRIPTORS = 3_300
 #: Three quarters of the files that the node does not need for itself.
-CONNECTIONS_PER_PRINCIPAL = (DESCRIPTORS - 512) * 3 // 4
+CONNECTIONS_PER_IDENTITY = (DESCRIPTORS - 512) * 3 // 4
 STORM, ROUNDS = 400, 3
 
 
@@ -172,7 +172,7 @@ def test_first_frame_of_a_stranger_has_at_most_8_kib(node):
         assert b"no frame" in stranger.recv(1_000), "a large first frame is not refused at once"
 
 
-def test_principal_that_fills_the_buffers_loses_only_its_own_connections(new_node):
+def test_identity_that_fills_the_buffers_loses_only_its_own_connections(new_node):
     node, (greedy, modest) = new_node, map(new_node.cluster.client_identity, ("greedy", "modest"))
     frame = wire.frame(wire.PING, bytes(8), length=1 << 20).ljust((1 << 20) - 1, b"\0")
     before, context = peak_memory(node), tls_context(greedy)
@@ -183,7 +183,7 @@ def test_principal_that_fills_the_buffers_loses_only_its_own_connections(new_nod
         with contextlib.suppress(OSError):
             held[-1].socket.sendall(frame)
     wait_for(lambda: sum(is_readable(connection.socket) for connection in held) > 100, 20, "the end of 100 connections")
-    assert not is_readable(held[0].socket), "a principal has lost its connection for the buffers of another"
+    assert not is_readable(held[0].socket), "an identity has lost its connection for the buffers of another"
     growth = (peak_memory(node) - before) >> 10
     assert growth < 200, f"300 MiB of incomplete frames took {growth} MiB"
     for connection in held:
@@ -209,7 +209,7 @@ def test_guessing_locks_out_neither_the_address_nor_known_credentials(node, iden
 
 
 @pytest.mark.nightly
-def test_principal_has_a_limit_and_the_last_connections_are_for_administrators_and_nodes(new_node):
+def test_identity_has_a_limit_and_the_last_connections_are_for_administrators_and_nodes(new_node):
     node, folder = new_node, new_node.cluster.certs
     greedy, modest = map(node.cluster.client_identity, ("greedy", "modest"))
     held = []
@@ -223,13 +223,13 @@ def test_principal_has_a_limit_and_the_last_connections_are_for_administrators_a
                 assert error.code == "too_many_connections", f"code of the refusal of {identity}"
                 return len(held) - before
 
-    assert fill(greedy) == CONNECTIONS_PER_PRINCIPAL, "number of connections of one principal"
-    assert fill(modest) > 0, "one principal keeps another one out"
+    assert fill(greedy) == CONNECTIONS_PER_IDENTITY, "number of connections of one identity"
+    assert fill(modest) > 0, "one identity keeps another one out"
     held.append(Connection(node.client_address, tls=f"{folder}/node-127.0.0.1", timeout=10))
     held += [Connection(node.client_address, tls=f"{folder}/admin-ana", timeout=10) for _ in range(RESERVED_CONNECTIONS - 1)]
     for connection in held:
         connection.close()
-    say(f"of {len(held)} connections, one client got {CONNECTIONS_PER_PRINCIPAL}, and {RESERVED_CONNECTIONS} were reserved")
+    say(f"of {len(held)} connections, one client got {CONNECTIONS_PER_IDENTITY}, and {RESERVED_CONNECTIONS} were reserved")
 
 
 @pytest.mark.alone

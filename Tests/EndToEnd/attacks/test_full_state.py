@@ -21,18 +21,18 @@ from harness.timing import say, wait_for
 RULES = "client/first manage first/\nclient/second hold second/\nclient/victim hold victim/\n"
 SECOND, DAY = 10**9, 86_400 * 10**9
 LABEL = b"h" * 255
-#: Encodes a command from the fields of its header, a new name and the principal.
+#: Encodes a command from the fields of its header, a new name and the identity.
 KINDS = {
-    "claims": lambda head, name, who: wire.acquire(*head, name, DAY, LABEL, principal=who),
+    "claims": lambda head, name, who: wire.acquire(*head, name, DAY, LABEL, identity=who),
     # The size that wastes most memory.
-    "values": lambda head, name, who: wire.acquire(*head, name, DAY, value=bytes(3_073), principal=who),
-    "lock_delays": lambda head, name, who: wire.acquire(*head, name, 3 * SECOND, LABEL, lock_delay=DAY, principal=who),
+    "values": lambda head, name, who: wire.acquire(*head, name, DAY, value=bytes(3_073), identity=who),
+    "lock_delays": lambda head, name, who: wire.acquire(*head, name, 3 * SECOND, LABEL, lock_delay=DAY, identity=who),
     "records": lambda head, name, who: wire.write_record(*head, name, bytes(16 << 10), 0, who),
     "requests": lambda head, name, who: wire.write_record(*head, name, b"", 1, who),
-    "labels": lambda head, name, who: wire.acquire(*head, name, DAY, name[len(who) :], principal=who),
+    "labels": lambda head, name, who: wire.acquire(*head, name, DAY, name[len(who) :], identity=who),
     # Each refusal is remembered, with the name and the holder's label.
-    "outcomes": lambda head, name, who: wire.acquire(*head, name[:-6], DAY, LABEL, principal=who),
-    "jobs": lambda head, name, who: wire.acquire(*head, name, 3 * SECOND, LABEL, occurrence=b"o" * 64, principal=who),
+    "outcomes": lambda head, name, who: wire.acquire(*head, name[:-6], DAY, LABEL, identity=who),
+    "jobs": lambda head, name, who: wire.acquire(*head, name, 3 * SECOND, LABEL, occurrence=b"o" * 64, identity=who),
 }
 #: The lengths of names and labels, one for each size class of the arenas.
 LENGTHS = (17, 25, 33, 41, 49, 57, 65, 81, 97, 113, 129, 161, 193, 225)
@@ -82,7 +82,7 @@ def release(cluster, tenant, claims):
 
     def make(claim):
         head = (connection.instance, next(sequences), connection.welcome["log_time"])
-        return wire.request(1, wire.COMMAND, wire.release(*head, claim, principal=who))
+        return wire.request(1, wire.COMMAND, wire.release(*head, claim, identity=who))
 
     with contextlib.closing(connection):
         for start in range(0, len(claims), 500):
@@ -129,7 +129,7 @@ def test_tenant_at_its_share_is_told_why_and_leaves_room_for_others(stage):
     caller = Caller(node.http_address, tls=cluster.client_identity("first"))
     assert caller.post("acquire", 429, name="first/a")["error"] == "state_full"
     victim.value(None, "acquire", "victim/a")
-    series = 'leasehold_principal_state_bytes{principal="client/first"}'
+    series = 'leasehold_identity_state_bytes{identity="client/first"}'
     wait_for(lambda: 49_000 < metrics(node).get(series, 0) < 51_000, 20, "the share in the metrics", 0.2)
     assert metrics(node)['leasehold_refusals_total{code="state_full"}'] > 0
     assert "client/first uses 10" in cluster.admin.table("status")

@@ -72,7 +72,7 @@ def test_rule20_certificate_and_credential_identify_a_client(lab, secure):
     ).hold(lab.name)
     second.started()
     second.finish()
-    assert [tenure["principal"] for tenure in secure.admin.value(None, "history", lab.name)] == [
+    assert [tenure["identity"] for tenure in secure.admin.value(None, "history", lab.name)] == [
         "client/worker",
         f"client/{lab.name}",
     ]

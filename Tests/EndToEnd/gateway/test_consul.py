@@ -292,8 +292,8 @@ def secure(module_stage):
     return cluster
 
 
-def agent_of(cluster, principal):
-    return Agent(cluster.nodes[1].http_address, cluster.trust, new_credential(cluster.admin, principal)[1])
+def agent_of(cluster, identity):
+    return Agent(cluster.nodes[1].http_address, cluster.trust, new_credential(cluster.admin, identity)[1])
 
 
 def test_session_needs_a_credential_with_the_right_to_sessions(secure):
@@ -308,7 +308,7 @@ def test_key_needs_a_right_of_its_own(secure):
     owner.ask("GET", "kv/web/lock", status=403)
 
 
-def test_only_the_principal_that_created_a_session_can_use_it(secure):
+def test_only_the_identity_that_created_a_session_can_use_it(secure):
     owner, other = agent_of(secure, "client/app-1"), agent_of(secure, "client/app-2")
     session = owner.session()
     owner.put(f"app/lock?acquire={session}")
@@ -316,6 +316,6 @@ def test_only_the_principal_that_created_a_session_can_use_it(secure):
     for path in ("session/renew/", "session/destroy/", "kv/app/other?acquire=", "kv/app/lock?acquire=", "kv/app/lock?release="):
         other.ask("PUT", path + session, status=403)
     other.ask("DELETE", "kv/app/lock", status=403)
-    assert owner.entry("app/lock") == entry, "a lock after the attempts of another principal"
+    assert owner.entry("app/lock") == entry, "a lock after the attempts of another identity"
     owner.put(f"app/lock?release={session}")
     other.put(f"app/lock?acquire={other.session()}")

@@ -1,4 +1,4 @@
-"""HTTP callers of a cluster with TLS: each request has the rights of its own credential or certificate."""
+"""HTTP clients of a cluster with TLS: each request has the rights of its own credential or certificate."""
 
 import concurrent.futures
 import json
@@ -38,9 +38,9 @@ def start_with_rules(stage, nodes=1, rules=RULES):
     return cluster
 
 
-def new_identity(cluster, principal="client/worker"):
+def new_identity(cluster, identity="client/worker"):
     """The options of a `Caller` with a new credential."""
-    return {"tls": cluster.trust, "credential": new_credential(cluster.admin, principal)[1]}
+    return {"tls": cluster.trust, "credential": new_credential(cluster.admin, identity)[1]}
 
 
 @pytest.fixture(scope="module")
@@ -91,7 +91,7 @@ def test_caller_without_rights_reads_the_status_and_gets_no_connection_to_a_node
         caller = Caller(address, **options)
         caller.get(API + "status")
         caller.post("acquire", 403, name="jobs/a")
-        assert metrics_of(caller)["leasehold_http_callers"] == 0, "callers with channels to the nodes"
+        assert metrics_of(caller)["leasehold_http_identities"] == 0, "callers with channels to the nodes"
 
 
 def test_read_beyond_the_rights_names_the_allowed_prefix(shared_cluster, address):
@@ -130,12 +130,12 @@ def test_credential_does_not_gain_the_rights_of_the_proxy_that_forwards_it(with_
         assert proxy.ask("POST", API + path, body, Authorization=f"Bearer {secret}")[0] == status, f"status of {path}"
     proxy.post("revoke", name=job, now=True)
     tenure = proxy.get(f"{API}history/{job}")["tenures"][0]
-    assert (tenure["principal"], tenure["by"]) == ("client/worker", "admin/ana"), "holder and administrator"
+    assert (tenure["identity"], tenure["by"]) == ("client/worker", "admin/ana"), "holder and administrator"
 
 
-def test_each_principal_has_its_own_idempotency_keys(shared_cluster, address, job):
+def test_each_identity_has_its_own_idempotency_keys(shared_cluster, address, job):
     owner, other = (
-        Caller(address, **new_identity(shared_cluster, principal)) for principal in ("client/worker", "client/worker-3")
+        Caller(address, **new_identity(shared_cluster, identity)) for identity in ("client/worker", "client/worker-3")
     )
 
     def acquire(caller, key, name):
@@ -143,13 +143,13 @@ def test_each_principal_has_its_own_idempotency_keys(shared_cluster, address, jo
 
     lease = acquire(owner, "first", job)[1]
     status, error = acquire(other, "first", job)
-    assert (status, error.get("error")) == (409, "held"), "the same key and request from another principal"
+    assert (status, error.get("error")) == (409, "held"), "the same key and request from another identity"
     assert acquire(other, "second", f"{job}/other")[0] == 200, "status with a new key"
-    assert acquire(owner, "second", f"{job}/own")[0] == 200, "status with the key of another principal"
+    assert acquire(owner, "second", f"{job}/own")[0] == 200, "status with the key of another identity"
     assert acquire(owner, "first", job)[1].get("claim") == lease["claim"], "claim of a repeated acquire"
 
 
-def test_claim_id_of_another_principal_has_no_effect(shared_cluster, address, job):
+def test_claim_id_of_another_identity_has_no_effect(shared_cluster, address, job):
     owner, rival = Caller(address, **new_identity(shared_cluster)), new_identity(shared_cluster, "client/worker-3")
     other, waiting = Caller(address, **rival), Caller(address, **rival)
     lease = owner.post("acquire", name=job, ttl="10m")
@@ -159,7 +159,7 @@ def test_claim_id_of_another_principal_has_no_effect(shared_cluster, address, jo
     for path, more in (("release", {}), ("renew", {}), ("update", {"value": "stolen"}), ("transfer", {"to": waiter["claim"]})):
         refused(other, "POST", API + path, 404, "claim_unknown", body=claim | more)
     [holder] = owner.get(f"{API}leases/{job}")["holders"]
-    assert holder["claim"] == lease["claim"] and not holder["value"], f"another principal has changed the holder: {holder}"
+    assert holder["claim"] == lease["claim"] and not holder["value"], f"another identity has changed the holder: {holder}"
 
 
 @pytest.mark.parametrize(
@@ -376,7 +376,7 @@ def test_callers_of_a_gateway_do_not_depend_on_its_files(gateway, workers, job):
     # Only its owner can renew a claim.
     for caller, lease in zip(callers, leases):
         caller.post("renew", name=lease["name"], claim=lease["claim"])
-    assert metrics_of(callers[0])["leasehold_http_callers"] == len(workers), "callers with channels to the nodes"
+    assert metrics_of(callers[0])["leasehold_http_identities"] == len(workers), "callers with channels to the nodes"
 
 
 def test_strangers_do_not_displace_the_connection_of_a_known_caller(shared_cluster, gateway, workers):

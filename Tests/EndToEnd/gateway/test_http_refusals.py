@@ -145,7 +145,7 @@ def test_refused_certificate_is_logged_with_its_address(secure, secure_address, 
     def is_logged():
         # A node logs only one refusal a second.
         Caller(secure_address, tls=stranger).get(API + "leases", 401)
-        return any("connection_refused" in line and "HTTP caller 127.0.0.1:" in line for line in node.said()[known:].splitlines())
+        return any("connection_refused" in line and "HTTP client 127.0.0.1:" in line for line in node.said()[known:].splitlines())
 
     wait_for(is_logged, 20, "a log line for the refused certificates", interval=0.2)
 

@@ -1,4 +1,4 @@
-"""With TLS, a credential has the rights of its principal to the names below `k8s/`."""
+"""With TLS, a credential has the rights of its identity to the names below `k8s/`."""
 
 import pytest
 
@@ -16,9 +16,9 @@ def shared_cluster(module_stage):
 
 @pytest.fixture
 def connect(shared_cluster, address, admin):
-    """Returns a client with a new credential of a principal."""
-    return lambda principal, namespace="default": LeaseCaller(
-        address, namespace, tls=shared_cluster.trust, credential=new_credential(admin, f"client/{principal}")[1]
+    """Returns a client with a new credential of an identity."""
+    return lambda identity, namespace="default": LeaseCaller(
+        address, namespace, tls=shared_cluster.trust, credential=new_credential(admin, f"client/{identity}")[1]
     )
 
 
@@ -39,7 +39,7 @@ def test_reader_cannot_write(connect, name, lease):
     reader.patch(name, {"metadata": {"labels": {"a": "b"}}}, 403, "Forbidden")
 
 
-def test_another_principal_can_neither_pose_as_the_holder_nor_remove_it(connect, name, lease):
+def test_another_identity_can_neither_pose_as_the_holder_nor_remove_it(connect, name, lease):
     rival = connect("worker-2")
     rival.replace(renewed(lease), 409, "Conflict")
     rival.replace(released(lease), 403, "Forbidden")

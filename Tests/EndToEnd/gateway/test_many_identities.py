@@ -22,7 +22,7 @@ MAX_KIB = 24
 
 
 def create_credentials(cluster, count):
-    """Returns the secrets of new credentials, each of another principal."""
+    """Returns the secrets of new credentials, each of another identity."""
     secrets = [f"leasehold_{number:043}" for number in range(count)]
     with contextlib.closing(Connection(cluster.leader().client_address, tls=cluster.identity, timeout=20)) as admin:
         for number, secret in enumerate(secrets, 1):
@@ -69,7 +69,7 @@ def test_renewals_of_many_identities_cost_little_more_than_those_of_one(stage):
     cost_of_one, cost_of_many = (sum(seconds) / ROUNDS / IDENTITIES * 1e6 for seconds in zip(*rounds))
     metrics = metrics_of(Caller(node.http_address, tls=cluster.identity))
     say(f"a renewal takes {cost_of_one:.0f} µs with one identity, {cost_of_many:.0f} µs with {IDENTITIES}; {kib:.1f} KiB each")
-    assert metrics["leasehold_http_callers"] >= IDENTITIES, "identities with channels"
+    assert metrics["leasehold_http_identities"] >= IDENTITIES, "identities with channels"
     assert metrics["leasehold_client_connections"] < 20, "connections of the node"
     assert cost_of_many <= MAX_RATIO * cost_of_one, "processor time of a renewal"
     assert kib <= MAX_KIB, "memory of an identity with its credential and its Lease"

@@ -41,9 +41,9 @@ def watch(line, name, *words):
 WRONG = "leasehold_" + "x" * 43
 
 
-def new_credential(admin, principal="client/worker"):
+def new_credential(admin, identity="client/worker"):
     """Creates a credential. Returns its ID and its secret."""
-    created = check_documented(admin, "credential create", principal, "--note", "for a test")
+    created = check_documented(admin, "credential create", identity, "--note", "for a test")
     assert re.fullmatch(r"leasehold_[A-Za-z0-9_-]{43}", created["secret"]), f"the secret is {created['secret']!r}"
     return created["id"], created["secret"]
 

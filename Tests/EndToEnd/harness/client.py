@@ -150,12 +150,12 @@ class Client:
     """Sends requests to the leader, and retries the same request at other nodes until the timeout.
 
     `sent` is the time before the first byte of the answered attempt, and `replied` the time of its answer.
-    With `tls`, a certificate folder, `principal` must be the name in its certificate.
+    With `tls`, a certificate folder, `identity` must be the name in its certificate.
     """
 
-    def __init__(self, addresses, timeout=10.0, attempt=1.0, tls=None, principal=b""):
+    def __init__(self, addresses, timeout=10.0, attempt=1.0, tls=None, identity=b""):
         self.addresses = list(addresses)
-        self.tls, self.principal = tls, principal
+        self.tls, self.identity = tls, identity
         self.timeout, self.attempt = timeout, attempt
         self.instance = random.getrandbits(63) | 1
         self.sequence = 0
@@ -250,7 +250,7 @@ class Client:
                 int(ttl * 1e9),
                 holder.encode(),
                 value,
-                principal=self.principal,
+                identity=self.identity,
             )
         )
         status = answer["status"]
@@ -260,7 +260,7 @@ class Client:
 
     def renew(self, claims):
         """Renews claims, given as pairs of ID and name. Returns their statuses."""
-        body = wire.renew([(claim, name.encode(), self.principal) for claim, name in claims])
+        body = wire.renew([(claim, name.encode(), self.identity) for claim, name in claims])
         answer = self.ask(wire.COMMAND, lambda: body)
         code = wire.code_of(answer)
         if code:
@@ -270,14 +270,14 @@ class Client:
     def release(self, claim, name):
         """Releases a claim. Returns why it ended."""
         answer = self._command(
-            lambda: wire.release(self.instance, self.sequence, self.newest_seen, claim, name.encode(), self.principal)
+            lambda: wire.release(self.instance, self.sequence, self.newest_seen, claim, name.encode(), self.identity)
         )
         return answer["reason"]
 
     def update(self, claim, name, value):
         """Changes the value of a claim."""
         self._command(
-            lambda: wire.update(self.instance, self.sequence, self.newest_seen, claim, name.encode(), value, self.principal)
+            lambda: wire.update(self.instance, self.sequence, self.newest_seen, claim, name.encode(), value, self.identity)
         )
 
     def get(self, name):

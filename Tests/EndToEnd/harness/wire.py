@@ -209,10 +209,10 @@ def watch_body(prefix):
     return struct.pack("<BH", 2, len(prefix)) + prefix + struct.pack("<BQI", 0, 0, 0) + bytes(2)
 
 
-def _head(kind, instance, sequence, newest_seen, format_number=1, lowest=None, principal=b""):
+def _head(kind, instance, sequence, newest_seen, format_number=1, lowest=None, identity=b""):
     lowest = sequence if lowest is None else lowest
-    fields = struct.pack("<BBHQQQQH", format_number, kind, 0, instance, sequence, lowest, newest_seen, len(principal))
-    return fields + principal
+    fields = struct.pack("<BBHQQQQH", format_number, kind, 0, instance, sequence, lowest, newest_seen, len(identity))
+    return fields + identity
 
 
 def acquire(
@@ -228,7 +228,7 @@ def acquire(
     lock_delay=0,
     format_number=1,
     kind=1,
-    principal=b"",
+    identity=b"",
     budget=None,
     occurrence=b"",
 ):
@@ -236,7 +236,7 @@ def acquire(
     budget_kind, amount, member, service = budget or (0, 0, 0, b"")
     options = budget_kind | (0x80 if occurrence else 0)
     return (
-        _head(kind, instance, sequence, newest_seen, format_number, principal=principal)
+        _head(kind, instance, sequence, newest_seen, format_number, identity=identity)
         + struct.pack("<QQQIBHHI", ttl_ns, wait, lock_delay, capacity, options, len(name), len(holder), len(value))
         + name
         + holder
@@ -247,56 +247,56 @@ def acquire(
 
 
 def renew(claims):
-    """Encodes a renewal of claims, given as ID, name and optionally the principal."""
+    """Encodes a renewal of claims, given as ID, name and optionally the identity."""
     body = struct.pack("<BBHH", 1, 2, 0, len(claims))
     for claim, name, *optional in claims:
-        principal = b"".join(optional)
-        body += struct.pack("<QHH", claim, len(name), len(principal)) + name + principal
+        identity = b"".join(optional)
+        body += struct.pack("<QHH", claim, len(name), len(identity)) + name + identity
     return body
 
 
-def release(instance, sequence, newest_seen, claim, name=b"", principal=b""):
-    return _head(3, instance, sequence, newest_seen, principal=principal) + struct.pack("<QH", claim, len(name)) + name
+def release(instance, sequence, newest_seen, claim, name=b"", identity=b""):
+    return _head(3, instance, sequence, newest_seen, identity=identity) + struct.pack("<QH", claim, len(name)) + name
 
 
-def update(instance, sequence, newest_seen, claim, name, value, principal=b""):
+def update(instance, sequence, newest_seen, claim, name, value, identity=b""):
     return (
-        _head(5, instance, sequence, newest_seen, principal=principal)
+        _head(5, instance, sequence, newest_seen, identity=identity)
         + struct.pack("<QHI", claim, len(name), len(value))
         + name
         + value
     )
 
 
-def write_record(instance, sequence, newest_seen, name, content, version, principal):
+def write_record(instance, sequence, newest_seen, name, content, version, identity):
     """Encodes a write without a claim, which replaces a version."""
     texts = b"".join(struct.pack("<H", len(text)) + text for text in (name, b"", content))
-    return _head(15, instance, sequence, newest_seen, principal=principal) + struct.pack("<BBQ40x", 0, 2, version) + texts
+    return _head(15, instance, sequence, newest_seen, identity=identity) + struct.pack("<BBQ40x", 0, 2, version) + texts
 
 
-def cancel(instance, sequence, newest_seen, target, name, principal):
+def cancel(instance, sequence, newest_seen, target, name, identity):
     """Encodes a cancel of the request `target`, a pair of instance and sequence."""
-    return _head(4, instance, sequence, newest_seen, principal=principal) + struct.pack("<QQH", *target, len(name)) + name
+    return _head(4, instance, sequence, newest_seen, identity=identity) + struct.pack("<QQH", *target, len(name)) + name
 
 
-def transfer(instance, sequence, newest_seen, claim, successor, principal):
-    return _head(8, instance, sequence, newest_seen, principal=principal) + struct.pack("<QQH", claim, successor, 0)
+def transfer(instance, sequence, newest_seen, claim, successor, identity):
+    return _head(8, instance, sequence, newest_seen, identity=identity) + struct.pack("<QQH", claim, successor, 0)
 
 
-def revoke(instance, sequence, newest_seen, claim, principal):
+def revoke(instance, sequence, newest_seen, claim, identity):
     """Encodes a revoke that ends a claim at once, without the name of its lease."""
-    return _head(7, instance, sequence, newest_seen, principal=principal) + struct.pack("<QBQHHH", claim, 3, 0, 0, 1, 0) + b"x"
+    return _head(7, instance, sequence, newest_seen, identity=identity) + struct.pack("<QBQHHH", claim, 3, 0, 0, 1, 0) + b"x"
 
 
-def set_rules(instance, sequence, newest_seen, version, rules, principal):
+def set_rules(instance, sequence, newest_seen, version, rules, identity):
     """Encodes rules that grant `hold`, given as pairs of pattern and prefix."""
-    body = _head(13, instance, sequence, newest_seen, principal=principal) + struct.pack("<BQH", 1, version, len(rules))
+    body = _head(13, instance, sequence, newest_seen, identity=identity) + struct.pack("<BQH", 1, version, len(rules))
     return body + b"".join(bytes([2, len(pattern), len(prefix)]) + pattern + prefix for pattern, prefix in rules)
 
 
-def create_credential(instance, sequence, newest_seen, secret_hash, owner, principal):
+def create_credential(instance, sequence, newest_seen, secret_hash, owner, identity):
     return (
-        _head(14, instance, sequence, newest_seen, principal=principal)
+        _head(14, instance, sequence, newest_seen, identity=identity)
         + b"\x01"
         + secret_hash
         + struct.pack("<HH", len(owner), 0)
@@ -324,9 +324,9 @@ def peer_ping(correlation):
     return frame(PING, struct.pack("<Q?", correlation, False))
 
 
-def forwarded_command(correlation, command, principal, credential_id):
+def forwarded_command(correlation, command, identity, credential_id):
     """Encodes the command of a client with a credential, as a follower forwards it."""
-    fields = struct.pack("<QIBB", correlation, 10_000, COMMAND, len(principal)) + principal
+    fields = struct.pack("<QIBB", correlation, 10_000, COMMAND, len(identity)) + identity
     return frame(FORWARDED_REQUEST, fields + struct.pack("<QQ", credential_id, 0) + bytes(2) + command)
 
 
@@ -384,7 +384,7 @@ def read_error(reader):
     elif error["code"] == "ended":
         error["reason"] = REASONS[reader.number(1)]
     elif error["code"] == "denied":
-        error["right"], error["principal"], error["name"] = reader.number(1), reader.text(2), reader.text(2)
+        error["right"], error["identity"], error["name"] = reader.number(1), reader.text(2), reader.text(2)
     return error
 
 

@@ -64,8 +64,8 @@ def test_backup_with_an_inverted_bit_is_refused(stage, backup):
     line.failure(65, "snapshot_corrupt", "snapshot", "restore", file, *target)
 
 
-def test_restore_blocks_the_named_principals(line):
-    assert line.value(None, "rights", "show")["blocked"] == ["client/stolen"], "principals that the restore has blocked"
+def test_restore_blocks_the_named_identities(line):
+    assert line.value(None, "rights", "show")["blocked"] == ["client/stolen"], "identities that the restore has blocked"
 
 
 def test_claim_from_before_the_restore_cannot_be_renewed(cluster, backup):

@@ -60,7 +60,7 @@ def test_cluster_grows_shrinks_and_takes_back_removed_nodes(declared):
     declared.line.table("journal", "inspect", f"{declared.nodes[4].data}/previous")
     assert holder.poll() is None, "the lease was lost"
     with open(audit, encoding="utf-8") as file:
-        actions = [line["action"] for line in map(json.loads, file) if line.get("principal") == "automation"]
+        actions = [line["action"] for line in map(json.loads, file) if line.get("identity") == "automation"]
     assert [actions.count(name) for name in ("add_member", "promote_member")] == [4, 4]
 
 

@@ -57,29 +57,29 @@ class Target(NamedTuple):
 class Session:
     """What a client needs to encode commands for one connection."""
 
-    def __init__(self, principal, instance, log_time):
-        self.principal, self.instance, self.log_time = principal, instance, log_time
+    def __init__(self, identity, instance, log_time):
+        self.identity, self.instance, self.log_time = identity, instance, log_time
         self.sequence = 0
 
     def command(self, encode, *fields, **options):
         """Encodes a command with a new sequence number, so that it is no retry."""
         self.sequence += 1
-        return encode(self.instance, self.sequence, self.log_time, *fields, principal=self.principal, **options)
+        return encode(self.instance, self.sequence, self.log_time, *fields, identity=self.identity, **options)
 
 
 class Attacker:
     """Opens the connections of one attack, and counts."""
 
-    def __init__(self, target, identity):
-        self.target, self.principal = target, identity and f"client/{identity}".encode()
-        self.folder = f"{target.certs}/client-{identity}" if identity else target.certs
+    def __init__(self, target, name):
+        self.target, self.identity = target, name and f"client/{name}".encode()
+        self.folder = f"{target.certs}/client-{name}" if name else target.certs
         self.counts, self.tasks = collections.Counter(), []
         #: The results of the first request on each connection to a client port.
         self.answers = set()
         self.has_watches = False
         #: The attack begins when this many connections are established.
         self.needed_connections = 0
-        self.sources = itertools.cycle([CLIENT_SOURCE] if identity else STRANGER_SOURCES)
+        self.sources = itertools.cycle([CLIENT_SOURCE] if name else STRANGER_SOURCES)
 
     @property
     def has_begun(self):
@@ -95,7 +95,7 @@ class Attacker:
         end, the connection waits until the node closes it. `context` is False for no TLS.
         """
         context = self.context(port) if context is None else context
-        greets = bool(self.principal) and port == "client"
+        greets = bool(self.identity) and port == "client"
         for node in self.target.nodes[nodes]:
             for _ in range(count):
                 self.tasks.append(self._repeat(node[port], next(self.sources), context, greets, batches, pause, reads))
@@ -131,7 +131,7 @@ class Attacker:
         kind, body = await read_frame(reader)
         if kind != wire.WELCOME:
             raise EOFError
-        return Session(self.principal, instance, wire.read_welcome(body)["log_time"])
+        return Session(self.identity, instance, wire.read_welcome(body)["log_time"])
 
     async def _read(self, reader, writer, is_native):
         """Discards all input. Acknowledges events, because a node sends no more of them otherwise."""
@@ -298,7 +298,7 @@ def extensions(attacker):
             for command in (
                 session.command(wire.release, 1),
                 session.command(wire.cancel, (1, 1), b"a"),
-                wire.renew([(1, b"a", attacker.principal)]),
+                wire.renew([(1, b"a", attacker.identity)]),
             ):
                 extended = command[:2] + struct.pack("<H", len(padding)) + command[4:] + padding
                 frames.append(wire.request(1, wire.COMMAND, extended) * 5)
@@ -319,7 +319,7 @@ def unread_output(attacker):
 
 def forwarding(attacker):
     """Releases and renewals through the followers, which reserve room for them."""
-    renewal = wire.renew([(claim, b"a", attacker.principal) for claim in range(1, 17)])
+    renewal = wire.renew([(claim, b"a", attacker.identity) for claim in range(1, 17)])
     followers = slice(1, None)
     attacker.flood(
         "client", repeatedly(wire.request(1, wire.COMMAND, renewal, kind=wire.FORWARDABLE_REQUEST) * 2_000), 4, nodes=followers
@@ -372,7 +372,7 @@ def reads(attacker):
 
 def renewals(attacker):
     """Renewals of many live claims, at all nodes."""
-    renewal = wire.renew([(claim, CROWD, attacker.principal) for claim in attacker.target.claims])
+    renewal = wire.renew([(claim, CROWD, attacker.identity) for claim in attacker.target.claims])
     attacker.flood("client", repeatedly(wire.request(1, wire.COMMAND, renewal, kind=wire.FORWARDABLE_REQUEST) * 20), 4)
 
 
@@ -402,7 +402,7 @@ def http_requests(attacker):
 
 
 def watches(attacker):
-    """As many watches as a principal may have, half of them never read, and changes that all of them match."""
+    """As many watches as an identity may have, half of them never read, and changes that all of them match."""
     batch = b"".join(wire.request(number, wire.WATCH, wire.watch_body(b"tenant/")) for number in range(1, 501))
     attacker.has_watches = True
     for is_read in (True, False):

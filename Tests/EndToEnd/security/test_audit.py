@@ -62,7 +62,7 @@ def test_history_names_the_holder_and_who_revoked_its_lease(node, worker):
     node.cluster.admin.value(None, "revoke", "jobs/revoked", "--now", "--note", "it is stuck")
     tenure = node.cluster.admin.value(None, "history", "jobs/revoked")[0]
     expected = ["client/worker", "admin/ana", "it is stuck"]
-    assert [tenure[key] for key in ("principal", "by", "note")] == expected, "identities in the history"
+    assert [tenure[key] for key in ("identity", "by", "note")] == expected, "identities in the history"
 
 
 def test_refused_connections_are_counted_in_at_most_one_line_per_second(node):
@@ -85,7 +85,7 @@ def test_denied_request_has_a_line_without_an_index(node, worker):
     denied = wait_for(
         lambda: [line for line in lines_of(node, "denied") if line["name"] == "services/a"], 20, "a denied acquire"
     )[0]
-    assert [denied.get(key) for key in ("index", "principal", "note")] == [None, "client/worker", "hold"], "denied acquire"
+    assert [denied.get(key) for key in ("index", "identity", "note")] == [None, "client/worker", "hold"], "denied acquire"
 
 
 def test_node_grants_leases_and_keeps_their_lines_while_it_cannot_write_a_new_audit_log(stage):

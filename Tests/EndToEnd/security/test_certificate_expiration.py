@@ -18,11 +18,11 @@ from harness.timing import wait_for
 from harness.tls import create, reload_files, sign
 
 
-def expire_at(end, certs, principal):
+def expire_at(end, certs, identity):
     """Gives an identity a certificate that ends at a Unix time. Returns its folder."""
-    folder = f"{certs}/{principal.replace('/', '-')}"
+    folder = f"{certs}/{identity.replace('/', '-')}"
     until = time.strftime("%Y%m%d%H%M%SZ", time.gmtime(end))
-    names = f"leasehold:{principal},IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3"
+    names = f"leasehold:{identity},IP:127.0.0.1,IP:127.0.0.2,IP:127.0.0.3"
     sign(certs, folder, names, "20200101000000Z", until, "clientAuth,serverAuth")
     return folder
 
@@ -72,8 +72,8 @@ def test_connections_are_replaced_one_by_one_after_a_renewal(stage):
     """All certificates end in the same second."""
     cluster = SecureCluster(stage, http=True, election_timeout="2s")
     worker, end = cluster.client_identity("worker"), int(time.time()) + 40
-    for principal in ["client/worker", *(f"node/{node.host}" for node in cluster.nodes.values())]:
-        expire_at(end, cluster.certs, principal)
+    for identity in ["client/worker", *(f"node/{node.host}" for node in cluster.nodes.values())]:
+        expire_at(end, cluster.certs, identity)
     leader = cluster.start()
     variables = environment(LEASEHOLD_ENDPOINTS=cluster.endpoints, LEASEHOLD_TLS=worker)
     commands = [[stage.binary, "run", f"native/{number}", "--ttl", "5s", "--", "sleep", "600"] for number in range(4)]

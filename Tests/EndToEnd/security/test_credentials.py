@@ -86,11 +86,11 @@ def test_swift_library_works_with_a_credential(cluster, secret):
     SDKLoad(client(cluster, secret), "cycle").start().finish()
 
 
-def test_list_has_the_principal_the_creator_and_the_note(cluster):
+def test_list_has_the_identity_the_creator_and_the_note(cluster):
     identifier, _ = new_credential(cluster.admin)
     listed = [credential for credential in check_documented(cluster.admin, "credential list") if credential["id"] == identifier]
     expected = [("client/worker", "admin/ana", "for a test")]
-    assert [(credential["principal"], credential["creator"], credential["note"]) for credential in listed] == expected, (
+    assert [(credential["identity"], credential["creator"], credential["note"]) for credential in listed] == expected, (
         "listed credentials"
     )
 
@@ -101,9 +101,9 @@ def test_client_cannot_manage_credentials(cluster):
         client(cluster, secret).failure(77, "denied", "credential", *words)
 
 
-@pytest.mark.parametrize("principal", ["admin/ana", "node/127.0.0.1", "worker", "cn/a", "client/*", "client/a manage"])
-def test_only_clients_get_credentials(cluster, principal):
-    cluster.admin.failure(64, "usage", "credential", "create", principal)
+@pytest.mark.parametrize("identity", ["admin/ana", "node/127.0.0.1", "worker", "cn/a", "client/*", "client/a manage"])
+def test_only_clients_get_credentials(cluster, identity):
+    cluster.admin.failure(64, "usage", "credential", "create", identity)
 
 
 def test_credential_expires_on_open_connections_and_for_new_ones(cluster):
@@ -329,7 +329,7 @@ def test_leader_checks_the_credential_of_a_forwarded_command_again(stage):
     connection, (kind, _) = greet(leader, f"{cluster.certs}/node-{follower.host}", sender)
     assert kind == wire.PEER_HELLO_ANSWER, "response to a follower"
     for number, (identifier, code) in enumerate(((old, "unauthenticated"), (valid, None)), 1):
-        command = wire.acquire(7, number, seen, b"jobs/forwarded-%d" % number, MINUTE, principal=b"client/worker")
+        command = wire.acquire(7, number, seen, b"jobs/forwarded-%d" % number, MINUTE, identity=b"client/worker")
         connection.send(wire.forwarded_command(number, command, b"client/worker", int(identifier)))
         assert wire.code_of(connection.answer(number, 10)) == code, f"code of forwarded command {number}"
     connection.close()

@@ -71,15 +71,15 @@ def test_name_of_a_new_client_cannot_add_a_second_uri(cluster):
 
 
 @pytest.mark.parametrize(
-    "principal, subject, extensions",
+    "identity, subject, extensions",
     [("cn/admin/ana", "admin\\/ana", []), ("leasehold:admin/ana", None, [uris(b"leasehold:admin/ana")])],
     ids=["by-name", "by-uri"],
 )
-def test_other_ca_makes_only_ordinary_clients(module_stage, node, issuers, principal, subject, extensions):
-    line = node.cluster.line(issue(module_stage, principal.replace("/", "-"), issuers["company"], *extensions, subject=subject))
+def test_other_ca_makes_only_ordinary_clients(module_stage, node, issuers, identity, subject, extensions):
+    line = node.cluster.line(issue(module_stage, identity.replace("/", "-"), issuers["company"], *extensions, subject=subject))
     for words in (["get", "a"], ["rights", "show"]):
         message = line.failure(77, "denied", *words)["message"]
-        assert principal in message, f"the client is not called {principal}: {message}"
+        assert identity in message, f"the client is not called {identity}: {message}"
 
 
 @pytest.mark.parametrize(

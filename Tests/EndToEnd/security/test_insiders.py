@@ -27,7 +27,7 @@ def connect(node, identity):
 
 
 @pytest.mark.parametrize("has_tls", [True, False], ids=["tls", "plaintext"])
-def test_command_that_names_another_principal_never_reaches_the_log(stage, has_tls):
+def test_command_that_names_another_identity_never_reaches_the_log(stage, has_tls):
     # The node is new, because the log grows by itself while a lease is held.
     cluster = (SecureCluster if has_tls else Cluster)(stage, "new", nodes=1)
     leader = cluster.start()
@@ -35,10 +35,10 @@ def test_command_that_names_another_principal_never_reaches_the_log(stage, has_t
     last, _ = cluster.agree()
     with connect(leader, cluster.client_identity("eve") if has_tls else None) as connection:
         for command in (
-            wire.acquire(7, 1, connection.welcome["log_time"], b"a", MINUTE, principal=VICTIM),
+            wire.acquire(7, 1, connection.welcome["log_time"], b"a", MINUTE, identity=VICTIM),
             wire.renew(own + [(50, b"", VICTIM)] + own),
         ):
-            assert wire.code_of(connection.ask(wire.COMMAND, command, 10)) == "denied", "code for another principal"
+            assert wire.code_of(connection.ask(wire.COMMAND, command, 10)) == "denied", "code for another identity"
     assert leader.status(10)["last"] == last, "last index of the log"
 
 
@@ -108,16 +108,16 @@ def test_guessed_request_ids_and_claim_ids_do_not_affect_their_owner(node):
         connect(node, node.cluster.client_identity("eve")) as attacker,
     ):
         seen = victim.welcome["log_time"]
-        first = wire.acquire(7, 1, seen, b"first", MINUTE, principal=VICTIM)
+        first = wire.acquire(7, 1, seen, b"first", MINUTE, identity=VICTIM)
         claim = victim.ask(wire.COMMAND, first, 10)["claim"]
-        waiter = attacker.ask(wire.COMMAND, wire.acquire(7, 1, seen, b"first", MINUTE, wait=MINUTE, principal=ATTACKER), 10)
-        assert waiter["status"]["state"] == "waiting", "state of an acquire with the request ID of another principal"
+        waiter = attacker.ask(wire.COMMAND, wire.acquire(7, 1, seen, b"first", MINUTE, wait=MINUTE, identity=ATTACKER), 10)
+        assert waiter["status"]["state"] == "waiting", "state of an acquire with the request ID of another identity"
         stolen = attacker.ask(wire.COMMAND, wire.transfer(8, 1, seen, claim, waiter["claim"], ATTACKER), 10)
-        assert wire.code_of(stolen) == "claim_unknown", "code of a transfer of another principal's claim"
+        assert wire.code_of(stolen) == "claim_unknown", "code of a transfer of another identity's claim"
         for sequence in (1, 2):
             answer = attacker.ask(wire.COMMAND, wire.cancel(9, sequence, seen, (7, sequence), b"first", ATTACKER), 10)
             assert answer["outcome"] == "cancelled", "outcome of a cancel"
-        for command in (first, wire.acquire(7, 2, seen, b"second", MINUTE, principal=VICTIM)):
+        for command in (first, wire.acquire(7, 2, seen, b"second", MINUTE, identity=VICTIM)):
             assert victim.ask(wire.COMMAND, command, 10)["status"]["state"] == "holding", "state of the victim's claim"
 
 

@@ -36,7 +36,7 @@ def start(cluster, folder):
 
 
 def check_service(cluster, folder):
-    """Every node serves probes, metrics, its own identity, and an HTTP caller with a certificate."""
+    """Every node serves probes, metrics, its own identity, and an HTTP client with a certificate."""
     trust = pathlib.Path(cluster.directory, "trust")
     trust.mkdir()
     shutil.copy(f"{cluster.identity}/ca.crt", trust)
@@ -142,7 +142,7 @@ def test_secret_contains_one_identity(stage):
         assert {name: base64.b64decode(value) for name, value in secret["data"].items()} == files
         assert f"  tls.key: {json.dumps(secret['data']['tls.key'])}\n" in line.table(*words), "the key in YAML"
         keys.add(files["tls.key"])
-        assert [row["principal"] for row in line.value(None, "cert", "renew", certs)] == ["admin/ana", "node"]
+        assert [row["identity"] for row in line.value(None, "cert", "renew", certs)] == ["admin/ana", "node"]
     assert len(keys) == 4, "number of different keys"
     assert b"*.peers.example" in base64.b64decode("".join(pathlib.Path(certs, "node-any/tls.crt").read_text().split("\n")[1:-2]))
     line.failure(78, "certificate_invalid", "cert", "secret", certs, "--name", "tls")
@@ -154,7 +154,7 @@ def test_each_name_gets_a_folder_and_its_own_expiration(stage):
     certs = create(stage, "certs", "--nodes", f"A.example,a.example:7411,[::1]:7401,{long}", "--host", "a.example=www.example")
     for command in ("list", "renew"):
         nodes = line.value(None, "cert", command, certs)[1:]
-        assert [row["principal"] for row in nodes] == ["node/::1", "node/a.example", f"node/{long}"]
+        assert [row["identity"] for row in nodes] == ["node/::1", "node/a.example", f"node/{long}"]
         assert len({row["days_left"] // 15 for row in nodes}) == 3, f"expirations after cert {command}"
     for nodes in ("a,,b", "a,any", "a,URI:leasehold:admin/x", "a:99999", "10", "x" * 251):
         line.failure(64, "usage", "cert", "create", f"{stage.directory}/other", "--nodes", nodes)

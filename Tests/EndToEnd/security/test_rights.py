@@ -17,7 +17,7 @@ from harness.timing import boot_time, wait_for
 from harness.tls import add
 
 RULES = """
-# principal      right  names that begin with
+# identity       right  names that begin with
 client/worker    hold   jobs/
 client/w*        hold   shared/
 client/web       read   jobs/public/
@@ -95,7 +95,7 @@ def test_denial_advises_no_rule_that_is_useless_or_too_wide(without_rules):
     assert "rights grant client/worker read PREFIX" in error
 
 
-def test_http_denial_names_the_principal_of_a_credential(without_rules):
+def test_http_denial_names_the_identity_of_a_credential(without_rules):
     _, secret = new_credential(without_rules.admin, "client/prometheus")
     caller = Caller(without_rules.nodes[1].http_address, tls=without_rules.identity, credential=secret)
     assert "leasehold rights grant client/prometheus hold" in caller.post("acquire", 403, name="a")["message"]
@@ -133,7 +133,7 @@ def test_rules_are_refused_while_a_holder_would_lose_its_right(stage):
     admin, web = cluster.admin, line_of(cluster, "web")
     claim = web.value(None, "acquire", "services/first", "--ttl", "1h")["claim"]
     error = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
-    assert error["holders"] == [{"name": "services/first", "claim": claim, "principal": "client/web"}], "listed holders"
+    assert error["holders"] == [{"name": "services/first", "claim": claim, "identity": "client/web"}], "listed holders"
     assert len(admin.value(None, "rights", "show")["rules"]) == 1, "number of rules after the refusal"
     web.value(None, "release", "services/first", "--claim", claim)
     set_rules(stage, admin, RULES)
@@ -300,7 +300,7 @@ def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, a
         assert refusal(address, tls=identity) == "authentication", "code of the refusal of a blocked client"
     error = wanted.failure(77, "unauthenticated", "get", "shared/kept")
     assert "is blocked; " in error["message"], f"the message does not say that the client is blocked: {error['message']}"
-    assert check_documented(admin, "rights show")["blocked"] == ["client/wanted"], "blocked principals"
+    assert check_documented(admin, "rights show")["blocked"] == ["client/wanted"], "blocked identities"
 
     check_documented(admin, "rights unblock", "client/wanted")
     cluster.agree()
@@ -309,9 +309,9 @@ def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, a
     assert wanted.value(None, "release", "shared/kept", "--claim", claim)["released"] is True, "release"
 
 
-@pytest.mark.parametrize("principal", ["node/127.0.0.1", "admin/ana"])
-def test_administrator_can_block_neither_a_node_nor_itself(admin, principal):
-    admin.failure(77, "denied", "rights", "block", principal)
+@pytest.mark.parametrize("identity", ["node/127.0.0.1", "admin/ana"])
+def test_administrator_can_block_neither_a_node_nor_itself(admin, identity):
+    admin.failure(77, "denied", "rights", "block", identity)
 
 
 def test_owner_of_the_ca_key_can_always_make_another_administrator(cluster, admin):
@@ -333,7 +333,7 @@ def test_holder_that_loses_its_right_keeps_the_lease_but_cannot_renew_it(stage, 
     claim = worker.value(None, "acquire", "jobs/lost", "--ttl", "1h")["claim"]
     path = write_rules(stage, WITHOUT_WORKER)
     losses = admin.failure(69, "loses_holders", "rights", "set", path, keys=["holder_count", "holders"])["holders"]
-    assert {"name": "jobs/lost", "claim": claim, "principal": "client/worker"} in losses, f"no warning of a loss: {losses}"
+    assert {"name": "jobs/lost", "claim": claim, "identity": "client/worker"} in losses, f"no warning of a loss: {losses}"
     set_rules(stage, admin, WITHOUT_WORKER, "--force")
     worker.failure(79, "ended", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
     assert admin.value(None, "get", "jobs/lost")["holders"][0]["claim"] == claim, "holder before its deadline"
@@ -395,9 +395,9 @@ MOST_RULES = [(b"client/w*", b"%d/" % number) for number in range(64)]
 )
 def test_node_checks_rules_itself(cluster, admin, rules, code):
     version = int(admin.value(None, "rights", "show")["version"])
-    client = cluster.client(principal=b"admin/ana")
+    client = cluster.client(identity=b"admin/ana")
     answer = client.ask(
-        wire.COMMAND, lambda: wire.set_rules(client.instance, 1, client.newest_seen, version, rules, client.principal)
+        wire.COMMAND, lambda: wire.set_rules(client.instance, 1, client.newest_seen, version, rules, client.identity)
     )
     assert wire.code_of(answer) == code, f"code for {len(rules)} rules, the last for {rules[-1][0]}"
     assert len(admin.value(None, "rights", "show")["rules"]) == (RULE_COUNT if code else len(rules)), "number of rules"

@@ -75,7 +75,7 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
 
     finish(old)
     cluster.identity = identity
-    new = start_writers("secure", principal=b"admin/ana")
+    new = start_writers("secure", identity=b"admin/ana")
     wait_for(lambda: column(line, "plaintext_connections") == [0, 0, 0], 10, "the end of all connections without TLS")
 
     restart(new, **own)

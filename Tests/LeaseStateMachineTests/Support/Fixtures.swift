@@ -5,7 +5,7 @@ import LeaseholdBase
 enum Fixtures {
     static let header = RequestHeader(
         request: RequestID.of(0x0102_0304_0506_0708, 9), lowestUnanswered: RequestSequence(5),
-        newestSeen: LogTime(77), principal: "who")
+        newestSeen: LogTime(77), identity: "who")
 
     static let commands: [Command] =
         [
@@ -31,7 +31,7 @@ enum Fixtures {
                         budget: BudgetRule(of: "s", .maxUnavailable(.count(.max)))))),
             .renew([]),
             .renew([
-                Renewal(claimID: ClaimID(1)), Renewal(claimID: ClaimID(.max), name: "n", principal: "p"),
+                Renewal(claimID: ClaimID(1)), Renewal(claimID: ClaimID(.max), name: "n", identity: "p"),
                 Renewal(claimID: ClaimID(3), name: "longer name"),
             ]),
             .renew((1...40).map { Renewal(claimID: ClaimID($0)) }),
@@ -66,8 +66,8 @@ enum Fixtures {
                 .changeRights(
                     .setRules(
                         [
-                            RightsRule(principal: "client/*", right: .hold, prefix: "jobs/"),
-                            RightsRule(principal: "*", right: .read, prefix: ""),
+                            RightsRule(identity: "client/*", right: .hold, prefix: "jobs/"),
+                            RightsRule(identity: "*", right: .read, prefix: ""),
                         ], replacing: 0))),
             Command(header, .changeRights(.block("client/a"))), Command(header, .changeRights(.unblock("client/a"))),
             Command(header, .changeCredentials(.revoke(CredentialID(7)))),
@@ -102,8 +102,8 @@ enum Fixtures {
         .recordTooLong, .versionMismatch(current: 7), .versionRequired, .recordQuotaExceeded(prefix: "é"),
         .nameReserved, .transferBlocked, .stateFull,
         .alreadyDone(completion), .attemptsExhausted(FailedAttempts("é", count: 3)),
-        .denied(principal: "client/é", .manage, name: "n"),
-        .denied(principal: "client/é", .read, name: "", readable: ["a/", "é"]),
+        .denied(identity: "client/é", .manage, name: "n"),
+        .denied(identity: "client/é", .read, name: "", readable: ["a/", "é"]),
     ]
 
     static let statuses: [ClaimStatus] =

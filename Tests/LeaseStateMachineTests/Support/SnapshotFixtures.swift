@@ -108,7 +108,7 @@ extension TestLog {
             Command(
                 RequestHeader(
                     request: RequestID.of(9, 3), lowestUnanswered: RequestSequence(1), newestSeen: log.machine.logTime,
-                    principal: "who"), .acquire(Acquire(name: "é", holder: "ü", ttl: .seconds(20)))))
+                    identity: "who"), .acquire(Acquire(name: "é", holder: "ü", ttl: .seconds(20)))))
         log.apply(
             Command(
                 RequestHeader(

@@ -39,8 +39,8 @@ struct TestLog {
 
     /// Applies a command. Until a test sets rules, clients may hold all leases, by a rule that takes no entry and no version.
     @discardableResult mutating func apply(_ command: Command) -> Outcome? {
-        if command.header.principal.hasPrefix("client/"), machine.rights.version == 0, machine.rights.rules.isEmpty {
-            _ = machine.rights.setRules([RightsRule(principal: "client/*", right: .hold, prefix: "")], version: 0)
+        if command.header.identity.hasPrefix("client/"), machine.rights.version == 0, machine.rights.rules.isEmpty {
+            _ = machine.rights.setRules([RightsRule(identity: "client/*", right: .hold, prefix: "")], version: 0)
         }
         var bytes: [UInt8] = []
         command.encode(into: &bytes)

@@ -72,10 +72,10 @@ struct LeaseTableTests {
         var request = PendingRequest()
         request.renewedLeases = [table.handle(first), table.handle(second)]
         _ = table.lose(first, .released, &context)
-        let hasLeases = table.encodeRenewal(&request, principal: "", now: context.now)
+        let hasLeases = table.encodeRenewal(&request, identity: "", now: context.now)
         #expect(hasLeases && request.renewedLeases == [table.handle(second)])
         _ = table.lose(second, .released, &context)
-        let hasMore = table.encodeRenewal(&request, principal: "", now: context.now)
+        let hasMore = table.encodeRenewal(&request, identity: "", now: context.now)
         #expect(!hasMore && table.shortestTTL == nil)
     }
 }

@@ -42,7 +42,7 @@ struct RequestTableTests {
             let index = try table.submit(.acquire, timeout: nil, now: now)
             table.setMayWait(index)
             table[index].command = .acquire(acquire(wait: .forever))
-            table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
+            table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
             table.beginWait(index, for: .forever, position: 1, now: now)
             table.setQueued(index, claim: LeaseHandle(slot: number, generation: 1))
         }
@@ -59,15 +59,15 @@ struct RequestTableTests {
         let acquire = acquire()
         let index = try table.submit(.acquire, timeout: nil, now: now)
         table[index].command = .acquire(acquire)
-        table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
+        table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
         let target = RequestID(instance: ClientInstance(1), sequence: try #require(table[index].sequence))
         table.replaceByCancel(index, of: acquire, target, deadline: now + .seconds(30))
-        table.encode(index, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
+        table.encode(index, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[index].body) == target.sequence)
         table.complete(index)
         let next = try table.submit(.command, timeout: nil, now: now)
         table[next].command = .release(ClaimReference(id: ClaimID(1), name: "jobs/a"))
-        table.encode(next, instance: ClientInstance(1), principal: "", newestLogTime: .zero)
+        table.encode(next, instance: ClientInstance(1), identity: "", newestLogTime: .zero)
         #expect(try lowestUnanswered(table[next].body) == RequestSequence(3) && table.brokenInvariant == nil)
     }
 

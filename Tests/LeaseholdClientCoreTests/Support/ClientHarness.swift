@@ -171,12 +171,12 @@ struct ClientHarness {
     mutating func welcome(
         _ connection: ConnectionID, node: UInt64, leader: UInt64?, term: UInt64 = 1,
         cluster: ClusterID = ClientHarness.cluster,
-        validityRule: ValidityRule = ValidityRule(), logTime: LogTime = LogTime(5_000), principal: String = ""
+        validityRule: ValidityRule = ValidityRule(), logTime: LogTime = LogTime(5_000), identity: String = ""
     ) {
         var bytes: [UInt8] = []
         ServerHello(
             cluster: cluster, node: NodeID(node), validityRule: validityRule, logTime: logTime,
-            leader: ClientHarness.hint(leader, term), principal: principal
+            leader: ClientHarness.hint(leader, term), identity: identity
         ).encodeFrame(into: &bytes)
         receive(connection, bytes)
     }

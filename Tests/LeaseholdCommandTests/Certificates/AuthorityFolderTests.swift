@@ -45,7 +45,7 @@ struct AuthorityFolderTests {
     @Test func certificatesHaveTheNecessaryExtensions() throws {
         let directory = try TemporaryDirectory()
         let folder = try directory.create()
-        #expect(try folder.identities().map(\.identity.principal) == ["admin/ana", "node/n1", "node/n2", "node/n3"])
+        #expect(try folder.identities().map(\.identity.fullName) == ["admin/ana", "node/n1", "node/n2", "node/n3"])
         let authority = try #require(try directory.openssl("x509", "-in", "certs/ca.crt", "-noout", "-text"))
         #expect(authority.contains("CA:TRUE, pathlen:0") && authority.contains("URI:leasehold:authority"))
         let node = try #require(try directory.openssl("x509", "-in", "certs/node-n2/tls.crt", "-noout", "-text"))

@@ -60,12 +60,12 @@ struct SnapshotCommandTests {
             let changes: [(UInt64, (RequestHeader) -> Command)] = [
                 (4, { Command($0, .changeRights(.setRules(rules, replacing: 0))) }),
                 (5, { Command($0, .changeRights(.block("client/eve"))) }),
-                (6, { Command($0, .changeCredentials(.create(secret, principal: "client/cron", note: "billing"))) }),
+                (6, { Command($0, .changeCredentials(.create(secret, identity: "client/cron", note: "billing"))) }),
             ]
             for (index, command) in changes {
                 let request = RequestID(instance: administrator, sequence: RequestSequence(index))
                 let header = RequestHeader(
-                    request: request, lowestUnanswered: request.sequence, newestSeen: .zero, principal: "admin/ana")
+                    request: request, lowestUnanswered: request.sequence, newestSeen: .zero, identity: "admin/ana")
                 var payload: [UInt8] = []
                 command(header).encode(into: &payload)
                 let stamp = EntryStamp(index: LogIndex(index), logTime: LogTime(5_000_000), wallTime: saved)
@@ -178,7 +178,7 @@ struct SnapshotCommandTests {
 
     @Test func restoreAsksWhatToDoWithRules() throws {
         let scratch = try ScratchDirectory()
-        let rule = RightsRule(principal: "client/worker", right: .hold, prefix: "jobs/")
+        let rule = RightsRule(identity: "client/worker", right: .hold, prefix: "jobs/")
         try FileSystem.writeAll(try Self.backup(rules: [rule]), to: scratch("f"))
         let clock = WallTime(Self.saved.rawValue + 1_000_000_000)
         func restore(_ name: String, _ rights: RestoredRights) throws(CommandError) -> RestoredNode {

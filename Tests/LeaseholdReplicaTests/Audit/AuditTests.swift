@@ -23,7 +23,7 @@ struct AuditTests {
         }
         for (connection, name) in [(connections.admin, "admin/ana"), (connections.worker, "client/worker")] {
             node.client = connection
-            node.connectClient(as: try #require(Principal(name)))
+            node.connectClient(as: try #require(Identity(name)))
         }
         return node
     }
@@ -44,13 +44,13 @@ struct AuditTests {
 
     /// Sends a command with the identity of a connection.
     @discardableResult private func send(
-        _ node: inout SingleNode, as principal: String, _ sequence: UInt64, _ command: (RequestHeader) -> Command
+        _ node: inout SingleNode, as identity: String, _ sequence: UInt64, _ command: (RequestHeader) -> Command
     ) throws -> Outcome? {
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(sequence))
         let header = RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
-            principal: principal)
-        node.client = principal.hasPrefix("admin/") ? connections.admin : connections.worker
+            identity: identity)
+        node.client = identity.hasPrefix("admin/") ? connections.admin : connections.worker
         node.receiveFromClient(node.frame(command(header), correlation: sequence))
         node.runTurn()
         let response = try node.takeResponses().first
@@ -58,7 +58,7 @@ struct AuditTests {
     }
 
     private func allowWorker(_ node: inout SingleNode) throws {
-        let rule = RightsRule(principal: "client/worker", right: .hold, prefix: "")
+        let rule = RightsRule(identity: "client/worker", right: .hold, prefix: "")
         try send(&node, as: "admin/ana", 1) { Command($0, .changeRights(.setRules([rule], replacing: 0))) }
     }
 
@@ -86,7 +86,7 @@ struct AuditTests {
         try send(&node, as: "admin/ana", 2) { Command($0, .forceEnd(grace)) }
         try send(&node, as: "client/worker", 3) { Command($0, .release(ClaimReference(id: ClaimID(second)))) }
         func line(_ action: String, _ claim: UInt64, token: UInt64? = nil, _ rest: String = "") -> String {
-            #"{"principal":"client/worker","action":"\#(action)","name":"jobs/\"a\"","claim":"\#(claim)","#
+            #"{"identity":"client/worker","action":"\#(action)","name":"jobs/\"a\"","claim":"\#(claim)","#
                 + #""token":"\#(token ?? claim)","holder":"host:1"\#(rest)}"#
         }
         #expect(
@@ -107,7 +107,7 @@ struct AuditTests {
                     #"{"action":"add_member","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#
                 ])
         try send(&node, as: "admin/ana", 1) { Command($0, .settings([SettingChange(.ttlMinimum, 2_000_000_000)])) }
-        let rules = ["a", "b"].map { RightsRule(principal: "client/\($0)", right: .hold, prefix: "jobs/") }
+        let rules = ["a", "b"].map { RightsRule(identity: "client/\($0)", right: .hold, prefix: "jobs/") }
         for (sequence, list) in [[rules[0]], [rules[1]]].enumerated() {
             let version = node.replica.machine.rights.version
             try send(&node, as: "admin/ana", UInt64(sequence + 2)) {
@@ -122,7 +122,7 @@ struct AuditTests {
         var body: [UInt8] = []
         MembershipChangeRequest(.addLearner(second), supportedLevel: Settings.knownLevel).encode(into: &body)
         #expect(try node.request(.changeMembers, body)?.header.kind == .members)
-        let start = #"{"principal":"admin/ana","action":"#
+        let start = #"{"identity":"admin/ana","action":"#
         #expect(
             takeLines(&node) == [
                 start + #""set","subject":"ttl-minimum","outcome":"2s"}"#,
@@ -144,7 +144,7 @@ struct AuditTests {
         node.replica.auditRefusedConnection(from: "10.0.0.9", reason: "unknown \u{1}")
         node.time += 1_000_000_000
         node.runTurn()
-        let denied = #"{"principal":"client/worker","action":"denied","name":"a","note":"manage","count":"#
+        let denied = #"{"identity":"client/worker","action":"denied","name":"a","note":"manage","count":"#
         #expect(
             takeLines(&node) == [
                 denied + "1}", denied + "4}",

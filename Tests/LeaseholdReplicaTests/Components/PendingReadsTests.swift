@@ -20,7 +20,7 @@ struct PendingReadsTests {
         reads.recordApplied(.zero)
     }
 
-    @Test func principalsTakeTurnsByTheCostOfTheirReads() {
+    @Test func identitiesTakeTurnsByTheCostOfTheirReads() {
         var reads = PendingReads()
         for number in 1...6 as ClosedRange<UInt64> { reads.add(read(number, owner: number <= 3 ? 1 : 2)) }
         confirm(&reads, through: 6)
@@ -32,7 +32,7 @@ struct PendingReadsTests {
         #expect(order == [1, 4, 5, 6, 2, 3] && reads.count == 0)
     }
 
-    @Test func urgentReadsDoNotWaitForOtherReadsOfTheirPrincipal() {
+    @Test func urgentReadsDoNotWaitForOtherReadsOfTheirIdentity() {
         var reads = PendingReads()
         for number in 1...4 as ClosedRange<UInt64> {
             var read = read(number)

@@ -22,13 +22,13 @@ struct SessionTableTests {
 
     @Test func connectionsWithoutAnIdentityAreCounted() throws {
         var sessions = table()
-        let worker = try #require(Principal("client/worker"))
+        let worker = try #require(Identity("client/worker"))
         sessions.insert(Session(connection: connection(1), role: .newClient, openedAt: .zero))
         sessions.insert(Session(connection: connection(2), role: .newPeer, openedAt: .zero))
-        sessions.insert(Session(connection: connection(3), role: .newClient, principal: worker, openedAt: .zero))
+        sessions.insert(Session(connection: connection(3), role: .newClient, identity: worker, openedAt: .zero))
         sessions.insert(Session(connection: connection(4), role: .link(NodeID(2)), openedAt: .zero))
         #expect(sessions.anonymousCount == 2)
-        sessions.update(connection(1)) { $0.principal = worker }
+        sessions.update(connection(1)) { $0.identity = worker }
         #expect(sessions.anonymousCount == 1)
         for slot in 1...4 { sessions.remove(connection(slot)) }
         #expect(sessions.anonymousCount == 0)

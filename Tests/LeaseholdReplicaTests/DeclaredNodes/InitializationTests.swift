@@ -71,7 +71,7 @@ struct InitializationTests {
         let declaration = Declaration(own: nodes[0], list: try #require(NodeList(nodes)))
         let automation = Automation(
             declaration, ReplicaConfiguration(declaration), process: Incarnation(1), fault: nil, now: .zero)
-        #expect(automation.allowsInitialization(by: Principal(name) ?? .anonymous, usesTLS: true) == isAllowed)
+        #expect(automation.allowsInitialization(by: Identity(name) ?? .anonymous, usesTLS: true) == isAllowed)
     }
 
     private func confirm(at node: inout SingleNode) -> InitializeResponse {

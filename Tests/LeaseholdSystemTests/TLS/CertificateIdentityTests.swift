@@ -9,20 +9,20 @@ struct CertificateIdentityTests {
     static let company = Certificate(keyHash: [2])
     static let administrator = Certificate(commonName: "ana", uris: [Array("leasehold:admin/ana".utf8)])
 
-    private func principal(of chain: [Certificate]) throws(UnclearIdentity) -> Principal {
-        try Certificate.principal(ofVerified: chain, authorityKeys: [Self.authority.keyHash])
+    private func identity(of chain: [Certificate]) throws(UnclearIdentity) -> Identity {
+        try Certificate.identity(ofVerified: chain, authorityKeys: [Self.authority.keyHash])
     }
 
     @Test func authorityIsMatchedByItsKey() throws {
         let sibling = Certificate(keyHash: [3], uris: Self.authority.uris)
-        #expect(try principal(of: [Self.administrator, sibling, Self.company]).kind == .other)
-        #expect(try principal(of: [Self.administrator, Self.authority, Self.company]).kind == .administrator)
+        #expect(try identity(of: [Self.administrator, sibling, Self.company]).kind == .other)
+        #expect(try identity(of: [Self.administrator, Self.authority, Self.company]).kind == .administrator)
     }
 
     @Test func onlyALeaseholdAuthorityMakesAdministrators() throws {
-        let own = try principal(of: [Self.administrator, Self.authority])
+        let own = try identity(of: [Self.administrator, Self.authority])
         #expect(own.description == "admin/ana" && own.kind == .administrator)
-        let other = try principal(of: [Self.administrator, Self.company])
+        let other = try identity(of: [Self.administrator, Self.company])
         #expect(other.description == "leasehold:admin/ana" && other.kind == .other)
     }
 
@@ -39,14 +39,14 @@ struct CertificateIdentityTests {
         // This one is not in ca.crt, so it is no authority.
         let intermediate = Certificate(uris: Self.authority.uris)
         for chain in [[Self.administrator, intermediate, Self.authority], [Self.authority], []] {
-            #expect(throws: UnclearIdentity.self) { try principal(of: chain) }
+            #expect(throws: UnclearIdentity.self) { try identity(of: chain) }
         }
     }
 
     @Test func chainsOfOtherAuthoritiesAreLimited() throws {
         let chain = [Self.administrator] + Array(repeating: Self.company, count: 4)
-        #expect(throws: UnclearIdentity.self) { try principal(of: chain) }
-        #expect(try principal(of: chain.dropLast()).kind == .other)
+        #expect(throws: UnclearIdentity.self) { try identity(of: chain) }
+        #expect(try identity(of: chain.dropLast()).kind == .other)
     }
 
     @Test func mistakenFoldersAreExplained() throws {

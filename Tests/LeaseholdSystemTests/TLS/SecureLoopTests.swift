@@ -16,7 +16,7 @@ struct SecureLoopTests {
     @Test func acceptedClientsAreIdentified() throws {
         let loopback = try LoopbackConnections(over: .tls)
         let (near, far) = try loopback.open()
-        #expect(loopback.loop.identity(of: far) == .verified(try principal("client/worker")))
+        #expect(loopback.loop.identity(of: far) == .verified(try identity("client/worker")))
         #expect(loopback.loop.remoteAddress(of: far).hasPrefix("127.0.0.1:"))
         let plain = try LoopbackConnections()
         #expect(plain.loop.identity(of: try plain.open().far) == .unencrypted)
@@ -36,7 +36,7 @@ struct SecureLoopTests {
         loopback.loop.replaceContext(try TLSContext(authority.node(1), .accepting, .client), ofListener: 5)
         loopback.dialSecurity = DialSecurity(context: try TLSContext(authority.anonymous, .dialing, .client))
         let known = try loopback.open().far
-        loopback.loop.identify(known, as: try principal("client/worker"))
+        loopback.loop.identify(known, as: try identity("client/worker"))
         let strangers = try (0..<3).map { _ in try loopback.open().far }
         #expect(([known] + strangers).map(loopback.isOpen) == [true, false, true, true])
     }
@@ -90,7 +90,7 @@ struct SecureLoopTests {
     @Test func plaintextIsAcceptedDuringAMigration() throws {
         let loopback = try LoopbackConnections(over: .tls, acceptsPlaintext: true)
         let (_, far) = try loopback.open()
-        #expect(loopback.loop.identity(of: far) == .verified(try principal("client/worker")))
+        #expect(loopback.loop.identity(of: far) == .verified(try identity("client/worker")))
         loopback.dialSecurity = nil
         let near = try loopback.connect()
         _ = loopback.send([60, 0, 0, 0, 1], to: near)

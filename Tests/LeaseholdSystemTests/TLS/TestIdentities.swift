@@ -87,4 +87,4 @@ func encrypt(_ bytes: [UInt8], by session: TLSSession) {
     #expect(failure == nil)
 }
 
-func principal(_ name: String) throws -> Principal { try #require(Principal(name)) }
+func identity(_ name: String) throws -> Identity { try #require(Identity(name)) }

@@ -55,7 +55,7 @@ enum ClaimScenarios {
         .init(31, "a lease is granted to a client without the right") {
             var bench = ClaimFixture()
             bench.ledger.rights.version = 1
-            bench.ledger.rights.rules = [RightsRule(principal: "client/*", right: .hold, prefix: "")]
+            bench.ledger.rights.rules = [RightsRule(identity: "client/*", right: .hold, prefix: "")]
             bench.grant(5, 0, &$0)
         },
         .init(15, "an ended claim is renewed") {

@@ -13,7 +13,7 @@ enum CredentialScenarios {
         let secret = [UInt8](repeating: 7, count: CredentialHash.byteCount)
         guard let hash = unsafe CredentialHash(secret.span.bytes) else { return ledger }
         ledger.record(
-            .create(hash, principal: "client/a", note: ""), .credential(.created(credential)), at: LogIndex(5),
+            .create(hash, identity: "client/a", note: ""), .credential(.created(credential)), at: LogIndex(5),
             now: 5_000_000)
         if isRevoked {
             ledger.record(.revoke(credential), .credential(.revoked(at: LogIndex(9))), at: LogIndex(9), now: 9_000_000)

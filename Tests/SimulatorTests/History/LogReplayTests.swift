@@ -50,9 +50,9 @@ struct LogReplayTests {
             return LogReplayChecker.check(fixture.history, fixture.log, rights: [observation]).violations.map(
                 \.property)
         }
-        #expect(violations(.allowed(principal: "admin/a", .hold, name: "a")) == [])
-        #expect(violations(.denied(principal: "admin/a", .hold, name: "a")) == [17])
-        #expect(violations(.denied(principal: "client/a", .manage, name: "a")) == [])
+        #expect(violations(.allowed(identity: "admin/a", .hold, name: "a")) == [])
+        #expect(violations(.denied(identity: "admin/a", .hold, name: "a")) == [17])
+        #expect(violations(.denied(identity: "client/a", .manage, name: "a")) == [])
         #expect(violations(.changed(.block("client/a"), version: 0)) == [17])
     }
 
@@ -212,9 +212,9 @@ struct LogReplayTests {
     /// A blocked waiter ends in the same entry, and displaces the record of the revoked claim.
     @Test func revocationReportsItsReasonEvenIfTheClaimIsForgotten() {
         var fixture = held()
-        func header(_ client: Int, _ principal: String) -> RequestHeader {
+        func header(_ client: Int, _ identity: String) -> RequestHeader {
             var header = fixture.makeHeader(client)
-            header.principal = principal
+            header.identity = identity
             return header
         }
         fixture.commit(Command(header(1, ""), .settings([SettingChange(.endedClaims, 1)])))

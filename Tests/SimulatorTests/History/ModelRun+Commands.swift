@@ -43,38 +43,38 @@ extension ModelRun {
     /// After the first rules, anonymous clients can no longer administer.
     private mutating func operatorHeader() -> RequestHeader {
         var header = header()
-        if model.rights.version > 0, !random.chance(1, in: 4) { header.principal = "admin/q" }
+        if model.rights.version > 0, !random.chance(1, in: 4) { header.identity = "admin/q" }
         return header
     }
 
     /// Mostly rules that allow much, so that other commands still have an effect.
     private mutating func rights() -> Command {
         var header = header()
-        if !random.chance(1, in: 8) { header.principal = "admin/q" }
+        if !random.chance(1, in: 8) { header.identity = "admin/q" }
         if random.chance(1, in: 4) { return Command(header, .changeCredentials(credentialChange())) }
         if random.chance(1, in: 5) {
-            let principal = ["client/p", "cn/r"][random.integer(in: 0...1)]
-            return Command(header, .changeRights(random.chance(1, in: 3) ? .block(principal) : .unblock(principal)))
+            let identity = ["client/p", "cn/r"][random.integer(in: 0...1)]
+            return Command(header, .changeRights(random.chance(1, in: 3) ? .block(identity) : .unblock(identity)))
         }
-        let all = RightsRule(principal: "*", right: .manage, prefix: "")
+        let all = RightsRule(identity: "*", right: .manage, prefix: "")
         let lists = [
             random.chance(1, in: 4) ? [] : [all], [all],
             [
-                RightsRule(principal: "client/*", right: .hold, prefix: "a/"),
-                RightsRule(principal: "cn/r", right: .read, prefix: ""),
-                RightsRule(principal: "*", right: .hold, prefix: "a"),
+                RightsRule(identity: "client/*", right: .hold, prefix: "a/"),
+                RightsRule(identity: "cn/r", right: .read, prefix: ""),
+                RightsRule(identity: "*", right: .hold, prefix: "a"),
             ],
         ]
         let version = random.chance(1, in: 10) ? 0 : model.rights.version
         // The owners learn from the next renewal that they have lost their right.
         planned = [
-            .renew(model.claims.prefix(8).map { Renewal(claimID: $0.id, name: $0.name, principal: $0.principal) })
+            .renew(model.claims.prefix(8).map { Renewal(claimID: $0.id, name: $0.name, identity: $0.identity) })
         ]
         // Sometimes a slot becomes free before, for a waiter that has lost its right.
-        let waiter = model.claims.first { $0.grant == nil && !$0.principal.isEmpty }
+        let waiter = model.claims.first { $0.grant == nil && !$0.identity.isEmpty }
         if let waiter, let holder = model.claims.first(where: { $0.name == waiter.name && $0.grant != nil }) {
             var release = self.header()
-            release.principal = holder.principal
+            release.identity = holder.identity
             planned.append(Command(release, .release(ClaimReference(id: holder.id))))
         }
         return Command(header, .changeRights(.setRules(lists[random.integer(in: 0...2)], replacing: version)))
@@ -84,8 +84,8 @@ extension ModelRun {
         if let known = model.credentials.last, random.chance(1, in: 3) { return .revoke(CredentialID(known.id)) }
         let secret = [UInt8](repeating: UInt8(random.below(4)), count: CredentialHash.byteCount)
         guard let hash = CredentialHash(secret.span.bytes) else { return .revoke(CredentialID(1)) }
-        let principal = ["client/p", "client/q", "admin/q"][random.integer(in: 0...2)]
-        return .create(hash, principal: principal, note: "n", ttl: secret[0] == 0 ? .seconds(1) : nil)
+        let identity = ["client/p", "client/q", "admin/q"][random.integer(in: 0...2)]
+        return .create(hash, identity: identity, note: "n", ttl: secret[0] == 0 ? .seconds(1) : nil)
     }
 
     /// Mostly a transfer to a waiter.
@@ -120,7 +120,7 @@ extension ModelRun {
                 instance: ClientInstance(random.chance(1, in: 60) ? 0 : UInt64(client + 1)),
                 sequence: RequestSequence(sequence)),
             lowestUnanswered: RequestSequence(mark), newestSeen: seen,
-            principal: random.chance(1, in: 6) ? ["client/p", "admin/q", "cn/r"][random.integer(in: 0...2)] : "")
+            identity: random.chance(1, in: 6) ? ["client/p", "admin/q", "cn/r"][random.integer(in: 0...2)] : "")
     }
 
     private mutating func name() -> String {
@@ -221,9 +221,9 @@ extension ModelRun {
 
     private mutating func renewal() -> Renewal {
         let reference = reference()
-        let own = model.claims.first { $0.id == reference.id }?.principal ?? ""
+        let own = model.claims.first { $0.id == reference.id }?.identity ?? ""
         return Renewal(
-            claimID: reference.id, name: reference.name, principal: random.chance(1, in: 20) ? "q" : own)
+            claimID: reference.id, name: reference.name, identity: random.chance(1, in: 20) ? "q" : own)
     }
 
     private mutating func cancel() -> Cancel {
@@ -272,7 +272,7 @@ extension ModelRun {
         case .cancel(let cancel): return Command(header, .cancel(Cancel(target: cancel.target, name: name())))
         case .update(let update): return Command(header, .release(update.claim))
         case .settings(let changes):
-            header.principal = "other"
+            header.identity = "other"
             return Command(header, .settings(changes))
         case .complete(let claim): return Command(header, .release(claim))
         case .writeRecord(var write):

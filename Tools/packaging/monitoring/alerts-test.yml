@@ -93,7 +93,7 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'leasehold_principal_state_bytes{job="leasehold", principal="client/a"}', values: 39x19 41x20}
+      - {series: 'leasehold_identity_state_bytes{job="leasehold", identity="client/a"}', values: 39x19 41x20}
       - {series: 'leasehold_state_limit_bytes{job="leasehold"}', values: 100x40}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdShareNearlyFull, exp_alerts: []}]
     promql_expr_test:

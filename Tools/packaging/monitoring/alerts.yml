@@ -89,7 +89,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests are refused with {{ $labels.code }}."
-          description: "See leasehold_held_back_total for the principal. Compare the load with leasehold settings and leasehold quota show."
+          description: "See leasehold_held_back_total for the identity. Compare the load with leasehold settings and leasehold quota show."
       - alert: LeaseholdStateNearlyFull
         expr: max by (job) (leasehold_state_bytes / leasehold_state_limit_bytes) > 0.8
         for: 5m
@@ -98,11 +98,11 @@ groups:
           summary: "The state has reached {{ $value | humanizePercentage }} of its limit."
           description: "At 100 %, new leases are refused. Find the leak with leasehold list, or add memory and raise the setting state-bytes."
       - alert: LeaseholdShareNearlyFull
-        expr: max by (job, principal) (2 * leasehold_principal_state_bytes / ignoring (principal) group_left leasehold_state_limit_bytes) > 0.8
+        expr: max by (job, identity) (2 * leasehold_identity_state_bytes / ignoring (identity) group_left leasehold_state_limit_bytes) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.principal }} uses {{ $value | humanizePercentage }} of its half of the state."
+          summary: "{{ $labels.identity }} uses {{ $value | humanizePercentage }} of its half of the state."
           description: "At 100 %, its new leases are refused. Find the leak with leasehold list, or add memory and raise the setting state-bytes."
       - alert: LeaseholdMemoryHigh
         expr: process_resident_memory_bytes / leasehold_memory_limit_bytes > 0.75

@@ -54,7 +54,7 @@ extension ClaimLedger {
             }
             if case .ending = status {
                 guard tracked.administrativeEnd == nil,
-                    !rights.deniesHolding(leases[lease].name, by: tracked.principal)
+                    !rights.deniesHolding(leases[lease].name, by: tracked.identity)
                 else { return }
                 return findings.add(
                     15, by: entry.label, "refuses to renew claim \(item.claimID)", "no administrator has ended it")
@@ -63,10 +63,10 @@ extension ClaimLedger {
                 return findings.add(
                     15, by: entry.label, "renews claim \(item.claimID)", "an administrator has set its end")
             }
-            checkOwner(of: tracked, item.principal, entry, "renews", &findings)
-            if rights.deniesHolding(leases[lease].name, by: tracked.principal) {
+            checkOwner(of: tracked, item.identity, entry, "renews", &findings)
+            if rights.deniesHolding(leases[lease].name, by: tracked.identity) {
                 checkRight(
-                    of: tracked.principal, .hold, leases[lease].name, entry, "renews claim \(item.claimID)", &findings)
+                    of: tracked.identity, .hold, leases[lease].name, entry, "renews claim \(item.claimID)", &findings)
             }
             if tracked.deadline < entry.logTime + tracked.ttl {
                 extendKeys(of: tracked.claim, to: entry.logTime + tracked.ttl, entry)
@@ -75,7 +75,7 @@ extension ClaimLedger {
             leases[lease].claims[claimIndex].renewedAt = entry.stampedAt
             leases[lease].claims[claimIndex].renewedAtLogTime = entry.logTime
         case .ended, .unknown:
-            guard let tracked, isNamed, item.principal == tracked.principal else { return }
+            guard let tracked, isNamed, item.identity == tracked.identity else { return }
             // A later entry records the expiration.
             if case .ended = status, tracked.endsAt <= entry.logTime { return }
             findings.add(
@@ -95,7 +95,7 @@ extension ClaimLedger {
         let name = leases[lease].name
         endedRuns.record(tracked, on: name)
         if [.released, .transferred].contains(reason) {
-            checkOwner(of: tracked, command?.header.principal, entry, "ends", &findings)
+            checkOwner(of: tracked, command?.header.identity, entry, "ends", &findings)
         }
         if isEndedByRecord(tracked, reason, entry, command, &findings) { return }
         switch reason {
@@ -120,12 +120,12 @@ extension ClaimLedger {
             if case .forceEnd(let forcedEnd) = command?.operation, forcedEnd.claim.id == claim,
                 tracked.isWaiting || forcedEnd.mode == .revokedNow
             {
-                checkRight(of: command?.header.principal, .manage, name, entry, "ends claim \(claim)", &findings)
+                checkRight(of: command?.header.identity, .manage, name, entry, "ends claim \(claim)", &findings)
                 if !tracked.isWaiting { revokedNow.append(LeaseToken(token: tracked.token, name: name)) }
                 return
             }
             // A waiter that has lost its right leaves the queue.
-            if tracked.isWaiting, rights.deniesHolding(name, by: tracked.principal) { return }
+            if tracked.isWaiting, rights.deniesHolding(name, by: tracked.identity) { return }
             guard tracked.administrativeEnd == reason else {
                 return findings.add(
                     15, by: entry.label, "ends claim \(claim) as \(reason)", "no administrator requested that")
@@ -135,7 +135,7 @@ extension ClaimLedger {
             if let header = command?.header, case .transfer(let transfer) = command?.operation,
                 transfer.claim.id == claim
             {
-                return checkRight(of: header.principal, .hold, name, entry, "transfers claim \(claim)", &findings)
+                return checkRight(of: header.identity, .hold, name, entry, "transfers claim \(claim)", &findings)
             }
             findings.add(15, by: entry.label, "ends claim \(claim) as transferred", "its holder did not request that")
         case .restored: break

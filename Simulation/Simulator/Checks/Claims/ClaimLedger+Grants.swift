@@ -27,7 +27,7 @@ extension ClaimLedger {
         var tracked: TrackedClaim
         if let waiting = leases[leasePosition].claims.firstIndex(where: { $0.claim == claim && $0.isWaiting }) {
             tracked = leases[leasePosition].claims[waiting]
-            checkRight(of: tracked.principal, .hold, name, entry, "grants \(name) to claim \(claim)", &findings)
+            checkRight(of: tracked.identity, .hold, name, entry, "grants \(name) to claim \(claim)", &findings)
             checkGrantOrder(of: tracked, leases[leasePosition], entry, command, &findings)
             queuedGrants += 1
             leases[leasePosition].claims.remove(at: waiting)
@@ -75,11 +75,11 @@ extension ClaimLedger {
                 15, by: entry.label, "\(action) \(name) to claim \(claim)", "the command does not acquire a lease")
             return nil
         }
-        checkRight(toAcquire: acquire, as: header.principal, entry, &findings)
-        // Principals may use the same request IDs. Keys and the intruder repeat old IDs in new requests, which the
+        checkRight(toAcquire: acquire, as: header.identity, entry, &findings)
+        // Identities may use the same request IDs. Keys and the intruder repeat old IDs in new requests, which the
         // cluster recognizes only for the retention time.
-        let repeatsIDs = header.request.sequence >= .keyed || header.principal == Intruder.principal
-        let owned = ReferenceModel.OwnedRequest(request: header.request, principal: header.principal)
+        let repeatsIDs = header.request.sequence >= .keyed || header.identity == Intruder.identity
+        let owned = ReferenceModel.OwnedRequest(request: header.request, identity: header.identity)
         findings.countEvaluation(of: 20)
         if let servedAt = servedRequests.updateValue(entry.logTime, forKey: owned),
             !repeatsIDs || servedAt >= retentionStart
@@ -91,7 +91,7 @@ extension ClaimLedger {
         func length(_ time: Nanoseconds) -> UInt64 { UInt64(max(0, time.rawValue)) }
         var tracked = TrackedClaim(
             claim: claim, token: FencingToken(0), leaseIndex: leasePosition, request: header.request,
-            principal: header.principal,
+            identity: header.identity,
             ttl: length(acquire.ttl), deadline: entry.logTime + length(acquire.ttl), renewedAt: entry.stampedAt,
             renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,

@@ -7,7 +7,7 @@ extension ClaimLedger {
     /// Checks a write that has succeeded, before the ledger has seen what it did to claims.
     func checkWrite(_ write: RecordWrite, _ header: RequestHeader, _ entry: StampedEntry, _ findings: inout Findings) {
         let action = "writes the record of \(write.name)"
-        checkRight(of: header.principal, .hold, write.name, entry, action, &findings)
+        checkRight(of: header.identity, .hold, write.name, entry, action, &findings)
         let version = recordVersions[write.name] ?? 0
         // An expiration in the same entry may have deleted a key.
         let mayBeDeleted = write.version == 0 && write.name.hasPrefix("consul/") && output.events.count > 1
@@ -35,7 +35,7 @@ extension ClaimLedger {
                 case let claim = leases[lease].claims[claimIndex], claim.deadline > entry.logTime,
                 !claim.isWaiting
             else { return findings.add(35, by: entry.label, "\(action) for claim \(named.id)", "it is not a holder") }
-            return checkOwner(of: claim, header.principal, entry, "\(action) for", &findings)
+            return checkOwner(of: claim, header.identity, entry, "\(action) for", &findings)
         }
         guard !write.name.hasPrefix("k8s/"), !write.name.hasPrefix("consul/"),
             let holder = leases[leaseIndex(of: write.name)].claims.first(where: {
@@ -69,7 +69,7 @@ extension ClaimLedger {
         for key in keysBySession[session] ?? [] {
             guard let (lease, claimIndex) = locate(key), case let claim = leases[lease].claims[claimIndex],
                 claim.administrativeEnd == nil, claim.deadline > entry.logTime,
-                !rights.deniesHolding(leases[lease].name, by: claim.principal)
+                !rights.deniesHolding(leases[lease].name, by: claim.identity)
             else { continue }
             leases[lease].claims[claimIndex].extend(to: deadline, by: entry)
         }
@@ -114,7 +114,7 @@ extension ClaimLedger {
         if case .complete = write.claim { return reason == .cancelled && endedRuns.mayComplete(claim) }
         guard write.content == nil, claim.session != nil, claim.administrativeEnd == nil else { return false }
         if reason == .revoked {
-            checkRight(of: header.principal, .manage, name, entry, "deletes a locked key", &findings)
+            checkRight(of: header.identity, .manage, name, entry, "deletes a locked key", &findings)
         }
         return reason == .revoked || reason == .released
     }

@@ -3,27 +3,27 @@ import LeaseholdBase
 
 /// Checks that no command has an effect that the rules and blocks at its entry forbid (property 31).
 extension ClaimLedger {
-    /// Checks that a principal has the right to do something with a lease.
+    /// Checks that an identity has the right to do something with a lease.
     func checkRight(
-        of principal: String?, _ right: Right, _ name: String, _ entry: StampedEntry,
+        of identity: String?, _ right: Right, _ name: String, _ entry: StampedEntry,
         _ action: @autoclosure () -> String,
         _ findings: inout Findings
     ) {
-        if principal != nil, rights.version > 0 { findings.countEvaluation(of: 31) }
-        guard let principal, !rights.allows(principal, right, name) else { return }
+        if identity != nil, rights.version > 0 { findings.countEvaluation(of: 31) }
+        guard let identity, !rights.allows(identity, right, name) else { return }
         findings.add(
-            31, by: entry.label, "\(action()) for '\(principal)'",
+            31, by: entry.label, "\(action()) for '\(identity)'",
             "the rules of version \(rights.version) do not allow it to \(right.name) '\(name)'")
     }
 
     /// Checks an acquire that has created a claim.
     func checkRight(
-        toAcquire acquire: Acquire, as principal: String, _ entry: StampedEntry, _ findings: inout Findings
+        toAcquire acquire: Acquire, as identity: String, _ entry: StampedEntry, _ findings: inout Findings
     ) {
         let name = acquire.name
-        checkRight(of: principal, .hold, name, entry, "acquires \(name)", &findings)
+        checkRight(of: identity, .hold, name, entry, "acquires \(name)", &findings)
         guard let service = acquire.budget?.service else { return }
-        checkRight(of: principal, .read, service, entry, "acquires \(name) under a budget of \(service)", &findings)
+        checkRight(of: identity, .read, service, entry, "acquires \(name) under a budget of \(service)", &findings)
     }
 
     /// Checks a change of the settings or the rights, and records it.
@@ -32,18 +32,18 @@ extension ClaimLedger {
         _ entry: StampedEntry, _ findings: inout Findings
     ) {
         let header = command.header
-        guard !header.principal.isEmpty || !header.request.instance.isReserved else {
+        guard !header.identity.isEmpty || !header.request.instance.isReserved else {
             return
         }
         if current.settings != former {
-            checkRight(of: header.principal, .administer, "", entry, "changes the settings", &findings)
+            checkRight(of: header.identity, .administer, "", entry, "changes the settings", &findings)
         }
         guard case .changeRights = command.operation else { return }
         let changed = RightsModel(current.rights)
         guard changed != rights else { return }
-        if !header.principal.hasPrefix("admin/") || rights.blocked.contains(header.principal) {
+        if !header.identity.hasPrefix("admin/") || rights.blocked.contains(header.identity) {
             findings.add(
-                31, by: entry.label, "changes the rights for '\(header.principal)'", "only administrators may do that")
+                31, by: entry.label, "changes the rights for '\(header.identity)'", "only administrators may do that")
         }
         rights = changed
     }

@@ -149,16 +149,16 @@ final class ClaimLedger {
         leaseIndices[name].map { leaseIndex in leases[leaseIndex].claims.filter(\.isWaiting).map(\.claim) } ?? []
     }
 
-    /// The principal of the flooder, as long as it has never had the right to hold a lease.
-    var powerlessPrincipal: [UInt8]?
+    /// The identity of the flooder, as long as it has never had the right to hold a lease.
+    var powerlessIdentity: [UInt8]?
 
     private func checkFlooderHasPower(_ payload: RawSpan, _ entry: StampedEntry, _ findings: inout Findings) {
-        guard let principal = powerlessPrincipal else { return }
-        guard unsafe machine.isPowerless(principal.span.bytes) else { return powerlessPrincipal = nil }
-        let name = String(decoding: principal, as: UTF8.self)
+        guard let identity = powerlessIdentity else { return }
+        guard unsafe machine.isPowerless(identity.span.bytes) else { return powerlessIdentity = nil }
+        let name = String(decoding: identity, as: UTF8.self)
         let command = try? Command(decoding: payload)
-        var isOwn = command?.header.principal == name
-        if case .renew(let items) = command?.operation { isOwn = items.contains { $0.principal == name } }
+        var isOwn = command?.header.identity == name
+        if case .renew(let items) = command?.operation { isOwn = items.contains { $0.identity == name } }
         findings.countEvaluation(of: 42)
         if isOwn { findings.add(42, by: entry.label, "has a command of \(name)", "it has never had a right") }
     }
@@ -209,7 +209,7 @@ final class ClaimLedger {
             checkAdministration(command, settings, (machine.settings, machine.rights), entry, &findings)
         case .changeCredentials(let change):
             guard case .credential = output.outcome else { return }
-            checkRight(of: command?.header.principal, .administer, "", entry, "changes the credentials", &findings)
+            checkRight(of: command?.header.identity, .administer, "", entry, "changes the credentials", &findings)
             credentials.record(change, output.outcome, at: entry.index, now: findings.now, wall: header.wallTime)
         default: break
         }
@@ -223,27 +223,27 @@ final class ClaimLedger {
         var label: String { "entry \(index)" }
     }
 
-    /// The log contains only principals that a node has verified (property 29).
-    private func checkPrincipal(_ command: Command, _ entry: StampedEntry, _ findings: inout Findings) {
+    /// The log contains only identities that a node has verified (property 29).
+    private func checkIdentity(_ command: Command, _ entry: StampedEntry, _ findings: inout Findings) {
         if case .renew(let items) = command.operation {
-            for item in items where item.claimID == Intruder.forgedClaim && item.principal != Intruder.principal {
+            for item in items where item.claimID == Intruder.forgedClaim && item.identity != Intruder.identity {
                 findings.add(
-                    29, by: entry.label, "renews a claim for '\(item.principal)'", "\(Intruder.principal) has sent it")
+                    29, by: entry.label, "renews a claim for '\(item.identity)'", "\(Intruder.identity) has sent it")
             }
             return
         }
         let header = command.header
         credentials.checkCommand(of: header, entry, &findings)
         if header.request.instance == Intruder.instance { findings.countEvaluation(of: 29) }
-        guard header.request.instance == Intruder.instance, header.principal != Intruder.principal else { return }
+        guard header.request.instance == Intruder.instance, header.identity != Intruder.identity else { return }
         findings.add(
             29, by: entry.label,
-            "contains a command of \(header.principal.isEmpty ? "an anonymous client" : header.principal)",
-            "\(Intruder.principal) has sent it")
+            "contains a command of \(header.identity.isEmpty ? "an anonymous client" : header.identity)",
+            "\(Intruder.identity) has sent it")
     }
 
     private func checkOutput(_ entry: StampedEntry, _ command: Command?, _ findings: inout Findings) {
-        if let command { checkPrincipal(command, entry, &findings) }
+        if let command { checkIdentity(command, entry, &findings) }
         var newWrite: (write: RecordWrite, claim: ClaimID)?
         if let header = command?.header, case .writeRecord(let write) = command?.operation,
             case .recordWritten(entry.index.rawValue, let claim, _) = output.outcome
@@ -267,7 +267,7 @@ final class ClaimLedger {
             case .ended(let reason): checkEnd(event.claimID, reason, entry, command, &findings)
             case .updated:
                 checkRight(
-                    of: command?.header.principal, .hold, output.name(of: event), entry, "updates a value", &findings)
+                    of: command?.header.identity, .hold, output.name(of: event), entry, "updates a value", &findings)
             }
         }
         if let newWrite { recordExtensions(by: newWrite.write, of: newWrite.claim, entry) }
@@ -278,20 +278,20 @@ final class ClaimLedger {
             for (item, status) in zip(items, statuses) { checkRenewal(item, status, entry, &findings) }
         case (.forceEnd(let forcedEnd), .endForced(let claim, .ending)):
             guard let name = recordAdministrativeEnd(of: claim, forcedEnd.mode, entry) else { break }
-            checkRight(of: command?.header.principal, .manage, name, entry, "ends claim \(claim)", &findings)
+            checkRight(of: command?.header.identity, .manage, name, entry, "ends claim \(claim)", &findings)
         default: break
         }
     }
 
-    /// Checks that a command may affect a claim, which must belong to the same principal (property 29).
+    /// Checks that a command may affect a claim, which must belong to the same identity (property 29).
     func checkOwner(
-        of tracked: TrackedClaim, _ principal: String?, _ entry: StampedEntry, _ action: String,
+        of tracked: TrackedClaim, _ identity: String?, _ entry: StampedEntry, _ action: String,
         _ findings: inout Findings
     ) {
-        guard let principal, principal != tracked.principal else { return }
+        guard let identity, identity != tracked.identity else { return }
         findings.add(
-            29, by: entry.label, "\(action) claim \(tracked.claim) of '\(tracked.principal)'",
-            "the command belongs to '\(principal)'")
+            29, by: entry.label, "\(action) claim \(tracked.claim) of '\(tracked.identity)'",
+            "the command belongs to '\(identity)'")
     }
 
     /// Index of a lease in `leases`. Adds unknown names.

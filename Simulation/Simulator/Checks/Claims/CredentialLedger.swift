@@ -8,7 +8,7 @@ struct CredentialLedger {
         var id: CredentialID
         /// In the simulator, a secret is its own hash.
         var secret: [UInt8]
-        var principal: String
+        var identity: String
         /// The credential is valid until this time, and for at most a second longer.
         var validUntil: WallTime
         /// The entry that has revoked or removed the credential, and the true time at which a leader first applied it.
@@ -22,9 +22,9 @@ struct CredentialLedger {
 
     subscript(id: CredentialID) -> Entry? { entries.first { $0.id == id } }
 
-    /// The newest credential of a principal that is not revoked.
-    func newest(of principal: String) -> Entry? {
-        entries.last { $0.revocation == nil && $0.principal == principal }
+    /// The newest credential of an identity that is not revoked.
+    func newest(of identity: String) -> Entry? {
+        entries.last { $0.revocation == nil && $0.identity == identity }
     }
 
     /// Records what a committed command has changed.
@@ -32,7 +32,7 @@ struct CredentialLedger {
         _ change: CredentialChange, _ outcome: Outcome?, at index: LogIndex, now: UInt64, wall: WallTime = .zero
     ) {
         switch (change, outcome) {
-        case (.create(let hash, let principal, _, let ttl), .credential(.created(let id))) where self[id] == nil:
+        case (.create(let hash, let identity, _, let ttl), .credential(.created(let id))) where self[id] == nil:
             var secret: [UInt8] = []
             hash.encode(into: &secret)
             for position in entries.indices where entries[position].revocation == nil {
@@ -40,7 +40,7 @@ struct CredentialLedger {
                 if isOver { entries[position].revocation = (index, now) }
             }
             entries.append(
-                Entry(id: id, secret: secret, principal: principal, validUntil: ttl.map { wall + $0 } ?? .never))
+                Entry(id: id, secret: secret, identity: identity, validUntil: ttl.map { wall + $0 } ?? .never))
             hasChanged = true
         case (.revoke(let id), .credential(.revoked)):
             guard let position = entries.firstIndex(where: { $0.id == id && $0.revocation == nil }) else { return }

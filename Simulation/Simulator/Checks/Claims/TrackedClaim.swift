@@ -10,8 +10,8 @@ struct TrackedClaim: Hashable {
     /// Index of the lease in the ledger.
     var leaseIndex: Int
     var request: RequestID
-    /// The principal that the claim belongs to.
-    var principal = ""
+    /// The identity that the claim belongs to.
+    var identity = ""
     /// In nanoseconds.
     var ttl: UInt64
     /// Log time at which the claim ends unless it is renewed.

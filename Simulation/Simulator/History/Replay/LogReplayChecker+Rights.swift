@@ -8,10 +8,10 @@ extension LogReplayChecker {
     package struct RightsObservation: Sendable {
         /// What a client can learn.
         package enum Fact: Sendable {
-            /// A read was answered, so its principal has the right.
-            case allowed(principal: String, Right, name: String)
+            /// A read was answered, so its identity has the right.
+            case allowed(identity: String, Right, name: String)
             /// A request was denied.
-            case denied(principal: String, Right, name: String)
+            case denied(identity: String, Right, name: String)
             /// A change took effect, after which the rules had this version.
             case changed(RightsChange, version: UInt64)
         }
@@ -103,22 +103,22 @@ extension LogReplayChecker {
 extension LogReplayChecker.RightsObservation.Fact: CustomStringConvertible {
     func isTrue(under rights: RightsModel) -> Bool {
         switch self {
-        case .allowed(let principal, let right, let name): rights.allows(principal, right, name)
-        case .denied(let principal, let right, let name): !rights.allows(principal, right, name)
+        case .allowed(let identity, let right, let name): rights.allows(identity, right, name)
+        case .denied(let identity, let right, let name): !rights.allows(identity, right, name)
         case .changed(.setRules(let rules, _), let version): rights.version == version && rights.rules == rules
-        case .changed(.block(let principal), _): rights.blocked.contains(principal)
-        case .changed(.unblock(let principal), _): !rights.blocked.contains(principal)
+        case .changed(.block(let identity), _): rights.blocked.contains(identity)
+        case .changed(.unblock(let identity), _): !rights.blocked.contains(identity)
         }
     }
 
     /// The fact as the rest of a sentence.
     package var description: String {
         switch self {
-        case .allowed(let principal, let right, let name): "'\(principal)' may \(right.name) '\(name)'"
-        case .denied(let principal, let right, let name): "'\(principal)' may not \(right.name) '\(name)'"
+        case .allowed(let identity, let right, let name): "'\(identity)' may \(right.name) '\(name)'"
+        case .denied(let identity, let right, let name): "'\(identity)' may not \(right.name) '\(name)'"
         case .changed(.setRules(let rules, _), let version): "there are \(rules.count) rules of version \(version)"
-        case .changed(.block(let principal), _): "\(principal) is blocked"
-        case .changed(.unblock(let principal), _): "\(principal) is not blocked"
+        case .changed(.block(let identity), _): "\(identity) is blocked"
+        case .changed(.unblock(let identity), _): "\(identity) is not blocked"
         }
     }
 }

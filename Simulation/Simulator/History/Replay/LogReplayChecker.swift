@@ -194,13 +194,13 @@ package struct LogReplayChecker {
             return
         }
         // Its commands use the request IDs of others. They have no effect on the recorded calls.
-        if command.header.principal == Intruder.principal { return }
+        if command.header.identity == Intruder.identity { return }
         if !recordsOfHolders.isEmpty { recordRecordsOfHolders(command, outcome, model) }
         let index = entry.header.index
         let time = log.appliedAt(index) ?? 0
         switch command.operation {
         case .renew(let items):
-            for (item, status) in zip(items, result.statuses) where item.principal != Intruder.principal {
+            for (item, status) in zip(items, result.statuses) where item.identity != Intruder.identity {
                 renewals[item.claimID, default: []].append(
                     LoggedRenewal(index: index, appliedAt: time, name: item.name, status: status))
             }

@@ -27,8 +27,8 @@ extension ReferenceModel {
     }
 
     /// The error if the budget is exhausted.
-    func budgetError(for budget: BudgetRule, readBy principal: String) -> LeaseError {
-        if !rights.allows(principal, .read, budget.service) {
+    func budgetError(for budget: BudgetRule, readBy identity: String) -> LeaseError {
+        if !rights.allows(identity, .read, budget.service) {
             return .budgetExceeded(service: "", available: 0, expected: 0)
         }
         let service = serviceStatus(of: budget.service)

@@ -17,13 +17,13 @@ extension ReferenceModel {
         if let budget = acquire.budget, let member = budget.member, !isMember(member, of: budget.service) {
             return .refused(.claimUnknown)
         }
-        let waitReason = reasonToWait(for: acquire, header.principal)
+        let waitReason = reasonToWait(for: acquire, header.identity)
         let holds = waitReason == nil
         if let waitReason, acquire.wait == .none { return .refused(waitReason) }
         let id = ClaimID(index.rawValue)
         var claim = Claim(
             id: id, name: acquire.name, holder: acquire.holder, ttl: acquire.ttl, deadline: logTime + acquire.ttl,
-            value: acquire.value, principal: header.principal, request: header.request, capacity: acquire.capacity,
+            value: acquire.value, identity: header.identity, request: header.request, capacity: acquire.capacity,
             lockDelay: acquire.lockDelay, budget: acquire.budget, job: acquire.job)
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
         claim.worker = acquire.worker
@@ -41,7 +41,7 @@ extension ReferenceModel {
     }
 
     /// Why a new claim is not granted immediately.
-    private func reasonToWait(for acquire: Acquire, _ principal: String) -> LeaseError? {
+    private func reasonToWait(for acquire: Acquire, _ identity: String) -> LeaseError? {
         let first = queue(for: acquire.name).first
         // An entry grants at most one claim per lease, because its index is the fencing token.
         let hasGranted = grantedByEntry.contains(acquire.name)
@@ -51,9 +51,9 @@ extension ReferenceModel {
             if let first, hasFreeSlot(acquire.name, for: acquire.capacity) { held.waiter = first.holder }
             return .held(held)
         }
-        if let first { return first.budget.map { budgetError(for: $0, readBy: principal) } ?? .overloaded }
+        if let first { return first.budget.map { budgetError(for: $0, readBy: identity) } ?? .overloaded }
         if hasGranted { return .overloaded }
-        return allows(acquire.budget) ? nil : acquire.budget.map { budgetError(for: $0, readBy: principal) }
+        return allows(acquire.budget) ? nil : acquire.budget.map { budgetError(for: $0, readBy: identity) }
     }
 
     /// Errors that do not depend on the state.
@@ -104,7 +104,7 @@ extension ReferenceModel {
                 claims.count { $0.budget?.service == service } + lockDelays.count { $0.budget?.service == service }
             guard ofService < Limits.budgetsPerService else { return .overloaded }
         }
-        guard fits(weight(of: claim), of: claim.principal, newContent: claim.value.count) else { return .stateFull }
+        guard fits(weight(of: claim), of: claim.identity, newContent: claim.value.count) else { return .stateFull }
         for quota in quotas where !isReplacing && quota.countedThrough == nil && claim.name.hasUTF8Prefix(quota.prefix)
         {
             let names = claims.map(\.name) + lockDelays.map(\.name)
@@ -121,14 +121,14 @@ extension ReferenceModel {
             claimsOfRenewedLeases += claimCount(of: claim.name)
             if claimsOfRenewedLeases <= settings.expirationsPerEntry {
                 expireAndGrant(claim.name)
-            } else if !isAlive(claim), claim.principal == item.principal, item.name.isEmpty || item.name == claim.name {
+            } else if !isAlive(claim), claim.identity == item.identity, item.name.isEmpty || item.name == claim.name {
                 // The end is recorded later.
                 if claim.id <= restoredThrough { return .ended(.restored) }
                 return .ended(endReason(of: claim), note: claim.scheduledEnd?.note)
             }
         }
-        guard let offset = activeClaimIndex(item.claimID, item.name, item.principal) else {
-            return endedClaim(item.claimID, item.name, item.principal).map { .ended($0.reason, note: $0.note) }
+        guard let offset = activeClaimIndex(item.claimID, item.name, item.identity) else {
+            return endedClaim(item.claimID, item.name, item.identity).map { .ended($0.reason, note: $0.note) }
                 ?? .unknown
         }
         if item.claimID <= restoredThrough { return .ended(.restored) }
@@ -152,11 +152,11 @@ extension ReferenceModel {
     mutating func release(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
-        if let offset = activeClaimIndex(claim.id, claim.name, header.principal) {
+        if let offset = activeClaimIndex(claim.id, claim.name, header.identity) {
             end(claims[offset], .released)
             return .released(claim: claim.id, .released)
         }
-        return endedClaim(claim.id, claim.name, header.principal).map { .released(claim: claim.id, $0.reason) }
+        return endedClaim(claim.id, claim.name, header.identity).map { .released(claim: claim.id, $0.reason) }
             ?? .refused(.claimUnknown)
     }
 
@@ -164,7 +164,7 @@ extension ReferenceModel {
     mutating func complete(_ claim: ClaimReference, _ header: RequestHeader) -> Outcome {
         guard isValid(name: claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: claim.id)
-        guard let offset = activeClaimIndex(claim.id, claim.name, header.principal),
+        guard let offset = activeClaimIndex(claim.id, claim.name, header.identity),
             let success = endingRun(of: claims[offset]), claim.id > restoredThrough, !hasLostRight(claims[offset])
         else { return release(claim, header) }
         let former = claims[offset]
@@ -184,7 +184,7 @@ extension ReferenceModel {
         guard update.value.count <= Limits.valueBytes else { return .refused(.valueTooLong) }
         guard isValid(name: update.claim.name) else { return .refused(.nameInvalid) }
         expireAndGrant(leaseOf: update.claim.id)
-        if let offset = activeClaimIndex(update.claim.id, update.claim.name, header.principal) {
+        if let offset = activeClaimIndex(update.claim.id, update.claim.name, header.identity) {
             if update.claim.id <= restoredThrough { return .refused(.ended(.restored)) }
             if outcomes(after: header).contains(.updated(claim: update.claim.id)) {
                 return .updated(claim: update.claim.id)
@@ -192,7 +192,7 @@ extension ReferenceModel {
             var changed = claims[offset]
             changed.value = update.value
             let growth = update.value.count - claims[offset].value.count
-            guard fits(weight(of: changed) - weight(of: claims[offset]), of: header.principal, newContent: growth)
+            guard fits(weight(of: changed) - weight(of: claims[offset]), of: header.identity, newContent: growth)
             else {
                 return recordExpirationsForCapacity() ? self.update(update, header) : .refused(.stateFull)
             }
@@ -200,7 +200,7 @@ extension ReferenceModel {
             if claims[offset].grant != nil { recordEvent(.updated, claims[offset]) }
             return .updated(claim: update.claim.id)
         }
-        let ending = endedClaim(update.claim.id, update.claim.name, header.principal)
+        let ending = endedClaim(update.claim.id, update.claim.name, header.identity)
         return .refused(ending.map { .ended($0.reason) } ?? .claimUnknown)
     }
 
@@ -209,43 +209,43 @@ extension ReferenceModel {
         guard cancel.target != header.request, cancel.target.instance.rawValue > 0, cancel.target.sequence.rawValue > 0
         else { return .refused(.malformed) }
         guard isValid(name: cancel.name) else { return .refused(.nameInvalid) }
-        let principal = header.principal
-        switch requestRecord(for: cancel.target, principal) {
+        let identity = header.identity
+        switch requestRecord(for: cancel.target, identity) {
         case .undone: return .cancelled(.remembered)
         case .answered: return .cancelled(.nothing)
-        case .acquired(let claim, _): return cancelClaim(claim, cancel.name, header.principal)
+        case .acquired(let claim, _): return cancelClaim(claim, cancel.name, header.identity)
         case nil: break
         }
         let target = claims.first {
             $0.name == cancel.name && $0.request == cancel.target
-                && $0.principal == header.principal
+                && $0.identity == header.identity
         }
         if let claim = target {
-            return cancelClaim(claim.id, cancel.name, header.principal)
+            return cancelClaim(claim.id, cancel.name, header.identity)
         }
-        let known = instance(cancel.target.instance, principal)
+        let known = instance(cancel.target.instance, identity)
         if let known, cancel.target.sequence < known.lowestUnanswered { return .cancelled(.nothing) }
         if let known, cancel.target.sequence - known.lowestUnanswered >= Limits.sequenceWindow {
             return .refused(.malformed)
         }
-        if known == nil, holdsNothing(principal) {
-            return .refused(.denied(principal: principal, .hold, name: cancel.name))
+        if known == nil, holdsNothing(identity) {
+            return .refused(.denied(identity: identity, .hold, name: cancel.name))
         }
-        guard fitsRequest(cancel.target, of: principal, under: reserveLimit),
-            hasRequestCapacity(for: cancel.target, principal)
+        guard fitsRequest(cancel.target, of: identity, under: reserveLimit),
+            hasRequestCapacity(for: cancel.target, identity)
         else { return .refused(.overloaded) }
-        recordContact(of: cancel.target.instance, principal, lowestUnanswered: RequestSequence(0))
-        recordRequest(cancel.target, principal, .undone)
+        recordContact(of: cancel.target.instance, identity, lowestUnanswered: RequestSequence(0))
+        recordRequest(cancel.target, identity, .undone)
         return .cancelled(.remembered)
     }
 
-    private mutating func cancelClaim(_ claim: ClaimID, _ name: String, _ principal: String) -> Outcome {
+    private mutating func cancelClaim(_ claim: ClaimID, _ name: String, _ identity: String) -> Outcome {
         expireAndGrant(leaseOf: claim)
-        if let offset = activeClaimIndex(claim, name, principal) {
+        if let offset = activeClaimIndex(claim, name, identity) {
             end(claims[offset], .cancelled)
             return .cancelled(.ended(claim: claim))
         }
-        guard let reason = endedClaim(claim, name, principal)?.reason else { return .refused(.claimUnknown) }
+        guard let reason = endedClaim(claim, name, identity)?.reason else { return .refused(.claimUnknown) }
         return .cancelled(reason == .cancelled ? .ended(claim: claim) : .hadEnded(claim: claim, reason))
     }
 
@@ -262,18 +262,18 @@ extension ReferenceModel {
         claims.count { $0.name == name } + lockDelays.count { $0.name == name }
     }
 
-    /// Index of an active claim. It must match the lease name and the principal if they are given.
-    func activeClaimIndex(_ id: ClaimID, _ name: String, _ principal: String?) -> Int? {
+    /// Index of an active claim. It must match the lease name and the identity if they are given.
+    func activeClaimIndex(_ id: ClaimID, _ name: String, _ identity: String?) -> Int? {
         claims.firstIndex { claim in
             claim.id == id && isAlive(claim) && (name.isEmpty || claim.name == name)
-                && (principal == nil || claim.principal == principal)
+                && (identity == nil || claim.identity == identity)
         }
     }
 
-    /// The reason why a claim of this lease and principal has ended, if it has.
-    func endedClaim(_ id: ClaimID, _ name: String, _ principal: String?) -> EndedClaim? {
+    /// The reason why a claim of this lease and identity has ended, if it has.
+    func endedClaim(_ id: ClaimID, _ name: String, _ identity: String?) -> EndedClaim? {
         endedClaims.first {
-            $0.id == id && (name.isEmpty || $0.name == name) && (principal == nil || $0.principal == principal)
+            $0.id == id && (name.isEmpty || $0.name == name) && (identity == nil || $0.identity == identity)
         }
     }
 

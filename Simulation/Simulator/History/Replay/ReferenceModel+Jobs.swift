@@ -46,8 +46,8 @@ extension ReferenceModel {
         guard let asked = claim.job?.terms, let tenure = endingRun(of: claim), claim.id > restoredThrough,
             [.released, .expired, .revoked, .broken].contains(reason)
         else { return }
-        if !jobs.contains(where: { $0.name == claim.name }), makeRoomForJob(of: claim.principal) {
-            jobs.append(Job(name: claim.name, owner: claim.principal, since: logTime))
+        if !jobs.contains(where: { $0.name == claim.name }), makeRoomForJob(of: claim.identity) {
+            jobs.append(Job(name: claim.name, owner: claim.identity, since: logTime))
         }
         guard let position = jobs.firstIndex(where: { $0.name == claim.name }) else { return }
         var job = jobs[position]
@@ -69,11 +69,11 @@ extension ReferenceModel {
         }
     }
 
-    /// At a limit, removes the job that has been overdue, or without a success, for the longest time. A principal that has used up its
+    /// At a limit, removes the job that has been overdue, or without a success, for the longest time. An identity that has used up its
     /// share can only remove its own.
-    private mutating func makeRoomForJob(of principal: String) -> Bool {
-        let own = jobs.filter { $0.owner == principal }
-        let isShareUsed = !principal.isEmpty && own.count >= share(of: settings.jobs, for: principal)
+    private mutating func makeRoomForJob(of identity: String) -> Bool {
+        let own = jobs.filter { $0.owner == identity }
+        let isShareUsed = !identity.isEmpty && own.count >= share(of: settings.jobs, for: identity)
         guard isShareUsed || jobs.count >= Int(settings.jobs) else { return true }
         let candidates = (isShareUsed ? own : jobs).filter { $0.evictableAt <= logTime }
         let oldest = candidates.min { left, right in

@@ -14,11 +14,11 @@ extension ReferenceModel {
         let (id, name) = (forcedEnd.claim.id, forcedEnd.claim.name)
         guard isValid(name: name) else { return .refused(.nameInvalid) }
         var note = EndNote(by: forcedEnd.by, note: forcedEnd.note)
-        if !header.principal.isEmpty {
+        if !header.identity.isEmpty {
             // A verified name takes the place of the given one.
-            let given = forcedEnd.by == header.principal ? "" : forcedEnd.by
+            let given = forcedEnd.by == header.identity ? "" : forcedEnd.by
             let separator = given.isEmpty || forcedEnd.note.isEmpty ? "" : ": "
-            note = EndNote(by: header.principal, note: given + separator + forcedEnd.note)
+            note = EndNote(by: header.identity, note: given + separator + forcedEnd.note)
         }
         expireAndGrant(leaseOf: id)
         guard let position = activeClaimIndex(id, name, nil) else {
@@ -34,7 +34,7 @@ extension ReferenceModel {
             return .endForced(claim: id, .ended(reason, note: note))
         }
         if claim.scheduledEnd == nil {
-            if !fits(note.note.utf8.count, of: claim.principal, newContent: 0) { note = EndNote(by: note.by, note: "") }
+            if !fits(note.note.utf8.count, of: claim.identity, newContent: 0) { note = EndNote(by: note.by, note: "") }
             claims[position].scheduledEnd = ScheduledEnd(reason: reason, note: note)
             if case .broken(let grace) = forcedEnd.mode {
                 claims[position].deadline = max(claim.deadline, logTime + grace)
@@ -49,8 +49,8 @@ extension ReferenceModel {
         guard isValid(name: transfer.claim.name) else { return .refused(.nameInvalid) }
         guard !isReserved(transfer.claim.name) else { return .refused(.nameReserved) }
         expireAndGrant(leaseOf: id)
-        guard let position = activeClaimIndex(id, transfer.claim.name, header.principal) else {
-            let ending = endedClaim(id, transfer.claim.name, header.principal)
+        guard let position = activeClaimIndex(id, transfer.claim.name, header.identity) else {
+            let ending = endedClaim(id, transfer.claim.name, header.identity)
             return .refused(ending.map { .ended($0.reason) } ?? .claimUnknown)
         }
         if id <= restoredThrough { return .refused(.ended(.restored)) }
@@ -72,7 +72,7 @@ extension ReferenceModel {
         if let budget = claims.first(where: { $0.id == transfer.successor })?.budget {
             expireService(budget.service)
             guard allows(budget, ignoring: id) else {
-                return .refused(budgetError(for: budget, readBy: header.principal))
+                return .refused(budgetError(for: budget, readBy: header.identity))
             }
         }
         endClaim(former, .transferred, note: EndNote(successor: transfer.successor), freesSlot: true)

@@ -107,7 +107,7 @@ extension ReferenceModel {
         }
         endedClaims.append(
             EndedClaim(
-                id: claim.id, reason: reason, note: note, at: logTime, name: claim.name, principal: claim.principal))
+                id: claim.id, reason: reason, note: note, at: logTime, name: claim.name, identity: claim.identity))
         endedClaims.removeFirst(evictionCount(endedClaims, part: 16) { weight(of: $0) })
         guard let grant = claim.grant else { return }
         let during = outages.filter { $0.index >= grant.token.rawValue && $0.at < claim.deadline }
@@ -116,7 +116,7 @@ extension ReferenceModel {
                 claimID: claim.id, token: grant.token, holder: claim.holder,
                 logTimes: grant.at..<min(claim.deadline, logTime),
                 grantedAt: grant.wallTime, endedAt: wallTime, reason: reason, note: note,
-                principal: claim.principal, renewedAt: lastRenewal(of: claim),
+                identity: claim.identity, renewedAt: lastRenewal(of: claim),
                 timeWithoutLeader: during.reduce(Nanoseconds.zero) { $0 + $1.duration }), of: claim.name)
         recordRun(of: claim, reason, hasSucceeded: note == .succeeded)
         if !records.isEmpty { updateRecords(afterEndOf: claim, reason) }
@@ -126,7 +126,7 @@ extension ReferenceModel {
         guard isInvoluntary, until > logTime else { return }
         lockDelays.append(
             LockDelay(
-                claim: claim.id, token: grant.token, name: claim.name, holder: claim.holder, principal: claim.principal,
+                claim: claim.id, token: grant.token, name: claim.name, holder: claim.holder, identity: claim.identity,
                 capacity: claim.capacity,
                 budget: claim.budget, from: from, until: until))
     }

@@ -6,7 +6,7 @@ extension ReferenceModel {
     /// A record with the state that clients do not see.
     struct Record {
         var shown: StoredRecord
-        /// The principal that created it.
+        /// The identity that created it.
         var owner: String
         var expiresAt = LogTime.never
         /// The session that has locked the key.
@@ -32,21 +32,21 @@ extension ReferenceModel {
         if let claim { expireAndGrant(leaseOf: claim.id) }
         expireAndGrant(write.name)
         let former = records[write.name]
-        if let error = fencingError(for: write, header.principal) { return .refused(error) }
+        if let error = fencingError(for: write, header.identity) { return .refused(error) }
         let current = former?.shown.version ?? 0
         guard write.version ?? current == current else { return .refused(.versionMismatch(current: current)) }
         for case .recordWritten(_, let id, _) in outcomes(after: header)
         where id == claim?.id && !isReserved(write.name) {
             return .refused(.versionMismatch(current: current))
         }
-        if let error = limitError(for: write, header.principal) { return .refused(error) }
-        var record = updatedRecord(for: write, header.principal)
+        if let error = limitError(for: write, header.identity) { return .refused(error) }
+        var record = updatedRecord(for: write, header.identity)
         let outcome = actOnClaim(write, header, &record)
         guard case .acquired(let id, _) = outcome else { return outcome }
         records[write.name] = write.content == nil ? nil : record
         if write.content == nil, former?.session != nil, let key = claims.first(where: { $0.id == former?.keyClaim }) {
-            let note = EndNote(by: header.principal.isEmpty ? "anonymous" : header.principal, note: "deleted the key")
-            if key.principal == header.principal { end(key, .released) } else { end(key, .revoked, note: note) }
+            let note = EndNote(by: header.identity.isEmpty ? "anonymous" : header.identity, note: "deleted the key")
+            if key.identity == header.identity { end(key, .released) } else { end(key, .revoked, note: note) }
         }
         if let claim, case .release = write.claim { _ = release(claim, header) }
         if let claim, case .complete = write.claim { _ = complete(claim, header) }
@@ -82,19 +82,19 @@ extension ReferenceModel {
 
     /// While a lease is held, only a holder may write. In a reserved namespace, others may too, but they need a right
     /// to take the lease away.
-    private func fencingError(for write: RecordWrite, _ principal: String) -> LeaseError? {
+    private func fencingError(for write: RecordWrite, _ identity: String) -> LeaseError? {
         func need(_ right: Right, _ name: String) -> LeaseError? {
-            rights.allows(principal, right, name) ? nil : .denied(principal: principal, right, name: name)
+            rights.allows(identity, right, name) ? nil : .denied(identity: identity, right, name: name)
         }
         if case .acquire = write.claim { return nil }
         guard let named = write.namedClaim else {
             guard let holder = claims.first(where: { $0.name == write.name && $0.grant != nil }) else { return nil }
             guard isReserved(write.name) else { return currentHolder(of: write.name).map { .held($0) } }
             let takesLease = write.content == nil || write.claim == .vacate
-            return takesLease && holder.principal != principal ? need(.manage, write.name) : nil
+            return takesLease && holder.identity != identity ? need(.manage, write.name) : nil
         }
-        guard let claim = activeClaimIndex(named.id, named.name, principal).map({ claims[$0] }), claim.grant != nil
-        else { return endedClaim(named.id, named.name, principal).map { .ended($0.reason) } ?? .claimUnknown }
+        guard let claim = activeClaimIndex(named.id, named.name, identity).map({ claims[$0] }), claim.grant != nil
+        else { return endedClaim(named.id, named.name, identity).map { .ended($0.reason) } ?? .claimUnknown }
         if claim.id <= restoredThrough { return .ended(.restored) }
         switch (write.claim, claim.scheduledEnd) {
         case (.renew, let end?), (.lock, let end?): return .ended(end.reason)
@@ -103,12 +103,12 @@ extension ReferenceModel {
         }
     }
 
-    private func limitError(for write: RecordWrite, _ principal: String) -> LeaseError? {
+    private func limitError(for write: RecordWrite, _ identity: String) -> LeaseError? {
         guard let content = write.content else { return nil }
         let former = records[write.name]
-        let owner = former?.owner ?? principal
+        let owner = former?.owner ?? identity
         let growth = content.count - (former?.shown.content.count ?? 0)
-        let added = former == nil ? weight(of: updatedRecord(for: write, principal)) : growth
+        let added = former == nil ? weight(of: updatedRecord(for: write, identity)) : growth
         guard fits(added, of: owner, newContent: growth) else { return .stateFull }
         guard former == nil else { return nil }
         return quotas.first { quota in
@@ -117,9 +117,9 @@ extension ReferenceModel {
         }.map { .recordQuotaExceeded(prefix: $0.prefix) }
     }
 
-    private func updatedRecord(for write: RecordWrite, _ principal: String) -> Record {
+    private func updatedRecord(for write: RecordWrite, _ identity: String) -> Record {
         let new = StoredRecord(name: write.name, content: [], version: 0, createdIndex: index.rawValue)
-        var record = records[write.name] ?? Record(shown: new, owner: principal)
+        var record = records[write.name] ?? Record(shown: new, owner: identity)
         (record.shown.content, record.shown.byteCount) = (write.content ?? [], write.content?.count ?? 0)
         (record.shown.version, record.shown.flags) = (index.rawValue, write.flags)
         record.shown.ttl = write.ttl ?? record.shown.ttl

@@ -3,7 +3,7 @@ import LeaseholdBase
 
 /// Who may do what.
 extension ReferenceModel {
-    /// Executes a valid command if its principal may do that.
+    /// Executes a valid command if its identity may do that.
     mutating func executeIfAllowed(_ command: Command) -> Outcome {
         guard let denial = denial(of: command) else { return execute(command) }
         // An invalid command has its own error.
@@ -15,10 +15,10 @@ extension ReferenceModel {
     /// Why a command is denied, or nil.
     private func denial(of command: Command) -> LeaseError? {
         let header = command.header
-        let who = header.principal
+        let who = header.identity
         if who.isEmpty, header.request.instance.rawValue >= .max - 1 { return nil }
         func need(_ right: Right, _ name: String) -> LeaseError? {
-            rights.allows(who, right, name) ? nil : .denied(principal: who, right, name: name)
+            rights.allows(who, right, name) ? nil : .denied(identity: who, right, name: name)
         }
         func need(_ right: Right, _ claim: ClaimReference) -> LeaseError? {
             if !claim.name.isEmpty { return need(right, claim.name) }
@@ -26,7 +26,7 @@ extension ReferenceModel {
                 return nil
             }
             // The error names the lease only to those who may read it.
-            return rights.allows(who, .read, name) ? error : .denied(principal: who, right, name: "")
+            return rights.allows(who, .read, name) ? error : .denied(identity: who, right, name: "")
         }
         switch command.operation {
         case .renew, .release, .complete, .cancel: return nil
@@ -44,26 +44,26 @@ extension ReferenceModel {
         case .settings, .quota, .endQuarantine, .changeCredentials: return need(.administer, "")
         case .changeRights:
             let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)
-            return isAdministrator ? nil : .denied(principal: who, .administer, name: "")
+            return isAdministrator ? nil : .denied(identity: who, .administer, name: "")
         }
     }
 
     /// Whether the owner of a claim may no longer hold its lease.
-    func hasLostRight(_ claim: Claim) -> Bool { rights.deniesHolding(claim.name, by: claim.principal) }
+    func hasLostRight(_ claim: Claim) -> Bool { rights.deniesHolding(claim.name, by: claim.identity) }
 
-    /// Whether a principal has an identity, but may hold no lease. Its requests are not remembered.
-    func holdsNothing(_ principal: String) -> Bool {
-        !principal.isEmpty && !([""] + rights.rules.map(\.prefix)).contains { rights.allows(principal, .hold, $0) }
+    /// Whether an identity is not anonymous, but may hold no lease. Its requests are not remembered.
+    func holdsNothing(_ identity: String) -> Bool {
+        !identity.isEmpty && !([""] + rights.rules.map(\.prefix)).contains { rights.allows(identity, .hold, $0) }
     }
 
-    /// How much of a limit one principal may use.
-    func share(of limit: UInt64, for principal: String) -> Int {
-        Int(principal.isEmpty ? limit : max(1, limit / 4))
+    /// How much of a limit one identity may use.
+    func share(of limit: UInt64, for identity: String) -> Int {
+        Int(identity.isEmpty ? limit : max(1, limit / 4))
     }
 
     /// The note of claims whose owners have lost their right.
     static var lostRightNote: EndNote {
-        EndNote(by: "rights", note: "no rule allows this principal to hold the lease any more")
+        EndNote(by: "rights", note: "no rule allows this identity to hold the lease any more")
     }
 
     /// Replaces the rules, or changes who is blocked.
@@ -72,8 +72,8 @@ extension ReferenceModel {
         case .setRules(let list, let version):
             guard version == rights.version else { return .rightsUnchanged(version: rights.version) }
             (rights.rules, rights.version) = (list, index.rawValue)
-        case .block(let principal): rights.blocked.insert(principal)
-        case .unblock(let principal): rights.blocked.remove(principal)
+        case .block(let identity): rights.blocked.insert(identity)
+        case .unblock(let identity): rights.blocked.remove(identity)
         }
         return .rightsChanged(version: rights.version)
     }
@@ -81,20 +81,20 @@ extension ReferenceModel {
     /// Creates or revokes a credential.
     mutating func changeCredentials(_ change: CredentialChange, by creator: String) -> Outcome {
         switch change {
-        case .create(let hash, let principal, _, let ttl):
+        case .create(let hash, let identity, _, let ttl):
             guard ttl.map(Limits.credentialTTL.contains) ?? true else { return .refused(.malformed) }
-            guard principal.hasPrefix("client/") else { return .refused(.malformed) }
+            guard identity.hasPrefix("client/") else { return .refused(.malformed) }
             if let known = credentials.first(where: { $0.hash == hash }) {
-                let isSame = known.principal == principal
+                let isSame = known.identity == identity
                 return isSame ? .credential(.created(CredentialID(known.id))) : .refused(.malformed)
             }
             let second = wallTime.rawValue / 1_000_000_000
             let lastSecond = ttl.map { (wallTime + $0).rawValue / 1_000_000_000 } ?? .max
             credentials.removeAll { $0.lastSecond < second }
             guard credentials.count < Limits.credentials else { return .credential(.limitReached) }
-            let rule = RightsRule(principal: principal, right: .hold, prefix: "")
+            let rule = RightsRule(identity: identity, right: .hold, prefix: "")
             if creator.isEmpty, rights.version == 0, !rights.rules.contains(rule) { rights.rules.append(rule) }
-            credentials.append((index.rawValue, hash, principal, lastSecond))
+            credentials.append((index.rawValue, hash, identity, lastSecond))
             return .credential(.created(CredentialID(index.rawValue)))
         case .revoke(let id):
             let count = credentials.count

@@ -20,10 +20,10 @@ extension ReferenceModel {
     func weight(of claim: Claim) -> Int {
         var weight = 384
         weight += padded(
-            claim.name, claim.holder, claim.principal, bytes: claim.value.count, note: claim.scheduledEnd?.note)
+            claim.name, claim.holder, claim.identity, bytes: claim.value.count, note: claim.scheduledEnd?.note)
         if claim.budget != nil { weight += 512 }
         if claim.worker != nil { weight += 512 }
-        if claim.job != nil { weight += 6_400 + claim.name.utf8.count + claim.principal.utf8.count }
+        if claim.job != nil { weight += 6_400 + claim.name.utf8.count + claim.identity.utf8.count }
         return weight
     }
 
@@ -42,18 +42,18 @@ extension ReferenceModel {
     func weight(of ended: EndedClaim) -> Int { 64 + padded(note: ended.note) }
 
     func weight(of past: (name: String, tenure: TenureView)) -> Int {
-        160 + padded(past.name, past.tenure.holder, past.tenure.principal, note: past.tenure.note)
+        160 + padded(past.name, past.tenure.holder, past.tenure.identity, note: past.tenure.note)
     }
 
-    /// The weight of the state of one principal, or of all.
-    func stateBytes(of principal: String? = nil) -> Int {
-        func counts(_ owner: String) -> Bool { principal.map { $0 == owner } ?? true }
-        var sum = principal == nil ? 1_024 * credentials.count : 0
-        for claim in claims where counts(claim.principal) { sum += weight(of: claim) }
-        for delay in lockDelays where counts(delay.principal) {
-            sum += 384 + padded(delay.name, delay.holder, delay.principal) + (delay.budget == nil ? 0 : 512)
+    /// The weight of the state of one identity, or of all.
+    func stateBytes(of identity: String? = nil) -> Int {
+        func counts(_ owner: String) -> Bool { identity.map { $0 == owner } ?? true }
+        var sum = identity == nil ? 1_024 * credentials.count : 0
+        for claim in claims where counts(claim.identity) { sum += weight(of: claim) }
+        for delay in lockDelays where counts(delay.identity) {
+            sum += 384 + padded(delay.name, delay.holder, delay.identity) + (delay.budget == nil ? 0 : 512)
         }
-        for instance in instances where counts(instance.principal) { sum += weight(of: instance) }
+        for instance in instances where counts(instance.identity) { sum += weight(of: instance) }
         for record in records.values where counts(record.owner) { sum += weight(of: record) }
         for job in jobs where counts(job.owner) { sum += 6_400 + job.name.utf8.count + job.owner.utf8.count }
         return sum
@@ -89,7 +89,7 @@ extension ReferenceModel {
                 || pastTenures.lastIndex { $0.name == name } != nil
             return isKnown && !claims.contains { $0.name == name && $0.grant == nil } ? reserveLimit : stateLimit
         }
-        let who = command.header.principal
+        let who = command.header.identity
         let administers =
             rights.allows(who, .administer, "") || who.isEmpty && command.header.request.instance.isReserved
         switch command.operation {
@@ -109,37 +109,37 @@ extension ReferenceModel {
         }
     }
 
-    private func fits(_ weight: Int, of principal: String, under limit: Int) -> Bool {
+    private func fits(_ weight: Int, of identity: String, under limit: Int) -> Bool {
         // No item weighs 20,000 bytes. This saves the sums in most runs.
         let others = claims.count + lockDelays.count + records.count + jobs.count + credentials.count
         let count = instances.reduce(others) { $0 + 1 + $1.requests.count }
         if weight <= 0 || (count + 1) * 20_000 <= limit / 2 { return true }
         let total = stateBytes() + weight
-        if principal.isEmpty { return total <= limit }
-        let own = stateBytes(of: principal) + weight
-        // The most that the principal can have taken of the reserve.
+        if identity.isEmpty { return total <= limit }
+        let own = stateBytes(of: identity) + weight
+        // The most that the identity can have taken of the reserve.
         let taken = min(own, total - stateLimit)
         return total <= limit && own <= limit / 2 && taken <= (limit - stateLimit) / 2
     }
 
-    /// Whether the state is above a limit, or a principal above half of it.
+    /// Whether the state is above a limit, or an identity above half of it.
     func exceeds(_ limit: Int) -> Bool {
-        var owners: [String] = claims.map(\.principal) + lockDelays.map(\.principal)
-        owners += instances.map(\.principal)
+        var owners: [String] = claims.map(\.identity) + lockDelays.map(\.identity)
+        owners += instances.map(\.identity)
         owners += records.values.map(\.owner) + jobs.map(\.owner)
         return stateBytes() > limit || owners.contains { !$0.isEmpty && stateBytes(of: $0) > limit / 2 }
     }
 
     /// Whether the current command may add a weight. More than 1 KiB of new content gets no reserve.
-    func fits(_ weight: Int, of principal: String, newContent: Int) -> Bool {
-        fits(weight, of: principal, under: newContent > 1_024 ? stateLimit : limitOfCommand)
+    func fits(_ weight: Int, of identity: String, newContent: Int) -> Bool {
+        fits(weight, of: identity, under: newContent > 1_024 ? stateLimit : limitOfCommand)
     }
 
-    /// Whether a request can be remembered. For renewals, each principal has a 64th for requests.
-    func fitsRequest(_ request: RequestID, of principal: String, under limit: Int) -> Bool {
-        let added = instance(request.instance, principal) == nil ? 128 + 96 : 96
-        if fits(added, of: principal, under: limit) { return true }
-        let own = instances.filter { $0.principal == principal }.reduce(added) { $0 + weight(of: $1) }
+    /// Whether a request can be remembered. For renewals, each identity has a 64th for requests.
+    func fitsRequest(_ request: RequestID, of identity: String, under limit: Int) -> Bool {
+        let added = instance(request.instance, identity) == nil ? 128 + 96 : 96
+        if fits(added, of: identity, under: limit) { return true }
+        let own = instances.filter { $0.identity == identity }.reduce(added) { $0 + weight(of: $1) }
         return limit == renewalLimit && stateBytes() + added <= limit && own <= stateLimit / 64
     }
 }

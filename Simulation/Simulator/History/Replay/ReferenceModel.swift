@@ -18,7 +18,7 @@ struct ReferenceModel {
         var ttl: Nanoseconds
         var deadline: LogTime
         var value: [UInt8]
-        var principal: String
+        var identity: String
         var request: RequestID
         /// The claim takes a slot only while at most this many are taken.
         var capacity: UInt32
@@ -55,7 +55,7 @@ struct ReferenceModel {
         var token: FencingToken
         var name: String
         var holder: String
-        var principal: String
+        var identity: String
         var capacity: UInt32
         var budget: BudgetRule?
         /// When the claim ended.
@@ -70,7 +70,7 @@ struct ReferenceModel {
         var note: EndNote?
         var at: LogTime
         var name: String
-        var principal: String
+        var identity: String
     }
 
     /// A change of a lease for watchers.
@@ -86,8 +86,8 @@ struct ReferenceModel {
     /// What is remembered about a client instance.
     struct Instance {
         var number: ClientInstance
-        /// The owner. Two principals may use the same number. Empty at older command levels.
-        var principal: String
+        /// The owner. Two identities may use the same number. Empty at older command levels.
+        var identity: String
         var lastContactAt: LogTime
         var lowestUnanswered = RequestSequence(0)
         var requests: [RequestSequence: RequestRecord] = [:]
@@ -104,7 +104,7 @@ struct ReferenceModel {
     /// A request and its owner.
     struct OwnedRequest: Hashable {
         var request: RequestID
-        var principal: String
+        var identity: String
     }
 
     /// The result of applying an entry.
@@ -138,7 +138,7 @@ struct ReferenceModel {
     /// Limits of claims under a prefix, in byte order.
     var quotas: [(prefix: String, limit: UInt32, countedThrough: String?)] = []
     /// The credentials.
-    var credentials: [(id: UInt64, hash: CredentialHash, principal: String, lastSecond: UInt64)] = []
+    var credentials: [(id: UInt64, hash: CredentialHash, identity: String, lastSecond: UInt64)] = []
     /// Leases that this entry has granted. Each may be granted once per entry.
     var grantedByEntry: Set<String> = []
     /// Events of this entry.
@@ -222,7 +222,7 @@ struct ReferenceModel {
         case .complete(let claim): return complete(claim, header)
         case .endQuarantine: return endQuarantine()
         case .changeRights(let change): return changeRights(change)
-        case .changeCredentials(let change): return changeCredentials(change, by: command.header.principal)
+        case .changeCredentials(let change): return changeCredentials(change, by: command.header.identity)
         case .cancel(let request): return cancel(request, header)
         case .update(let request): return update(request, header)
         case .settings(let changes): return changeSettings(changes)
@@ -241,15 +241,15 @@ struct ReferenceModel {
             request.sequence - header.lowestUnanswered < Limits.sequenceWindow
         else { return Result(outcome: .refused(.malformed)) }
         guard header.newestSeen >= retentionStart else { return Result(outcome: .refused(.requestExpired)) }
-        let principal = header.principal
-        let known = instance(request.instance, principal)
+        let identity = header.identity
+        let known = instance(request.instance, identity)
         if let known, request.sequence < known.lowestUnanswered { return Result(outcome: .refused(.requestExpired)) }
         let isKeyed = header.lowestUnanswered >= .keyed
         if isKeyed, let known, known.lowestUnanswered < .keyed { return Result(outcome: .refused(.requestReused)) }
-        let memory = self.requestRecord(for: request, principal)
+        let memory = self.requestRecord(for: request, identity)
         if let memory {
             let answer = replayOutcome(of: memory, for: command)
-            recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
+            recordContact(of: request.instance, identity, lowestUnanswered: header.lowestUnanswered)
             return Result(outcome: answer)
         }
         var reserve: UInt64 = 0
@@ -257,31 +257,31 @@ struct ReferenceModel {
         case .settings, .changeRights, .changeCredentials: reserve = Limits.operatorReserve
         default: break
         }
-        let isWithoutRights = known == nil && holdsNothing(principal)
+        let isWithoutRights = known == nil && holdsNothing(identity)
         limitOfCommand = stateLimit(for: command)
-        if known != nil { recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered) }
+        if known != nil { recordContact(of: request.instance, identity, lowestUnanswered: header.lowestUnanswered) }
         let hasCapacity =
-            hasRequestCapacity(for: request, principal, reserve: reserve)
-            && (known != nil || !isKeyed || hasKeyCapacity(of: principal))
-        let isRemembered = !isWithoutRights && hasCapacity && fitsRequest(request, of: principal, under: limitOfCommand)
+            hasRequestCapacity(for: request, identity, reserve: reserve)
+            && (known != nil || !isKeyed || hasKeyCapacity(of: identity))
+        let isRemembered = !isWithoutRights && hasCapacity && fitsRequest(request, of: identity, under: limitOfCommand)
         guard isRemembered || isWithoutRights || command.endsClaim else {
             return Result(outcome: .refused(hasCapacity ? .stateFull : .overloaded))
         }
         if isRemembered, known == nil {
-            recordContact(of: request.instance, principal, lowestUnanswered: header.lowestUnanswered)
+            recordContact(of: request.instance, identity, lowestUnanswered: header.lowestUnanswered)
         }
         let outcome = executeIfAllowed(command)
         if case .refused(let error) = outcome, error.isAttemptSpecific { return Result(outcome: outcome) }
-        let owned = OwnedRequest(request: request, principal: principal)
+        let owned = OwnedRequest(request: request, identity: identity)
         let isFirst = !executedWithoutRecord.contains(owned)
         guard isRemembered else {
             executedWithoutRecord.insert(owned)
             return Result(outcome: outcome, isFirstExecution: isFirst)
         }
         if case .acquired(let claim, _) = outcome {
-            recordRequest(request, principal, .acquired(claim, asked: command.withoutAttemptFields))
+            recordRequest(request, identity, .acquired(claim, asked: command.withoutAttemptFields))
         } else {
-            recordRequest(request, principal, .answered(outcome, asked: command.withoutAttemptFields))
+            recordRequest(request, identity, .answered(outcome, asked: command.withoutAttemptFields))
         }
         return Result(outcome: outcome, isFirstExecution: isFirst)
     }
@@ -322,51 +322,51 @@ struct ReferenceModel {
     // MARK: Clients
 
     /// The record of a client instance.
-    func instance(_ number: ClientInstance, _ principal: String) -> Instance? {
-        instances.first { $0.number == number && $0.principal == principal }
+    func instance(_ number: ClientInstance, _ identity: String) -> Instance? {
+        instances.first { $0.number == number && $0.identity == identity }
     }
 
-    func requestRecord(for request: RequestID, _ principal: String) -> RequestRecord? {
-        instance(request.instance, principal)?.requests[request.sequence]
+    func requestRecord(for request: RequestID, _ identity: String) -> RequestRecord? {
+        instance(request.instance, identity)?.requests[request.sequence]
     }
 
     /// The remembered outcomes of the requests that a client has numbered after this one.
     func outcomes(after header: RequestHeader) -> [Outcome] {
-        (instance(header.request.instance, header.principal)?.requests ?? [:]).compactMap { sequence, record in
+        (instance(header.request.instance, header.identity)?.requests ?? [:]).compactMap { sequence, record in
             guard sequence > header.request.sequence, case .answered(let outcome, _) = record else { return nil }
             return outcome
         }
     }
 
-    /// Whether another request with a key can be remembered. A principal may use a quarter of them.
-    private func hasKeyCapacity(of principal: String) -> Bool {
+    /// Whether another request with a key can be remembered. An identity may use a quarter of them.
+    private func hasKeyCapacity(of identity: String) -> Bool {
         let keys = instances.filter { $0.lowestUnanswered >= .keyed }
         return UInt64(keys.count) < settings.keyedRequests
-            && keys.count { $0.principal == principal } < share(of: settings.keyedRequests, for: principal)
+            && keys.count { $0.identity == identity } < share(of: settings.keyedRequests, for: identity)
     }
 
     /// Whether another request of the instance can be remembered. Later requests never keep out the lowest unanswered
     /// one.
-    func hasRequestCapacity(for request: RequestID, _ principal: String, reserve: UInt64 = 0) -> Bool {
-        let known = instance(request.instance, principal)
+    func hasRequestCapacity(for request: RequestID, _ identity: String, reserve: UInt64 = 0) -> Bool {
+        let known = instance(request.instance, identity)
         if let known, !known.requests.isEmpty, request.sequence == known.lowestUnanswered { return true }
         return UInt64(known?.requests.count ?? 0) < settings.requestsPerInstance + reserve
     }
 
     /// Updates the last contact of an instance and removes requests that it has acknowledged.
-    mutating func recordContact(of number: ClientInstance, _ principal: String, lowestUnanswered: RequestSequence) {
+    mutating func recordContact(of number: ClientInstance, _ identity: String, lowestUnanswered: RequestSequence) {
         var known =
-            instance(number, principal) ?? Instance(number: number, principal: principal, lastContactAt: logTime)
+            instance(number, identity) ?? Instance(number: number, identity: identity, lastContactAt: logTime)
         known.lastContactAt = logTime
         known.lowestUnanswered = max(known.lowestUnanswered, lowestUnanswered)
         known.requests = known.requests.filter { $0.key >= known.lowestUnanswered }
-        instances.removeAll { $0.number == number && $0.principal == principal }
+        instances.removeAll { $0.number == number && $0.identity == identity }
         instances.append(known)
     }
 
     /// Stores the outcome of a request.
-    mutating func recordRequest(_ request: RequestID, _ principal: String, _ memory: RequestRecord) {
-        let position = instances.firstIndex { $0.number == request.instance && $0.principal == principal }
+    mutating func recordRequest(_ request: RequestID, _ identity: String, _ memory: RequestRecord) {
+        let position = instances.firstIndex { $0.number == request.instance && $0.identity == identity }
         guard let position else { return }
         instances[position].requests[request.sequence] = memory
     }
@@ -407,6 +407,6 @@ extension Command {
         Command(
             RequestHeader(
                 request: header.request, lowestUnanswered: RequestSequence(0), newestSeen: .zero,
-                principal: header.principal), operation)
+                identity: header.identity), operation)
     }
 }

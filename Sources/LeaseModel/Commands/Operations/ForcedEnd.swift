@@ -17,7 +17,7 @@ package struct ForcedEnd: Hashable, Sendable {
     package var claim: ClaimReference
     /// When the end takes effect.
     package var mode: ForcedEndMode
-    /// Who ends the claim: 1 to 255 bytes of printable text. If there is a verified principal, it is recorded
+    /// Who ends the claim: 1 to 255 bytes of printable text. If there is a verified identity, it is recorded
     /// instead, and this becomes part of the note.
     package var by: String
     /// The reason: up to 255 bytes of printable text.

@@ -3,7 +3,7 @@ internal import LeaseholdBase
 package enum RightsChange: Hashable, Sendable {
     /// Replaces all rules, if they still have the version that the new list was made from.
     case setRules([RightsRule], replacing: UInt64)
-    /// Denies everything to a principal.
+    /// Denies everything to an identity.
     case block(String)
     case unblock(String)
 }
@@ -30,8 +30,8 @@ package enum RightsChangeView: ~Escapable {
         case .setRules(let list, _):
             var rights = ClusterRights()
             return rights.setRules(list.rules, version: 1) ? nil : .malformed
-        case .setBlocked(let principal, _):
-            return principal.byteCount > 0 && Principal.Kind(of: principal) != nil ? nil : .malformed
+        case .setBlocked(let identity, _):
+            return identity.byteCount > 0 && Identity.Kind(of: identity) != nil ? nil : .malformed
         }
     }
 }
@@ -59,14 +59,14 @@ package struct RulesView: ~Escapable {
     }
 }
 
-/// Layout: action 1 (1 set rules, 2 block, 3 unblock), then either version 8, count 2 and the rules; or principal
-/// length 2, principal.
+/// Layout: action 1 (1 set rules, 2 block, 3 unblock), then either version 8, count 2 and the rules; or identity
+/// length 2, identity.
 extension RightsChange {
     init(_ view: borrowing RightsChangeView) {
         switch view {
         case .setRules(let list, let version): self = .setRules(list.rules, replacing: version)
-        case .setBlocked(let principal, let isBlocked):
-            self = isBlocked ? .block(Text.string(principal)) : .unblock(Text.string(principal))
+        case .setBlocked(let identity, let isBlocked):
+            self = isBlocked ? .block(Text.string(identity)) : .unblock(Text.string(identity))
         }
     }
 
@@ -77,12 +77,12 @@ extension RightsChange {
             bytes.append(uint64: version)
             bytes.append(uint16: UInt16(clamping: rules.count))
             for rule in rules.prefix(Int(UInt16.max)) { rule.encode(into: &bytes) }
-        case .block(let principal):
+        case .block(let identity):
             bytes.append(2)
-            bytes.append(prefixedText: principal)
-        case .unblock(let principal):
+            bytes.append(prefixedText: identity)
+        case .unblock(let identity):
             bytes.append(3)
-            bytes.append(prefixedText: principal)
+            bytes.append(prefixedText: identity)
         }
     }
 }

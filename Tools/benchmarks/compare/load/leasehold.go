@@ -24,14 +24,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 type native struct {
 	*connection
-	holder, principal           string
+	holder, identity            string
 	instance, sequence, logTime uint64
 }
 
 func newNative(to server, holder string) locker {
 	n := &native{connection: to.dial("leasehold-client"), holder: holder, instance: rand.Uint64()>>1 | 1}
 	if to.tlsFolder != "" {
-		n.principal = "client/load"
+		n.identity = "client/load"
 	}
 	hello := little.AppendUint16(little.AppendUint16(n.beginFrame(frameHello), nativeVersion), nativeVersion)
 	hello = append(hello, make([]byte, 16)...) // any cluster
@@ -70,7 +70,7 @@ func (n *native) beginCommand(kind byte) []byte {
 	for _, number := range [...]uint64{n.instance, n.sequence, n.sequence, n.logTime} {
 		frame = little.AppendUint64(frame, number)
 	}
-	return append(little.AppendUint16(frame, uint16(len(n.principal))), n.principal...)
+	return append(little.AppendUint16(frame, uint16(len(n.identity))), n.identity...)
 }
 
 // execute returns the answer from its kind on.

@@ -1,11 +1,11 @@
-/// The verified name of a caller, such as `client/worker`. It is empty if the caller has no identity.
+/// The verified name of a client or a node, such as `client/worker`. It is empty if the client has no identity.
 ///
-/// A principal has up to 255 bytes of UTF-8 without control characters. A node creates one only from a certificate or a
+/// An identity has up to 255 bytes of UTF-8 without control characters. A node creates one only from a certificate or a
 /// credential that it has verified. Nothing that a client writes into a message can become one.
-public struct Principal: Hashable, Sendable, CustomStringConvertible {
-    /// What kind of caller a principal is. The beginning of its name decides that.
+public struct Identity: Hashable, Sendable, CustomStringConvertible {
+    /// The kind of an identity. The beginning of its name decides that.
     public enum Kind: Hashable, Sendable {
-        /// A caller without an identity: the empty name.
+        /// A client without an identity: the empty name.
         case anonymous
         /// The node with an ID: `node/2`.
         case node(NodeID)
@@ -23,12 +23,12 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
 
     /// The maximum length of a name in bytes.
     @inlinable public static var maxBytes: Int { 255 }
-    /// A caller without an identity.
-    public static let anonymous = Principal(bytes: [], kind: .anonymous)
+    /// A client without an identity.
+    public static let anonymous = Identity(bytes: [], kind: .anonymous)
 
     /// The name in UTF-8.
     public let bytes: [UInt8]
-    /// What kind of caller this is.
+    /// What kind of identity this is.
     public let kind: Kind
 
     private init(bytes: [UInt8], kind: Kind) {
@@ -36,7 +36,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
         self.kind = kind
     }
 
-    /// Creates a principal from a verified name. Nil if no principal can have this name.
+    /// Creates an identity from a verified name. Nil if no identity can have this name.
     public init?(_ name: RawSpan) {
         guard let kind = Kind(of: name) else { return nil }
         var copy: [UInt8] = []
@@ -44,7 +44,7 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
         self.init(bytes: copy, kind: kind)
     }
 
-    /// Creates a principal from a verified name. Nil if no principal can have this name.
+    /// Creates an identity from a verified name. Nil if no identity can have this name.
     public init?(_ name: String) { self.init(name: Array(name.utf8)) }
 
     private init?(name: [UInt8]) {
@@ -52,15 +52,15 @@ public struct Principal: Hashable, Sendable, CustomStringConvertible {
         self.init(bytes: name, kind: kind)
     }
 
-    /// The name, which is empty for an anonymous caller.
+    /// The name, which is empty for an anonymous client.
     public var description: String { String(decoding: bytes, as: UTF8.self) }
 }
 
-extension Principal.Kind {
-    /// Returns the kind of the principal with this name. Nil if no principal can have it.
+extension Identity.Kind {
+    /// Returns the kind of the identity with this name. Nil if no identity can have it.
     /// - Complexity: O(n). Does not allocate.
     public init?(of name: RawSpan) {
-        guard name.byteCount <= Principal.maxBytes, name.isPrintableText else { return nil }
+        guard name.byteCount <= Identity.maxBytes, name.isPrintableText else { return nil }
         if name.byteCount == 0 {
             self = .anonymous
         } else if name.begins(with: "client/") {
@@ -134,8 +134,8 @@ public enum CertificateNameError: Error, Hashable, Sendable, CaseIterable, Custo
     }
 }
 
-extension Principal {
-    /// Returns the principal that a verified certificate identifies.
+extension Identity {
+    /// Returns the identity that a verified certificate identifies.
     ///
     /// A Leasehold CA names nodes, clients and administrators in a URI such as `leasehold:client/worker`. Any other CA
     /// may let its users choose their URIs. Its certificates therefore only identify ordinary clients.
@@ -163,13 +163,13 @@ extension Principal {
         } else {
             throw .nameMissing
         }
-        guard let principal = Principal(name: name) else { throw error }
-        switch principal.kind {
+        guard let identity = Identity(name: name) else { throw error }
+        switch identity.kind {
         case .node, .namedNode, .anyNode, .client, .administrator: guard isFromLeaseholdCA else { throw error }
         case .other: guard !isFromLeaseholdCA else { throw error }
         case .anonymous: throw error
         }
-        self = principal
+        self = identity
     }
 }
 

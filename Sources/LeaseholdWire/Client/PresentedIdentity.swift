@@ -1,24 +1,24 @@
 package import LeaseholdBase
 
-/// What an HTTP caller has shown to a gateway.
-package enum CallerIdentity: Hashable, Sendable {
+/// What an HTTP client has shown to a gateway.
+package enum PresentedIdentity: Hashable, Sendable {
     /// A credential with this hash.
     case credential(CredentialHash)
-    /// A certificate of this principal. Only nodes and administrators may ask about a principal.
-    case certificate(Principal)
+    /// A certificate of this identity. Only nodes and administrators may ask about an identity.
+    case certificate(Identity)
 }
 
-/// Asks whether the caller of a gateway may use the cluster. The body of ``RequestOperation/checkCaller``.
+/// Asks whether the caller of a gateway may use the cluster. The body of ``RequestOperation/checkIdentity``.
 ///
-///     | needs rights u8 | authentication method u8 | hash 32, or principal …
+///     | needs rights u8 | authentication method u8 | hash 32, or identity …
 ///
 /// The gateway asks over its own connection. So a wrong credential costs the nodes no TLS handshake.
-package struct CallerCheckRequest: Hashable, Sendable {
-    package var caller: CallerIdentity
-    /// Whether the gateway denies the caller's request if the answer is ``CallerStatus/withoutRights(_:)``.
+package struct IdentityCheckRequest: Hashable, Sendable {
+    package var caller: PresentedIdentity
+    /// Whether the gateway denies the caller's request if the answer is ``IdentityStatus/withoutRights(_:)``.
     package var needsRights: Bool
 
-    package init(_ caller: CallerIdentity, needsRights: Bool) {
+    package init(_ caller: PresentedIdentity, needsRights: Bool) {
         (self.caller, self.needsRights) = (caller, needsRights)
     }
 
@@ -29,9 +29,9 @@ package struct CallerCheckRequest: Hashable, Sendable {
         case .credential(let hash):
             bytes.append(AuthenticationMethod.credential.rawValue)
             hash.encode(into: &bytes)
-        case .certificate(let principal):
+        case .certificate(let identity):
             bytes.append(AuthenticationMethod.member.rawValue)
-            bytes.append(contentsOf: principal.bytes)
+            bytes.append(contentsOf: identity.bytes)
         }
     }
 
@@ -42,31 +42,31 @@ package struct CallerCheckRequest: Hashable, Sendable {
         let rest = try reader.slice(reader.remaining)
         if method == .credential, let hash = CredentialHash(rest) {
             caller = .credential(hash)
-        } else if method == .member, let principal = Principal(rest) {
-            caller = .certificate(principal)
+        } else if method == .member, let identity = Identity(rest) {
+            caller = .certificate(identity)
         } else {
             throw .invalid
         }
     }
 }
 
-/// Whether a caller may use the cluster. The body of ``ResponseKind/callerStatus``.
+/// Whether a caller may use the cluster. The body of ``ResponseKind/identityStatus``.
 ///
-///     | 0 refused, 1 without rights, 2 accepted u8 | without rights: principal …
-package enum CallerStatus: Hashable, Sendable {
-    /// The credential is wrong, expired or revoked, or the principal is blocked.
+///     | 0 refused, 1 without rights, 2 accepted u8 | without rights: identity …
+package enum IdentityStatus: Hashable, Sendable {
+    /// The credential is wrong, expired or revoked, or the identity is blocked.
     case refused
-    /// The caller may read only the status and the metrics. A gateway does not know the principal of a credential.
-    case withoutRights(Principal)
+    /// The caller may read only the status and the metrics. A gateway does not know the identity of a credential.
+    case withoutRights(Identity)
     /// The caller has a right to some leases. Each request is still checked.
     case accepted
 
     package func encode(into bytes: inout [UInt8]) {
         switch self {
         case .refused: bytes.append(0)
-        case .withoutRights(let principal):
+        case .withoutRights(let identity):
             bytes.append(1)
-            bytes.append(contentsOf: principal.bytes)
+            bytes.append(contentsOf: identity.bytes)
         case .accepted: bytes.append(2)
         }
     }
@@ -76,8 +76,8 @@ package enum CallerStatus: Hashable, Sendable {
         switch try reader.byte() {
         case 0: self = .refused
         case 1:
-            guard let principal = Principal(try reader.slice(reader.remaining)) else { throw .invalid }
-            self = .withoutRights(principal)
+            guard let identity = Identity(try reader.slice(reader.remaining)) else { throw .invalid }
+            self = .withoutRights(identity)
         case 2: self = .accepted
         default: throw .unsupported
         }

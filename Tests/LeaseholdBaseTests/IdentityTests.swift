@@ -1,7 +1,7 @@
 import LeaseholdBase
 import Testing
 
-struct PrincipalTests {
+struct IdentityTests {
     static let longest = "client/" + String(repeating: "n", count: 248)
 
     @Test(
@@ -11,10 +11,10 @@ struct PrincipalTests {
             ("cn/admin/ana", .other), ("spiffe://example.org/worker", .other), ("leasehold:admin/ana", .other),
             ("a+b-c.1:", .other), ("node", .anyNode), ("node/a-1.example", .namedNode), ("node/10.0.0.1", .namedNode),
             ("node/::1", .namedNode),
-        ] as [(String, Principal.Kind)])
-    func nameDecidesTheKind(name: String, kind: Principal.Kind) throws {
-        let principal = try #require(Principal(name))
-        #expect(principal.kind == kind && principal.description == name)
+        ] as [(String, Identity.Kind)])
+    func nameDecidesTheKind(name: String, kind: Identity.Kind) throws {
+        let identity = try #require(Identity(name))
+        #expect(identity.kind == kind && identity.description == name)
     }
 
     @Test(arguments: [
@@ -24,7 +24,7 @@ struct PrincipalTests {
         longest + "n",
     ])
     func otherNamesAreInvalid(name: String) {
-        #expect(Principal(name) == nil)
+        #expect(Identity(name) == nil)
     }
 
     @Test(arguments: [
@@ -34,31 +34,31 @@ struct PrincipalTests {
         ("client/a", "a:1", false),
     ])
     func nameMatchesTheHostOfAPeerAddress(name: String, address: String, matches: Bool) throws {
-        #expect(try #require(Principal(name)).mayBeNode(at: address) == matches)
+        #expect(try #require(Identity(name)).mayBeNode(at: address) == matches)
     }
 
     @Test func nodeWithoutAnIDNeedsACertificateForItsNameOrAnyNode() throws {
         let node = ExpectedNode(peerAddress: "a:1")
         let names = ["", "node", "node/1", "node/a", "node/b", "admin/a"]
-        #expect(try names.filter { node.isIdentified(by: try #require(Principal($0))) } == ["node", "node/a"])
+        #expect(try names.filter { node.isIdentified(by: try #require(Identity($0))) } == ["node", "node/a"])
     }
 
     @Test func invalidUTF8IsNoName() {
         let bytes = Array("client/".utf8) + [0xC3]
-        let principal = Principal(bytes.span.bytes)
-        #expect(principal == nil)
+        let identity = Identity(bytes.span.bytes)
+        #expect(identity == nil)
     }
 
     private func identify(
         _ uris: [String], _ commonName: String? = nil, isFromLeaseholdCA: Bool
     ) throws(CertificateNameError) -> String {
-        try Principal(
+        try Identity(
             certificateURIs: uris.map { Array($0.utf8) }, commonName: commonName.map { Array($0.utf8) },
             isFromLeaseholdCA: isFromLeaseholdCA
         ).description
     }
 
-    @Test func leaseholdCANamesItsPrincipalsInAURI() throws {
+    @Test func leaseholdCANamesItsIdentitiesInAURI() throws {
         for name in ["node/2", "node/a.example", "node", "client/worker", "admin/ana"] {
             #expect(try identify(["leasehold:" + name], "x", isFromLeaseholdCA: true) == name)
         }
@@ -88,7 +88,7 @@ struct PrincipalTests {
         ]
         for (uris, commonName, name) in names {
             #expect(try identify(uris, commonName, isFromLeaseholdCA: false) == name)
-            #expect(Principal(name)?.kind == .other)
+            #expect(Identity(name)?.kind == .other)
         }
         let errors: [([String], String?, CertificateNameError)] = [
             (["admin/ana"], "ana", .uriInvalid), (["node/2"], nil, .uriInvalid), (["node"], nil, .uriInvalid),

@@ -9,7 +9,7 @@ internal import LeaseholdWire
 /// own client only checks callers and reads the status, so no caller gains the gateway's rights.
 extension GatewayCore {
     /// How long the check of a caller waits for a leader.
-    private static var callerCheckTimeout: Nanoseconds { .seconds(3) }
+    private static var identityCheckTimeout: Nanoseconds { .seconds(3) }
     /// How many unused clients are examined to make room for a caller.
     private static var evictionCandidates: Int { 64 }
     /// How many idle clients one check of the timeouts removes.
@@ -27,20 +27,20 @@ extension GatewayCore {
             }
             return (.credential(try driver.hash(credential: secret)), .credential(secret))
         }
-        guard let principal = try connections[id.slot].certificate?.get() else { return nil }
+        guard let identity = try connections[id.slot].certificate?.get() else { return nil }
         guard settings.isInNode else {
             throw .unauthenticated(
                 "a separate gateway cannot act for a certificate: send a credential, or ask a node")
         }
-        return (.certificate(principal), .verifiedByMember(principal))
+        return (.certificate(identity), .verifiedByMember(identity))
     }
 
     /// Records who uses a connection.
     /// - Parameter identity: A verified identity. Nil: the certificate of the connection, or a stranger.
-    mutating func setCaller(_ identity: CallerIdentity?, of id: ConnectionID) {
+    mutating func setCaller(_ identity: PresentedIdentity?, of id: ConnectionID) {
         var caller = identity
-        if caller == nil, case .success(let principal)? = connections[id.slot].certificate {
-            caller = .certificate(principal)
+        if caller == nil, case .success(let identity)? = connections[id.slot].certificate {
+            caller = .certificate(identity)
         }
         connections[id.slot].caller = caller
         if let caller {
@@ -61,10 +61,10 @@ extension GatewayCore {
             return connections[id.slot].deferred = request
         }
         let own = Self.ownClient
-        let check = CallerCheckRequest(caller.identity, needsRights: access == .withRights)
-        let timeout = leaderlessTimeout(for: request.http, client: own, now) ?? Self.callerCheckTimeout
-        guard let handle = try? driver[own].checkCaller(check, timeout: timeout, now: now) else {
-            throw HTTPError(.overloaded, "nothing was done: this server is checking too many callers")
+        let check = IdentityCheckRequest(caller.identity, needsRights: access == .withRights)
+        let timeout = leaderlessTimeout(for: request.http, client: own, now) ?? Self.identityCheckTimeout
+        guard let handle = try? driver[own].checkIdentity(check, timeout: timeout, now: now) else {
+            throw HTTPError(.overloaded, "nothing was done: this server is checking too many identities")
         }
         driver.scheduleTurn(of: own)
         clients[own].wait(for: handle, on: id)
@@ -77,18 +77,18 @@ extension GatewayCore {
         for caller: GatewayConnection.Caller, _ access: RequestAccess, after check: RequestResult,
         _ now: MonotonicTime
     ) throws(HTTPError) -> Int {
-        guard case .done(.callerStatus(let status)) = check else { throw failedCheckError }
+        guard case .done(.identityStatus(let status)) = check else { throw failedCheckError }
         switch (status, caller.identity) {
         case (.refused, .credential):
             throw .unauthenticated("the credential is wrong, expired or revoked, or its client is blocked")
-        case (.refused, .certificate(let principal)): throw .unauthenticated("\(principal) is blocked")
+        case (.refused, .certificate(let identity)): throw .unauthenticated("\(identity) is blocked")
         case _ where access == .identified: return Self.ownClient
-        case (.withoutRights(let principal), _):
+        case (.withoutRights(let identity), _):
             throw HTTPError(
                 .denied,
-                "no rule lets \(principal) use leases; \(Right.hold.advice(for: principal.description, prefix: nil))")
+                "no rule lets \(identity) use leases; \(Right.hold.advice(for: identity.description, prefix: nil))")
         case (.accepted, _):
-            if let client = callers.client(of: caller.identity) { return client }
+            if let client = identities.client(of: caller.identity) { return client }
             return try addClient(for: caller, now)
         }
     }
@@ -106,14 +106,14 @@ extension GatewayCore {
 
     private mutating func addClient(for caller: GatewayConnection.Caller, _ now: MonotonicTime) throws(HTTPError) -> Int
     {
-        if callers.isFull {
+        if identities.isFull {
             // An unused client may still be cancelling an acquire.
             guard
-                let idle = callers.clients(idleFor: .zero, limit: Self.evictionCandidates, now: now).first(where: {
+                let idle = identities.clients(idleFor: .zero, limit: Self.evictionCandidates, now: now).first(where: {
                     driver[$0].activeRequestCount == 0
                 })
             else {
-                throw HTTPError(.overloaded, "nothing was done: this server has too many callers")
+                throw HTTPError(.overloaded, "nothing was done: this server has too many identities")
             }
             removeClient(idle, now)
         }
@@ -122,26 +122,26 @@ extension GatewayCore {
         let client = freeClients.popLast() ?? clients.count - 1
         clients[client] = WaitingConnections()
         driver.start(core, at: client, as: caller.proof)
-        callers.add(caller.identity, client: client, now: now)
+        identities.add(caller.identity, client: client, now: now)
         return client
     }
 
     /// Shuts a client down. The next turn completes its requests and closes its channels.
     private mutating func removeClient(_ client: Int, _ now: MonotonicTime) {
-        callers.remove(client)
+        identities.remove(client)
         driver[client].shutDown(now: now)
         driver.scheduleTurn(of: client)
         removedClients.append(client)
     }
 
     mutating func removeIdleClients(_ now: MonotonicTime) {
-        let idle = callers.clients(idleFor: HTTPLimits.callerIdleTime, limit: Self.idleClientsPerCheck, now: now)
+        let idle = identities.clients(idleFor: HTTPLimits.identityIdleTime, limit: Self.idleClientsPerCheck, now: now)
         for client in idle { removeClient(client, now) }
     }
 
     /// Ends the calls and event streams of callers that were blocked, or whose credential was revoked.
     mutating func removeRefusedClients(among used: [Int], _ now: MonotonicTime) {
-        for client in used where callers.contains(client) {
+        for client in used where identities.contains(client) {
             guard let error = driver[client].connectionError, error.code == .authentication else { continue }
             let refusal = HTTPError.unauthenticated(error.message)
             clients[client].refusal = refusal

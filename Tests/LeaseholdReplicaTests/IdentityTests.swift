@@ -7,19 +7,19 @@ import Testing
 
 @testable import LeaseholdReplica
 
-/// A node accepts no principal that it has not verified.
-struct PrincipalTests {
-    private let worker = Principal("client/worker") ?? .anonymous
+/// A node accepts no identity that it has not verified.
+struct IdentityTests {
+    private let worker = Identity("client/worker") ?? .anonymous
 
-    private func header(_ node: SingleNode, as principal: String) -> RequestHeader {
+    private func header(_ node: SingleNode, as identity: String) -> RequestHeader {
         let request = RequestID(instance: ClientInstance(9), sequence: RequestSequence(1))
         return RequestHeader(
             request: request, lowestUnanswered: request.sequence, newestSeen: node.replica.appliedLogTime,
-            principal: principal)
+            identity: identity)
     }
 
-    private func acquire(_ node: SingleNode, as principal: String) -> Command {
-        Command(header(node, as: principal), .acquire(Acquire(name: "jobs/a", holder: "a:1", ttl: .seconds(9))))
+    private func acquire(_ node: SingleNode, as identity: String) -> Command {
+        Command(header(node, as: identity), .acquire(Acquire(name: "jobs/a", holder: "a:1", ttl: .seconds(9))))
     }
 
     private func respond(_ node: inout SingleNode, to command: Command) throws -> SingleNode.Response {
@@ -29,20 +29,20 @@ struct PrincipalTests {
     }
 
     @Test(arguments: [(nil, 750), (100, 100)] as [(Int?, Int)])
-    func onePrincipalCannotUseAllConnections(configured: Int?, limit: Int) throws {
-        var node = try SingleNode { ($0.maxClientConnections, $0.maxConnectionsPerPrincipal) = (1_000, configured) }
+    func oneIdentityCannotUseAllConnections(configured: Int?, limit: Int) throws {
+        var node = try SingleNode { ($0.maxClientConnections, $0.maxConnectionsPerIdentity) = (1_000, configured) }
         var slot = 10
         /// Opens connections, and returns how many were accepted.
-        func open(_ count: Int, as principal: Principal) -> Int {
+        func open(_ count: Int, as identity: Identity) -> Int {
             (0..<count).count { _ in
                 slot += 1
                 let connection = ConnectionID(slot: slot, generation: 1)
-                node.replica.accepted(connection, on: .client, as: principal, now: node.now)
+                node.replica.accepted(connection, on: .client, as: identity, now: node.now)
                 return node.replica.sessions[connection] != nil
             }
         }
-        let administrator = try #require(Principal("admin/ana"))
-        let other = try #require(Principal("client/other"))
+        let administrator = try #require(Identity("admin/ana"))
+        let other = try #require(Identity("client/other"))
         #expect(open(limit + 1, as: worker) == limit)
         #expect(open(1, as: other) == 1)
         // Clients without an identity have no limit of their own. The node has a client, too.
@@ -52,17 +52,17 @@ struct PrincipalTests {
         #expect(open(ReplicaLimits.reservedConnections + 1, as: administrator) == ReplicaLimits.reservedConnections)
     }
 
-    @Test(arguments: ["", "client/worker"]) func commandMustNameThePrincipalOfItsConnection(own: String) throws {
+    @Test(arguments: ["", "client/worker"]) func commandMustNameTheIdentityOfItsConnection(own: String) throws {
         var node = try SingleNode()
         node.client = ConnectionID(slot: 3, generation: 1)
         node.allowAllClients()
-        node.connectClient(as: try #require(Principal(own)))
+        node.connectClient(as: try #require(Identity(own)))
         let last = node.replica.raft.lastIndex
         for other in ["", "client/worker", "client/worke", "client/workers", "admin/ana"] where other != own {
             let refused = [
                 acquire(node, as: other),
                 .renew([
-                    Renewal(claimID: ClaimID(1), principal: own), Renewal(claimID: ClaimID(2), principal: other),
+                    Renewal(claimID: ClaimID(1), identity: own), Renewal(claimID: ClaimID(2), identity: other),
                 ]),
             ]
             for command in refused {
@@ -75,14 +75,14 @@ struct PrincipalTests {
             Issue.record("the client cannot act for itself")
             return
         }
-        let renewal = try respond(&node, to: .renew([Renewal(claimID: claim, principal: own)]))
+        let renewal = try respond(&node, to: .renew([Renewal(claimID: claim, identity: own)]))
         guard case .holding? = try renewal.outcome().1.first else {
             Issue.record("the client cannot renew its own claim")
             return
         }
     }
 
-    @Test func welcomeTellsTheClientItsPrincipal() throws {
+    @Test func welcomeTellsTheClientItsIdentity() throws {
         var node = try SingleNode()
         let connection = ConnectionID(slot: 3, generation: 1)
         node.client = connection
@@ -93,21 +93,21 @@ struct PrincipalTests {
         node.runTurn()
         _ = try node.takeResponses()
         let welcome = try #require(node.otherFrames.last { $0.0 == .serverHello })
-        #expect(try ServerHello(decoding: welcome.1.span.bytes).principal == "client/worker")
+        #expect(try ServerHello(decoding: welcome.1.span.bytes).identity == "client/worker")
     }
 
     // MARK: Peers
 
     /// The code of the error with which a node refuses a peer, if it does.
     private func refusal(
-        ofNode sender: UInt64, as principal: Principal, _ node: inout SingleNode
+        ofNode sender: UInt64, as identity: Identity, _ node: inout SingleNode
     ) throws -> ConnectionErrorCode? {
         let connection = ConnectionID(slot: 7, generation: 1)
         node.client = connection
         node.received.removeAll()
         node.otherFrames.removeAll()
         node.connectPeer(
-            NodeIdentity(node: NodeID(sender), incarnation: Incarnation(5)), over: connection, as: principal)
+            NodeIdentity(node: NodeID(sender), incarnation: Incarnation(5)), over: connection, as: identity)
         node.runTurn()
         _ = try node.takeResponses()
         let error = node.otherFrames.first { $0.0 == .connectionError }
@@ -116,13 +116,13 @@ struct PrincipalTests {
     }
 
     @Test func nodeCanOnlyGreetAsItself() throws {
-        let second = try #require(Principal("node/2"))
-        for (sender, principal, code) in [
+        let second = try #require(Identity("node/2"))
+        for (sender, identity, code) in [
             (2, .anonymous, nil), (2, second, nil), (3, second, .authentication), (2, worker, .authentication),
-            (2, try #require(Principal("admin/ana")), .authentication),
-        ] as [(UInt64, Principal, ConnectionErrorCode?)] {
+            (2, try #require(Identity("admin/ana")), .authentication),
+        ] as [(UInt64, Identity, ConnectionErrorCode?)] {
             var node = try SingleNode()
-            #expect(try refusal(ofNode: sender, as: principal, &node) == code, "\(sender) as \(principal)")
+            #expect(try refusal(ofNode: sender, as: identity, &node) == code, "\(sender) as \(identity)")
         }
     }
 
@@ -130,7 +130,7 @@ struct PrincipalTests {
     private func change(_ change: MembershipChange, as name: String, _ node: inout SingleNode) throws -> Bool {
         node.client = ConnectionID(slot: node.client.slot + 20, generation: 1)
         node.received.removeAll()
-        node.connectClient(as: try #require(Principal(name)))
+        node.connectClient(as: try #require(Identity(name)))
         var body: [UInt8] = []
         MembershipChangeRequest(change).encode(into: &body)
         return try node.request(.changeMembers, body)?.header.kind == .members
@@ -150,19 +150,19 @@ struct PrincipalTests {
             #expect(try !change(.setAddresses(NodeID(2), peer: "b:91", client: "b:92"), as: name, &node))
         }
         #expect(try change(.addLearner(member(3, at: "b")), as: "admin/ana", &node))
-        #expect(node.replica.member(identifiedBy: try #require(Principal("node/b"))) == NodeID(3))
+        #expect(node.replica.member(identifiedBy: try #require(Identity("node/b"))) == NodeID(3))
     }
 
     @Test func removalEndsTheConnectionOfANameWithAnUnknownID() throws {
         var node = try SingleNode()
         #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
-        let (connection, name) = (ConnectionID(slot: 7, generation: 1), try #require(Principal("node/b")))
+        let (connection, name) = (ConnectionID(slot: 7, generation: 1), try #require(Identity("node/b")))
         node.connectPeer(
             NodeIdentity(node: NodeID(9), incarnation: Incarnation(5)), over: connection, at: ("b:1", "b:2"), as: name)
         node.runTurn()
-        #expect(node.replica.principal(of: connection) == name)
+        #expect(node.replica.identity(of: connection) == name)
         #expect(try change(.reconfigure(promote: [], remove: [NodeID(2)]), as: "admin/ana", &node))
-        #expect(node.replica.principal(of: connection) == nil)
+        #expect(node.replica.identity(of: connection) == nil)
     }
 
     @Test func dialExpectsTheNameInTheMembership() throws {
@@ -176,7 +176,7 @@ struct PrincipalTests {
 
     // MARK: Forwarded requests
 
-    @Test func followerForwardsThePrincipalThatItHasVerified() throws {
+    @Test func followerForwardsTheIdentityThatItHasVerified() throws {
         var scene = try ForwardingTests.Scene()
         scene.follower.node.client = ConnectionID(slot: 30, generation: 1)
         scene.follower.node.connectClient(as: worker)
@@ -185,13 +185,13 @@ struct PrincipalTests {
         scene.ask()
         let forwarded = try #require(try scene.take().forwarded.first)
         let request = try ForwardedRequest(decoding: forwarded.body.span.bytes)
-        #expect(request.principal.copiedBytes == worker.bytes)
+        #expect(request.identity.copiedBytes == worker.bytes)
     }
 
     /// A leader with a second member, and the response to a request that a node forwards to it.
     private func respond(
-        toForwarded command: String, as principal: String, credential: UInt64 = 0, from node: UInt64,
-        verifiedAs peer: Principal
+        toForwarded command: String, as identity: String, credential: UInt64 = 0, from node: UInt64,
+        verifiedAs peer: Identity
     ) throws -> SingleNode.Response {
         var leader = try SingleNode()
         let member = Member(
@@ -206,7 +206,7 @@ struct PrincipalTests {
         var (body, frame): ([UInt8], [UInt8]) = ([], [])
         acquire(leader, as: command).encode(into: &body)
         _ = ForwardedRequest.encodeFrame(
-            .command, body: body.span.bytes, as: Array(principal.utf8).span.bytes,
+            .command, body: body.span.bytes, as: Array(identity.utf8).span.bytes,
             credential: CredentialID(credential), correlation: CorrelationID(9), timeout: .seconds(5), into: &frame)
         leader.allowAllClients()
         _ = leader.replica.received(connection, frame.span.bytes, now: leader.now)
@@ -216,7 +216,7 @@ struct PrincipalTests {
     }
 
     @Test(arguments: ["node/2", "node/127.0.0.1", "node"]) func memberVouchesForItsClients(name: String) throws {
-        let second = try #require(Principal(name))
+        let second = try #require(Identity(name))
         let accepted = try respond(
             toForwarded: "client/worker", as: "client/worker", from: 2, verifiedAs: second)
         guard case .acquired = try accepted.outcome().0 else {
@@ -231,14 +231,14 @@ struct PrincipalTests {
     @Test func leaderRefusesRevokedCredentials() throws {
         let response = try respond(
             toForwarded: "client/worker", as: "client/worker", credential: 3, from: 2,
-            verifiedAs: try #require(Principal("node/2")))
+            verifiedAs: try #require(Identity("node/2")))
         #expect(try response.refusal().code == .unauthenticated)
     }
 
     @Test func otherNodesVouchForNobody() throws {
         for (node, peer) in [(2, ""), (3, "node/3"), (3, "node/127.0.0.1"), (3, "node")] as [(UInt64, String)] {
             let response = try respond(
-                toForwarded: "client/worker", as: "client/worker", from: node, verifiedAs: try #require(Principal(peer))
+                toForwarded: "client/worker", as: "client/worker", from: node, verifiedAs: try #require(Identity(peer))
             )
             // The client is not at fault, and tries another node.
             #expect(try response.refusal().code == .notReady)

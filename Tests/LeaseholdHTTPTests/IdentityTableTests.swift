@@ -3,10 +3,10 @@ import LeaseholdHTTP
 import LeaseholdWire
 import Testing
 
-struct CallerTableTests {
+struct IdentityTableTests {
     @Test func onlyUnusedClientsAreIdleTheLongestFirst() {
-        let identities = (0..<3).compactMap { Principal("client/\($0)") }.map(CallerIdentity.certificate)
-        var table = CallerTable(capacity: 3)
+        let identities = (0..<3).compactMap { Identity("client/\($0)") }.map(PresentedIdentity.certificate)
+        var table = IdentityTable(capacity: 3)
         for (client, identity) in identities.enumerated() { table.add(identity, client: client, now: .zero) }
         for client in [0, 1, 1] { table.beginUse(of: client) }
         for client in [0, 1] { table.endUse(of: client, now: .zero + .seconds(5)) }

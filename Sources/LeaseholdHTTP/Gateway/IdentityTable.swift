@@ -1,13 +1,13 @@
 package import LeaseholdBase
 package import LeaseholdWire
 
-/// Which client of a gateway acts for which HTTP caller.
+/// Which client of a gateway acts for which identity.
 ///
-/// Each caller has a client with channels of its own, so the nodes check its rights. The table knows a client by its index.
+/// Each identity has a client with channels of its own, so the nodes check its rights. The table knows a client by its index.
 /// All operations take constant time: the unused clients are a linked list, the longest idle first.
-package struct CallerTable: Sendable {
+package struct IdentityTable: Sendable {
     private struct Entry {
-        let identity: CallerIdentity
+        let identity: PresentedIdentity
         /// The calls and event streams in progress.
         var useCount = 0
         var lastUsedAt: MonotonicTime
@@ -20,24 +20,24 @@ package struct CallerTable: Sendable {
     /// Indexed by the client.
     private var entries: [Entry?] = []
     /// Never iterated.
-    private var clientByIdentity: [CallerIdentity: Int] = [:]
+    private var clientByIdentity: [PresentedIdentity: Int] = [:]
     private var oldest: Int?
     private var newest: Int?
 
     package init(capacity: Int) { self.capacity = capacity }
 
-    /// The number of callers.
+    /// The number of identities.
     package var count: Int { clientByIdentity.count }
-    /// Whether a caller has to be removed before another one is added.
+    /// Whether an identity has to be removed before another one is added.
     package var isFull: Bool { count >= capacity }
 
-    /// The client that acts for a caller, if there is one.
-    package func client(of identity: CallerIdentity) -> Int? { clientByIdentity[identity] }
+    /// The client that acts for an identity, if there is one.
+    package func client(of identity: PresentedIdentity) -> Int? { clientByIdentity[identity] }
 
     package func contains(_ client: Int) -> Bool { client < entries.count && entries[client] != nil }
 
-    /// Adds a caller that has no client yet.
-    package mutating func add(_ identity: CallerIdentity, client: Int, now: MonotonicTime) {
+    /// Adds an identity that has no client yet.
+    package mutating func add(_ identity: PresentedIdentity, client: Int, now: MonotonicTime) {
         while entries.count <= client { entries.append(nil) }
         entries[client] = Entry(identity: identity, lastUsedAt: now)
         clientByIdentity[identity] = client
@@ -49,14 +49,14 @@ package struct CallerTable: Sendable {
         if let entry = entries[client].take() { clientByIdentity[entry.identity] = nil }
     }
 
-    /// Records that a call or an event stream begins. Ignores clients without a caller.
+    /// Records that a call or an event stream begins. Ignores clients without an identity.
     package mutating func beginUse(of client: Int) {
         guard contains(client) else { return }
         if entries[client]?.useCount == 0 { unlink(client) }
         entries[client]?.useCount += 1
     }
 
-    /// Records that a call or an event stream has ended. Ignores clients without a caller.
+    /// Records that a call or an event stream has ended. Ignores clients without an identity.
     package mutating func endUse(of client: Int, now: MonotonicTime) {
         guard contains(client) else { return }
         entries[client]?.useCount -= 1

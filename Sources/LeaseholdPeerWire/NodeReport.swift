@@ -54,7 +54,7 @@ package struct NodeReport: Hashable, Sendable {
     package var committed = LogPosition.zero
     /// The peer addresses in the sender's list, in order.
     package var declared: [String] = []
-    /// The cluster that the sender asks to add it as a new member, or uninitialized.
+    /// The cluster that the sender asks to add it with a new ID, or uninitialized.
     package var application = ClusterID.uninitialized
     /// A cluster that the sender has seen while its directory was empty, or uninitialized.
     package var seenCluster = ClusterID.uninitialized

@@ -42,7 +42,7 @@ package enum ServerError: Error, Sendable, CustomStringConvertible {
         case .directoryReplaced(let message):
             "\(message). The node has stopped, so that no write is lost. Make sure that no other process uses the "
                 + "directory and that nothing deletes files in it, then start the node again. If the directory is gone, "
-                + "the node joins as a new member"
+                + "the node joins with a new ID"
         case .journalCorrupt(let message):
             "\(message). Nothing was changed. Keep the directory elsewhere, and start the node with an empty directory"
         }

@@ -168,7 +168,7 @@ struct RightsTests {
             log.apply(.renew([Renewal(claimID: ClaimID(claim), identity: identity)]))
             return log.output.statuses.first
         }
-        let note = EndNote(by: "rights", note: "no rule allows this identity to hold the lease any more")
+        let note = EndNote(by: "rules", note: "no rule allows this identity to hold the lease any more")
         #expect(renew(1, "client/a") == .ending(.revoked, validFor: .seconds(6), note: note))
         #expect(renew(2, "client/b") == .ended(.revoked, note: note))
         #expect(log.machine.leaseCount == 1)

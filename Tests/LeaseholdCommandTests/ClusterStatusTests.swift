@@ -107,7 +107,7 @@ struct ClusterStatusTests {
             return try #require(ClusterStatus(statuses))
         }
         let upgraded = try cluster([3, 2, 3])
-        #expect(upgraded.availableLevel == 2 && upgraded.table(isWide: false).contains("all members support level 2"))
+        #expect(upgraded.availableLevel == 2 && upgraded.table(isWide: false).contains("all nodes support level 2"))
         #expect(try upgraded.levelToRequest() == 2)
         for supported in [[1, 1, 1], [2, 2, 1], [2, 2]] as [[UInt64]] {
             #expect(try cluster(supported).availableLevel == nil)

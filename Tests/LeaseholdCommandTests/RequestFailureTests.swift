@@ -107,8 +107,8 @@ struct RequestFailureTests {
         #expect(!failure.message.contains("within"), "the timeout need not have passed")
         #expect(failure.code.exitStatus == 76)
         #expect(failure.message.hasSuffix("check with leasehold get"))
-        let ofMembers = CommandError.unknownOutcome(shownBy: "leasehold member list")
-        #expect(ofMembers.message.hasSuffix("check with leasehold member list"))
+        let ofMembers = CommandError.unknownOutcome(shownBy: "leasehold node list")
+        #expect(ofMembers.message.hasSuffix("check with leasehold node list"))
     }
 
     @Test func denialsNameWhatTheCallerMayRead() {

@@ -239,7 +239,7 @@ struct FloodTests {
         #expect(
             lines == [
                 "client/tenant has used its share of reads: 7 of its requests were refused as overloaded; if it "
-                    + "misbehaves, run: leasehold rights block client/tenant"
+                    + "misbehaves, run: leasehold rule block client/tenant"
             ])
         var page = MetricsPage()
         scene.node.replica.writeMetrics(to: &page, now: scene.node.now)

@@ -6,7 +6,7 @@ import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdWire
 
-/// Saves snapshots like the command `snapshot save`, with the same ``SnapshotDownload``, and reads them like a restore.
+/// Saves snapshots like the command `backup save`, with the same ``SnapshotDownload``, and reads them like a restore.
 extension SimulatedClient {
     struct SnapshotSave {
         var download: SnapshotDownload

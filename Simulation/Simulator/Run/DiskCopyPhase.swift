@@ -67,7 +67,7 @@ struct DiskCopyPhase {
         start(node, from: image, of: node.declared.incarnation)
         guard !recovery.hasFailed else { return }
         restart(random.chance(1, in: 2) ? list.map { world.nodes[$0] } : [randomNode()])
-        recovery.expect("a node that was rolled back has not returned as a new member") { [world, list] in
+        recovery.expect("a node that was rolled back has not returned with a new ID") { [world, list] in
             world.hasVoters(list)
         }
     }

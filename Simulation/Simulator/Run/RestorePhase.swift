@@ -68,7 +68,7 @@ struct RestorePhase {
 
     private mutating func randomNode() -> SimulatedNode { world.nodes[list[random.integer(in: 0...list.count - 1)]] }
 
-    /// Destroys the disks, and does what `leasehold snapshot restore` does.
+    /// Destroys the disks, and does what `leasehold backup restore` does.
     private mutating func restore(_ backup: Backup, age: Nanoseconds, quarantine: Nanoseconds) throws {
         let first = random.integer(in: 0...list.count - 1)
         for offset in 0..<random.integer(in: list.count / 2 + 1...list.count) {

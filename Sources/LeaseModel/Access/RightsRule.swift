@@ -8,7 +8,7 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable {
     case hold = 2
     /// Ending the claims of others, and forgetting scheduled jobs.
     case manage = 3
-    /// Changing settings, members and rights. No rule grants it: only administrators have it.
+    /// Changing settings, nodes and rights. No rule grants it: only administrators have it.
     case administer = 4
     /// Saving backups, which contain the whole state. Its rules have no prefix.
     case backup = 5
@@ -41,7 +41,7 @@ package enum Right: UInt8, Hashable, Sendable, CaseIterable {
         // The command would take such a name for a flag, and give the right to all leases.
         let prefix = prefix?.utf8.first == UInt8(ascii: "-") ? nil : prefix
         let words = [identity.isEmpty ? "*" : identity, name, prefix ?? "PREFIX"].filter { !$0.isEmpty }
-        return "an administrator can allow it with: leasehold rights grant "
+        return "an administrator can allow it with: leasehold rule add "
             + words.map(shellQuoted).joined(separator: " ")
     }
 }

@@ -4,14 +4,14 @@ package import LeaseholdBase
 ///
 /// The level is a replicated setting, so it is the same on every node. A new version that adds a command, or changes
 /// the meaning of one, does so from the next level on, and behaves at each lower level as older versions do. Each node
-/// advertises the highest level that it supports. Once every member, learners included, supports the next level, an
+/// advertises the highest level that it supports. Once every node, learners included, supports the next level, an
 /// administrator can raise it like another setting. Until then, new commands are refused with
 /// ``LeaseError/notSupported``, and nodes can return to the older version.
 ///
 /// Level 1 is the only one so far. Tests and the simulator give nodes a higher, artificial one.
 ///
 /// A node stops when it meets a level that it does not support, in the log or in a snapshot: applying the entry would
-/// make its state diverge. So nodes can be upgraded one by one, in any order. A member that is down for good holds the
+/// make its state diverge. So nodes can be upgraded one by one, in any order. A node that is down for good holds the
 /// level back until it is removed. After the level has been raised, nodes cannot be downgraded.
 extension Settings {
     /// The highest level that this build supports.

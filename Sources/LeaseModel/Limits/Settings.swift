@@ -4,7 +4,7 @@ package import LeaseholdBase
 ///
 /// A new cluster starts with ``initial``.
 package struct Settings: Hashable, Sendable {
-    /// The level of commands. An administrator can raise it once every member supports the next one. It never drops.
+    /// The level of commands. An administrator can raise it once every node supports the next one. It never drops.
     package var level: UInt64
     /// The maximum number of due expirations that one entry records, not counting those of the leases that its command
     /// accesses (trap 50).

@@ -78,7 +78,7 @@ extension StateMachine {
 
     /// The note of claims whose owners have lost their right.
     private static var lostRightNote: EndNote {
-        EndNote(by: "rights", note: "no rule allows this identity to hold the lease any more")
+        EndNote(by: "rules", note: "no rule allows this identity to hold the lease any more")
     }
 
     /// Answers the renewal of a claim whose owner has lost its right. A holder keeps the lease until its deadline, so

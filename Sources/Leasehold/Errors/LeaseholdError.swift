@@ -99,7 +99,7 @@ internal import LeaseholdBase
         /// still hold theirs. An operator can end the quarantine.
         case quarantined(remaining: Duration)
         /// The cluster has lost committed writes: it granted this client a token that is not above an earlier one. The
-        /// client accepts no more leases from it. An operator must restore it with `leasehold snapshot restore`.
+        /// client accepts no more leases from it. An operator must restore it with `leasehold backup restore`.
         case clusterRolledBack(token: Lease.Token, earlierToken: Lease.Token)
         /// The disk space for the cluster's journal is almost used up. New leases are refused.
         case diskLow

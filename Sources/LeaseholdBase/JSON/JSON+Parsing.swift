@@ -190,7 +190,7 @@ private struct Parser: ~Escapable {
         repeat {
             guard next == UInt8(ascii: "\"") else { throw error("expected a key") }
             guard members.count < Self.maxMembers else {
-                throw error("an object has more than \(Self.maxMembers) members")
+                throw error("an object has more than \(Self.maxMembers) keys")
             }
             let key = try parseString()
             try expect(":")

@@ -11,7 +11,7 @@ package struct Rollback: Hashable, Sendable, CustomStringConvertible {
 
     package var description: String {
         "the cluster was rolled back: it granted token \(token) after token \(earlierToken); this client accepts no "
-            + "lease from it until an operator restores it with leasehold snapshot restore"
+            + "lease from it until an operator restores it with leasehold backup restore"
     }
 }
 

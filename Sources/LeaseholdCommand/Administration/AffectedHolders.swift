@@ -51,7 +51,7 @@ package struct AffectedHolders: Sendable {
         return CommandError(
             .losesHolders,
             "nothing was done: these live holders would lose the right to their leases: "
-                + "\(list.joined(separator: ", "))\(more); add rules for them, or use rights set --force",
+                + "\(list.joined(separator: ", "))\(more); add rules for them, or use rule set --force",
             details: [
                 ("holder_count", .number(count)),
                 (

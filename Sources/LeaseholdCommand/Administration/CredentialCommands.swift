@@ -141,7 +141,7 @@ extension Subcommand {
         return CredentialFile.secretPrefix + base64ForURLs(bits)
     }
 
-    /// Waits until the nodes that answer have applied an entry. Returns the other members.
+    /// Waits until the nodes that answer have applied an entry. Returns the other nodes.
     private static func nodesBehind(
         _ index: LogIndex, at endpoints: [Endpoint], within timeout: Nanoseconds
     ) throws(CommandError) -> [NodeID] {

@@ -12,11 +12,11 @@ extension Subcommand {
         summary: "Enable the features of an upgrade, and end rollbacks.",
         details: """
             The level decides which commands the cluster uses and writes to its disks. An upgrade does not change it, so
-            you can return to the older version. This command raises it to the highest level that all members support.
+            you can return to the older version. This command raises it to the highest level that all nodes support.
             That cannot be undone: older versions then refuse the data, and the cluster refuses them.
 
-            Every member, learners included, must run the new version and be connected to the leader. Otherwise the
-            command fails (level_unsupported, exit 64). It changes nothing if no member supports a higher level.
+            Every node, learners included, must run the new version and be connected to the leader. Otherwise the
+            command fails (level_unsupported, exit 64). It changes nothing if no node supports a higher level.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold level raise"
@@ -34,16 +34,16 @@ extension Subcommand {
         try arguments.output.write(result, done: "the level is \(level)") {
             level > status.level
                 ? "raised the level from \(status.level) to \(level)\n"
-                : "the level is \(level), and no member reports a higher one\n"
+                : "the level is \(level), and no node reports a higher one\n"
         }
         return 0
     }
 }
 
 extension ClusterStatus {
-    /// The highest level that all answering members support. Throws if some support a higher level and others do not.
+    /// The highest level that all answering nodes support. Throws if some support a higher level and others do not.
     ///
-    /// The leader decides about silent members, because only this program may be unable to reach them.
+    /// The leader decides about silent nodes, because only this program may be unable to reach them.
     package func levelToRequest() throws(CommandError) -> UInt64 {
         let statuses = nodes.compactMap(\.status)
         let older = statuses.filter { $0.levels.supported <= level }
@@ -52,6 +52,6 @@ extension ClusterStatus {
         let list = older.map { "node \($0.identity.node)" }.joined(separator: ", ")
         throw CommandError(
             .levelUnsupported,
-            "nothing was done: not all members support level \(level + 1); upgrade \(list) first")
+            "nothing was done: not all nodes support level \(level + 1); upgrade \(list) first")
     }
 }

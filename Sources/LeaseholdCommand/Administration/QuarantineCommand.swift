@@ -10,7 +10,7 @@ extension Subcommand {
         summary: "End the quarantine after a restore early, and grant leases.",
         details: """
             A restored cluster does not know the leases that were granted after the backup, so it grants none until
-            these must have expired: for 24h, or the time given with snapshot restore --quarantine. leasehold status
+            these must have expired: for 24h, or the time given with backup restore --quarantine. leasehold status
             shows the time that is left.
 
             End the quarantine early if all clients of the old cluster have stopped, or if their longest TTL has passed

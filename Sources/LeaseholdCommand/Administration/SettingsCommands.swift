@@ -75,7 +75,7 @@ extension SettingKey {
         case .tenuresPerLease: "past tenures kept for one lease"
         case .tenures: "past tenures kept for all leases"
         case .jobs: "remembered scheduled jobs"
-        case .automation: "1: members follow --nodes; 0: paused"
+        case .automation: "1: nodes follow --nodes; 0: paused"
         }
     }
 

@@ -62,7 +62,7 @@ extension Subcommand {
         .node, "NODE", "Create the certificate of another node.",
         details: """
             NODE is the node's name, or any for a certificate that all nodes share. A certificate that was never used
-            is worth as much as a member: create it when it is needed.
+            is worth as much as a node: create it when it is needed.
             """,
         example: "leasehold cert node certs d.example")
 

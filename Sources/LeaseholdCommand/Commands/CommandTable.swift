@@ -15,19 +15,19 @@ extension CommandGroup {
         CommandGroup(
             "Operate a cluster",
             [
-                .serve, .initialize, .gateway, .health, .memberList, .memberPromote, .memberRemove,
-                .memberReplace,
+                .serve, .initialize, .gateway, .health, .nodeList, .nodePromote, .nodeRemove,
+                .nodeReplace,
                 .transferLeader, .levelRaise,
             ]),
         CommandGroup(
-            "Back up and recover", [.snapshotSave, .snapshotInspect, .snapshotRestore, .quarantineEnd, .journalInspect]),
+            "Back up and recover", [.backupSave, .backupInspect, .backupRestore, .quarantineEnd, .journalInspect]),
         CommandGroup(
             "Manage certificates",
             [.certCreate, .certNode, .certClient, .certAdmin, .certSecret, .certList, .certRenew, .certAuthority]),
         CommandGroup(
             "Control access",
             [
-                .rightsGrant, .rightsShow, .rightsSet, .rightsCheck, .rightsBlock, .rightsUnblock, .credentialCreate,
+                .ruleAdd, .ruleList, .ruleSet, .ruleCheck, .ruleBlock, .ruleUnblock, .credentialCreate,
                 .credentialList,
                 .credentialRevoke,
             ]),

@@ -111,7 +111,7 @@ extension ConfiguredFlags {
             return
         }
         // These commands read the settings of a declared node.
-        let readsNode = [Subcommand.snapshotRestore.name, Subcommand.initialize.name].contains(command.name)
+        let readsNode = [Subcommand.backupRestore.name, Subcommand.initialize.name].contains(command.name)
         try self.init(
             readsNode ? Subcommand.serve.flags : command.flags, given: given, environment: CurrentProcess.environment,
             readFile: Self.text(at:))

@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// The scheduled backups of one data directory: their names, and which of them retention deletes.
 ///
-/// A name is `20261226T201131Z-node1-INCARNATION-000042.snapshot`. The incarnation is random for each data directory.
+/// A name is `20261226T201131Z-node1-INCARNATION-000042.backup`. The incarnation is random for each data directory.
 /// So the backups of other nodes, and those from before a reinstallation or a restore, are never part of the series.
 /// The last number orders the series, because the time may be wrong.
 package struct BackupSeries {
@@ -12,7 +12,7 @@ package struct BackupSeries {
         let number: UInt32
     }
 
-    private static var suffix: String { ".snapshot" }
+    private static var suffix: String { ".backup" }
 
     private let owner: String
     /// Oldest first.

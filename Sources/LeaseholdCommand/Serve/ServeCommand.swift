@@ -39,7 +39,7 @@ extension Subcommand {
             Run the same line on every machine: leasehold serve --nodes a.example,b.example,c.example --tls DIR. A name is
             HOST or HOST:PORT. Clients connect to that port (default 7401), other nodes to the port 100 higher, and HTTP
             clients to the port 200 higher. When all nodes run, found the cluster once with leasehold init. From then on, it
-            adds and removes members to match the list, and replaces a node that has lost its data. If the list is in the
+            adds and removes nodes to match the list, and replaces a node that has lost its data. If the list is in the
             file of --config, a running node notices changes. leasehold status shows what the cluster does or waits for.
 
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.

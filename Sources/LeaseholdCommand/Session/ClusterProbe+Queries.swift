@@ -4,7 +4,7 @@ package import LeaseholdSystem
 package import LeaseholdWire
 
 extension ClusterProbe {
-    /// Returns the statuses of the nodes at these endpoints and of the members that they report, as far as they answer
+    /// Returns the statuses of the nodes at these endpoints and of the nodes that they report, as far as they answer
     /// in time: one per node, sorted by ID.
     package static func statuses(
         from endpoints: [Endpoint], within timeout: Nanoseconds
@@ -13,8 +13,8 @@ extension ClusterProbe {
         return probe.nodes.map(\.status).sorted { $0.identity.node < $1.identity.node }
     }
 
-    /// Waits until all reachable members have applied an entry, at most three seconds.
-    /// - Returns: The members that have applied it, and the others.
+    /// Waits until all reachable nodes have applied an entry, at most three seconds.
+    /// - Returns: The nodes that have applied it, and the others.
     package static func waitUntilApplied(
         _ index: LogIndex, from endpoints: [Endpoint]
     ) throws(CommandError) -> (applied: [NodeID], missing: [NodeID]) {
@@ -93,7 +93,7 @@ extension ClusterProbe {
     }
 
     /// Returns the statuses of the nodes in the cluster of the endpoints that the caller named, and of nodes that belong
-    /// to no cluster yet. The address of a member may meanwhile belong to a node of another cluster.
+    /// to no cluster yet. The address of a node may meanwhile belong to a node of another cluster.
     package static func statusesOfSingleCluster(_ found: [FoundNode]) throws(CommandError) -> [NodeStatus] {
         let named = found.filter(\.isNamed)
         try requireSingleCluster(named.map { ($0.endpoint, $0.status.cluster) })

@@ -29,7 +29,7 @@ package struct ClusterProbe: ~Copyable {
         /// The cluster's ID, which is part of the handshake.
         case cluster
         case status
-        /// The status, also of members that a node reports.
+        /// The status, also of nodes that a node reports.
         case statusOfMembers
         case initialize(InitializeRequest)
     }

@@ -14,7 +14,7 @@ extension ClusterStatus {
         }
         if let availableLevel {
             lines.append(
-                "all members support level \(availableLevel): when you no longer need a rollback, run leasehold level raise"
+                "all nodes support level \(availableLevel): when you no longer need a rollback, run leasehold level raise"
             )
         }
         lines += problems.isEmpty ? ["no problems"] : [""] + problems.map(\.description)

@@ -12,7 +12,7 @@ extension Subcommand {
             .boolean("check", "exit with 69 if there is a problem"),
             .boolean("wide", "show all columns, and do not wrap lines"), .nodeConfig,
         ] + Flag.client,
-        summary: "Show the members, and the cause of each problem.",
+        summary: "Show the nodes, and the cause of each problem.",
         details: """
             Asks each node about itself and its peers. One node that answers is enough, for example through a port-forward.
 
@@ -34,7 +34,7 @@ extension Subcommand {
 }
 
 extension ClusterStatus {
-    /// Asks the members of the cluster that the arguments name.
+    /// Asks the nodes of the cluster that the arguments name.
     /// - Parameter isAccepted: Unless a status passes this test within a second, its problems are thrown.
     static func read(_ arguments: Arguments, requiring isAccepted: ((ClusterStatus) -> Bool)?) throws(CommandError)
         -> ClusterStatus

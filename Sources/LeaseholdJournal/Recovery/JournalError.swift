@@ -49,7 +49,7 @@ package enum JournalError: Error, Hashable, Sendable, CustomStringConvertible {
         case .notInitialized: "the data directory is not initialized"
         case .alreadyInitialized: "the data directory is already initialized"
         case .restoreIncomplete:
-            "restoring a backup into the data directory was interrupted: run leasehold snapshot restore "
+            "restoring a backup into the data directory was interrupted: run leasehold backup restore "
                 + "again with the same directory"
         case .disk(let error, let call, let file):
             switch error.reason {

@@ -51,7 +51,7 @@ struct ThrottledIdentities: Sendable {
         (loggedCount, nextLine) = (refusalCount, now + Self.logInterval)
         for position in entries.indices { entries[position].sinceLogLine = 0 }
         let advice =
-            entry.isAnonymous ? "" : "; if it misbehaves, run: leasehold rights block \(entry.name)"
+            entry.isAnonymous ? "" : "; if it misbehaves, run: leasehold rule block \(entry.name)"
         return "\(entry.name) has used its share of \(entry.resource.name): \(entry.sinceLogLine) of its requests were "
             + "refused as overloaded\(advice)"
     }

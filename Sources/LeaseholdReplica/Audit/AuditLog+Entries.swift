@@ -141,13 +141,13 @@ extension AuditLog {
             let address = next.member(node)?.peerAddress ?? ""
             switch (old, new) {
             case (nil, nil): continue
-            case (nil, let role?): write(change, "add_member", subject: "\(node)", note: address, outcome: role)
-            case (_, nil): write(change, "remove_member", subject: "\(node)")
+            case (nil, let role?): write(change, "add_node", subject: "\(node)", note: address, outcome: role)
+            case (_, nil): write(change, "remove_node", subject: "\(node)")
             case (let old?, let new?) where old != new:
-                write(change, "promote_member", subject: "\(node)", outcome: new)
+                write(change, "promote_node", subject: "\(node)", outcome: new)
             default:
                 guard previous.member(node) != next.member(node) else { continue }
-                write(change, "move_member", subject: "\(node)", note: address)
+                write(change, "move_node", subject: "\(node)", note: address)
             }
         }
     }

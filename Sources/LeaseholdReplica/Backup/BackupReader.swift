@@ -78,14 +78,14 @@ package struct BackupReader: Sendable {
             membership = try unsafe Membership(payload: header.membership.span.bytes)
         } catch {
             guard error == .unsupported else {
-                throw .snapshotCorrupt(file: name, offset: offset, reason: "its membership is invalid")
+                throw .snapshotCorrupt(file: name, offset: offset, reason: "its list of nodes is invalid")
             }
             throw .unsupported(
                 file: name, offset: offset,
-                reason: "its membership has a format that this program does not support: use a later version of it")
+                reason: "its list of nodes has a format that this program does not support: use a later version of it")
         }
         guard membership.clusterID == header.cluster else {
-            throw .snapshotCorrupt(file: name, offset: offset, reason: "its membership is that of another cluster")
+            throw .snapshotCorrupt(file: name, offset: offset, reason: "its list of nodes is that of another cluster")
         }
     }
 

@@ -59,7 +59,7 @@ extension BackupVisitor {
             throw .contradiction("the membership of entry \(membershipIndex) is invalid")
         }
         guard members.clusterID == identity.cluster else {
-            throw .contradiction("cluster \(identity.cluster) has the members of cluster \(members.clusterID)")
+            throw .contradiction("cluster \(identity.cluster) has the nodes of cluster \(members.clusterID)")
         }
         let header = SnapshotHeader(
             group: identity.group, cluster: identity.cluster, lastIndex: position.index, lastTerm: position.term,

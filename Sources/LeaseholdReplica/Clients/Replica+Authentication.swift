@@ -52,7 +52,8 @@ extension Replica {
         // This node may be joining or lagging. Refuse with `notReady`: a gateway would treat `authentication` as a
         // revocation of its caller's identity.
         guard isInitialized, let node = member(identifiedBy: certificate) else {
-            return refuseIdentity(session.connection, .notReady, "this node does not know \(certificate) as a member")
+            return refuseIdentity(
+                session.connection, .notReady, "this node does not know \(certificate) as a node of the cluster")
         }
         guard let identity = unsafe Identity(name.span.bytes), identity != .anonymous else {
             return refuseIdentity(session.connection, .malformed, "the handshake names no identity")

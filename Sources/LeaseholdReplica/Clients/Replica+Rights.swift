@@ -138,10 +138,10 @@ extension Replica {
         guard let blocked = Identity(identity), let node = member(identifiedBy: blocked) else { return nil }
         if blocked.kind == .anyNode {
             let message =
-                "every member may use the certificate for any node: replace the CA with leasehold cert authority"
+                "every node may use the certificate for any node: replace the CA with leasehold cert authority"
             return Refusal(.denied, message: message)
         }
-        return Refusal(.denied, message: "node \(node) is a member: remove it first")
+        return Refusal(.denied, message: "node \(node) is in the cluster: remove it first")
     }
 
     // MARK: Losing a right
@@ -175,7 +175,7 @@ extension Replica {
         output.hit(.blockedIdentityRefused)
         refuseIdentity(
             connection, .authentication,
-            "\(identity) is blocked; an administrator can end that with leasehold rights unblock \(identity)")
+            "\(identity) is blocked; an administrator can end that with leasehold rule unblock \(identity)")
     }
 }
 

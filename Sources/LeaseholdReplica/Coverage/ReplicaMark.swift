@@ -37,7 +37,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case undeclaredNodeRemoved
     /// An empty node started over with the ID that it was given.
     case emptyDirectoryReplaced
-    /// A node with data started over as a new member.
+    /// A node with data started over with a new ID.
     case directorySetAside
     /// A voter that was asked to stop found its exit safe.
     case stopWaitEnded

@@ -21,7 +21,7 @@ extension Automation {
         // The setting and the level are current only once an entry of this term is applied.
         guard !context.isLevelChanging else { return nil }
         guard !context.isMembershipChanging else {
-            report(.working, "a membership change is in progress", now: context.now, &output)
+            report(.working, "a change of the nodes is in progress", now: context.now, &output)
             return nil
         }
         let diverged = discovery.contacts.map(\.report).filter {
@@ -87,7 +87,7 @@ extension Automation {
             return message.isEmpty ? "the leader is changing" : message
         case .appended:
             output.hit(change.automationMark)
-            output.log(.info, "membership_change", "\(change.summary): \(reason)")
+            output.log(.info, "node_change", "\(change.summary): \(reason)")
             return nil
         }
     }

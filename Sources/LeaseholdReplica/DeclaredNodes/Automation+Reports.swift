@@ -161,7 +161,7 @@ extension Automation {
         let isAtName = discovery.isDialedAtName(connection)
         if Self.countsOnlyAtName(report), !isAtName { return false }
         guard !isBlocked, discovery.recordResponse(report, on: connection, now: context.now) else {
-            let refusal = isBlocked ? "is blocked; see leasehold rights" : "calls itself \(report.peerAddress)"
+            let refusal = isBlocked ? "is blocked; see leasehold rule list" : "calls itself \(report.peerAddress)"
             handleLoss(of: connection, refusal: refusal)
             return false
         }

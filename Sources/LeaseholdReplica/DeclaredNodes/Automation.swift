@@ -155,7 +155,7 @@ struct Automation: Sendable {
             context.membership.voters.count == members.count && members.count == list.names.count
             && members.allSatisfy { list.contains($0.peerAddress) }
         let state: AutomationStatus.State = context.isPaused ? .paused : isAsDeclared ? .idle : .working
-        let message = isAsDeclared ? Self.idleMessage : "the members differ from this node's list; the leader decides"
+        let message = isAsDeclared ? Self.idleMessage : "the cluster differs from this node's list; the leader decides"
         report(state, message, isLogged: false, now: context.now, &output)
     }
 

@@ -45,10 +45,10 @@ struct Enrollment {
 
     /// Any other remedy would discard writes, or continue below tokens that were granted.
     static let divergenceAdvice =
-        "keep all data directories, and run leasehold snapshot restore (manual: operate/backup-and-restore.md, Two histories)"
+        "keep all data directories, and run leasehold backup restore (manual: operate/backup-and-restore.md, Two histories)"
 
     static func rollbackAdvice(for name: String) -> String {
-        "the data directory was rolled back or copied. If \(name) leads to this machine, the node joins as a new member; "
+        "the data directory was rolled back or copied. If \(name) leads to this machine, the node joins with a new ID; "
             + "otherwise stop it"
     }
 

@@ -108,7 +108,7 @@ struct MembershipPlanner {
         guard name != own.peerAddress, members.allSatisfy({ membership.isVoter($0.id) }) else { return nil }
         guard let report = discovery.contact(named: name)?.report else {
             return members.isEmpty
-                ? .blocked("a declared node is no member: \(discovery.describeSilence(of: name))") : nil
+                ? .blocked("a declared node has not joined: \(discovery.describeSilence(of: name))") : nil
         }
         guard !diverged.contains(name) else {
             return .blocked("\(name) has committed entries that the leader lacks; \(Enrollment.divergenceAdvice)")

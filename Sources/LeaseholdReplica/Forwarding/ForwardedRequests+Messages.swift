@@ -82,7 +82,7 @@ extension ForwardedRequest {
             default: false
             }
         guard canVouch else {
-            let message = "the node that forwards the request has not proved that it is a member of the cluster"
+            let message = "the node that forwards the request has not proved that it belongs to the cluster"
             // A removed node forwards until it notices. The client is not at fault, and must not give up its leases.
             return Refusal(.notReady, retryAfter: ReplicaLimits.retryDelay, message: message)
         }

@@ -46,7 +46,7 @@ extension Refusal {
                     + "up to \(highest.rawValue + Membership.idStepLimit)")
         case .invalidAddress: self.init(.memberRefused, message: "an address is empty or too long")
         case .addressTaken(let node): self.init(.memberRefused, message: "node \(node) has that address")
-        case .tooManyMembers: self.init(.memberRefused, message: "there are as many members as there can be")
+        case .tooManyMembers: self.init(.memberRefused, message: "there are as many nodes as there can be")
         case .noVoters: self.init(.losesQuorum, message: "no voter would be left")
         case .notCaughtUp(let node, let behind):
             self.init(

@@ -73,7 +73,7 @@ extension MembershipOperations {
         switch result {
         case .appended:
             changeProposed()
-            output.log(.info, "membership_change", pending.change.summary)
+            output.log(.info, "node_change", pending.change.summary)
         case .refused(.losesQuorum) where now.monotonic < pending.requestedAt + electionTimeout:
             output.hit(.membershipChangeAwaitsVoters)
         case .refused(.notLeader), .refused(.transferring): return .notLeader
@@ -102,7 +102,7 @@ extension MembershipOperations {
         let advice =
             !isDeclared
             ? "stop it, and delete its data directory if it is no longer needed"
-            : "it joins again as a new member if the leader declares it; otherwise stop it"
+            : "it joins again with a new ID if the leader declares it; otherwise stop it"
         output.log(.warning, "removed", "this node was removed from the cluster; \(advice)")
     }
 }

@@ -7,7 +7,7 @@ internal import Raft
 /// The command level: which commands the cluster may use, so that nodes of different versions apply the same log.
 ///
 /// Each node supports commands up to a level, which it reports in its handshake. A new cluster begins at the highest
-/// level that all its founders support. An administrator raises it once all members support a higher one. From
+/// level that all its founders support. An administrator raises it once all nodes support a higher one. From
 /// then on, older versions are refused.
 extension Replica {
     /// The levels that this node reports to others.
@@ -36,7 +36,7 @@ extension Replica {
     func refusal(ofRaiseTo level: UInt64) -> Refusal? {
         guard raft.hasCommittedInTerm else { return Refusal(.notReady, retryAfter: retryDelay) }
         guard raft.membershipChangeInProgress == nil, operations.change == nil else {
-            return Refusal(.changeInProgress, retryAfter: retryDelay, message: "the members are being changed")
+            return Refusal(.changeInProgress, retryAfter: retryDelay, message: "the nodes are being changed")
         }
         for member in raft.membership.members {
             guard let supported = peers.currentLevel(of: member.id, ownLevel: configuration.knownLevel) else {

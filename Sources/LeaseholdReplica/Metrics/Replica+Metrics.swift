@@ -56,8 +56,8 @@ extension Replica {
         // A diagnosis covers only members.
         let isMember = raft.membership.member(configuration.id) != nil
         page.addProblems(isMember ? diagnosis.problems : driverProblems)
-        page.addGauge("leasehold_voters", "Members whose votes count.", raft.membership.voters.count)
-        page.addGauge("leasehold_learners", "Members that do not vote.", raft.membership.learners.count)
+        page.addGauge("leasehold_voters", "Nodes whose votes count.", raft.membership.voters.count)
+        page.addGauge("leasehold_learners", "Nodes that do not vote.", raft.membership.learners.count)
         page.addGauge(
             "leasehold_failures_tolerated", "How many voters may fail without an outage.",
             diagnosis.failuresTolerated)

@@ -31,13 +31,14 @@ extension Peers {
         if let known {
             if identity.identifies(known) { return nil }
             return "the certificate is that of \(identity), and node \(node) is at \(known.peerAddress); a node with "
-                + "another name must join as a new member"
+                + "another name must join with a new ID"
         }
         // Consensus ignores a removed ID. A node that is still joining with an explicit ID may know none of the present members.
         let isJoining = !isDeclared && context.isInitialized && own.node > membership.highestID
         if context.raft.isRemoved(node) || isJoining || isExpected(identity, in: membership) { return nil }
         // Consensus would follow an unknown ID as a leader that was added later (trap 34). A removed node could claim one.
-        return "\(identity) is not a member, and is not in the list of nodes of node \(own.node): add it to that list"
+        return
+            "\(identity) is not in the cluster, and is not in the list of nodes of node \(own.node): add it to that list"
     }
 
     /// Whether the name in a certificate may have a new ID: a member has the name, or the operator has listed it.

@@ -135,7 +135,7 @@ extension Peers {
         {
             return (
                 .wrongNode,
-                "the cluster knows node \(member.id) by another data directory; an emptied one joins as a new member"
+                "the cluster knows node \(member.id) by another data directory; an emptied one joins with a new ID"
             )
         }
         if context.isInitialized,
@@ -193,7 +193,7 @@ extension Peers {
             if !wasInOtherCluster { output.log(.warning, "refused_by_peer", message) }
             guard !hasQuorumInOwnCluster(context.raft.membership) else { return }
             output.log(.error, "wrong_identity", message)
-            throw .wrongIdentity("this data directory is in another cluster than most of its members: \(message)")
+            throw .wrongIdentity("this data directory is in another cluster than most of its nodes: \(message)")
         default:
             guard let suppressed = receivedRefusals.recordRefusal(of: node, error.code, now: now) else { return }
             let note = RefusalLogLimiter.suppressionNote(suppressed)

@@ -29,7 +29,7 @@ extension Replica {
         log(
             .info, "moved",
             "this node has moved from peer address \(member.peerAddress) and client address \(member.clientAddress) to "
-                + "\(own.peer) and \(own.client); the leader records that once a member has reached it there")
+                + "\(own.peer) and \(own.client); the leader records that once a node has reached it there")
     }
 
     // MARK: Learning addresses
@@ -54,6 +54,6 @@ extension Replica {
         let summary = moved.map {
             "node \($0.id) has peer address \($0.peerAddress) and client address \($0.clientAddress)"
         }
-        log(.info, "membership_change", "recording new addresses: \(summary.joined(separator: ", "))")
+        log(.info, "node_change", "recording new addresses: \(summary.joined(separator: ", "))")
     }
 }

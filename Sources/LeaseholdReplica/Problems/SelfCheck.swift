@@ -119,8 +119,8 @@ extension Automation {
         case .rolledBack:
             let next =
                 application == nil
-                ? "start the other nodes, or run leasehold snapshot restore"
-                : "wait until it has joined as a new member"
+                ? "start the other nodes, or run leasehold backup restore"
+                : "wait until it has joined with a new ID"
             problems.append(
                 Problem(.diskRolledBack, "its data directory is an old copy, so it does not vote", next: next))
         case .diverged:

@@ -42,7 +42,7 @@ extension Replica {
                         .warning, "claim_from_future",
                         "a client renews claim \(claim), but the log has only reached entry \(index). If the data "
                             + "directories were rolled back, leases can have two holders: stop all nodes, and use "
-                            + "leasehold snapshot restore. Otherwise the client has sent a wrong claim ID")
+                            + "leasehold backup restore. Otherwise the client has sent a wrong claim ID")
                 }
             }
             switch turn.applyOutput.outcome {

@@ -66,7 +66,7 @@ extension Replica {
             file: "the data directory", expected: "the node \(name)",
             found:
                 "the node \(owner) (mount the right volume; a new name needs an empty directory, and a test copy of a cluster needs "
-                + "leasehold snapshot restore)")
+                + "leasehold backup restore)")
     }
 
     /// Refuses a data directory of another cluster.

@@ -25,7 +25,7 @@ extension ErrorCode {
             A certificate folder, or a file with a credential, cannot be used. The message names the file and what \
             is wrong
             """
-        case .changeInProgress: "Another change of the members is in progress. Try again later"
+        case .changeInProgress: "Another change of the nodes is in progress. Try again later"
         case .claimUnknown: "There is no such claim, or it belongs to another identity"
         case .clientLimitReached:
             """
@@ -35,7 +35,7 @@ extension ErrorCode {
         case .clusterRolledBack:
             """
             The cluster has granted this client a token that is not above an earlier one, so it has lost writes. The \
-            client accepts no lease from it until an operator has used `leasehold snapshot restore`. See [Back up \
+            client accepts no lease from it until an operator has used `leasehold backup restore`. See [Back up \
             and restore](../operate/backup-and-restore.md#two-histories)
             """
         case .commandNotFound: "`run`: there is no such file, or none on the `PATH`"
@@ -80,8 +80,8 @@ extension ErrorCode {
         case .malformed: "The request is not valid HTTP, or a node cannot decode it. Use matching versions"
         case .maxHoldExceeded:
             "`run`: the command was ended after `--max-hold`. Find out why it took so long, or raise the limit"
-        case .memberRefused: "The change does not fit the current members. The message has the reason"
-        case .memberUnknown: "No such node. See `leasehold member list`"
+        case .memberRefused: "The change does not fit the current nodes. The message has the reason"
+        case .memberUnknown: "No such node. See `leasehold node list`"
         case .methodNotAllowed: "`Allow` has the methods of this path"
         case .nameInvalid: "A lease name has 1 to 255 bytes of UTF-8 without control characters"
         case .nameReserved:

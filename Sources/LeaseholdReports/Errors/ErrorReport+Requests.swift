@@ -37,7 +37,7 @@ extension ErrorReport {
                 "nothing was done: no node at \(list) served the request within \(formatDuration(timeout)); the last "
                     + "refusal was \(refusal.code.name)\(detail); see leasehold status")
         case .memberUnknown:
-            self.init(.memberUnknown, "nothing was done\(detail); leasehold member list shows the members")
+            self.init(.memberUnknown, "nothing was done\(detail); leasehold node list shows the nodes")
         case .transferFailed:
             self.init(
                 .transferFailed,

@@ -7,7 +7,7 @@ internal import LeaseholdSystem
 struct DirectoryWatch: Sendable {
     private let path: String
     private var savedHints: [AddressHint] = []
-    /// Whether `leasehold snapshot restore` has staged a directory.
+    /// Whether `leasehold backup restore` has staged a directory.
     private(set) var isRestorePending = false
     /// The free space of the volume. Nil if it is unknown.
     private(set) var freeBytes: Int?

@@ -14,10 +14,10 @@ public enum BootstrapMessage: Hashable, Sendable {
 
 /// Why a node with an empty data directory cannot take part in a bootstrap.
 public enum BootstrapRefusal: UInt8, Hashable, Sendable {
-    /// The cluster exists and does not know this ID. Add the node as a new member.
+    /// The cluster exists and does not know this ID. Add the node with a new ID.
     case unknownMember = 1
     /// The cluster exists and has another data directory under this ID. A wiped directory has lost its votes and
-    /// entries, so add the node as a new member with a new ID (trap 36).
+    /// entries, so add the node with a new ID with a new ID (trap 36).
     case otherIncarnation = 2
     /// The nodes were started with different lists. Not final, because the lists can be corrected.
     case listsDiffer = 3

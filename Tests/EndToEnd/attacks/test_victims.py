@@ -277,7 +277,7 @@ class Site:
         written = max(path.stat().st_size for path in audit)
         assert identity == "tenant" or written <= AUDIT_LIMIT * (boot_time() - began), f"{what}: {written} bytes of audit log"
         if identity:
-            self.admin.table("rights", "unblock", f"client/{identity}")
+            self.admin.table("rule", "unblock", f"client/{identity}")
         opened, sent, received = (
             sum(count.get(key, 0) for count in counts.values()) for key in ("connections", "sent", "received")
         )
@@ -314,9 +314,9 @@ class Site:
     def block(self, identity, what):
         """Blocks the attacker during its attack. Returns how many seconds that took."""
         began = boot_time()
-        self.admin.table("rights", "block", f"client/{identity}")
+        self.admin.table("rule", "block", f"client/{identity}")
         if (took := boot_time() - began) > BLOCK_LIMIT:
-            raise Timeout(f"{what}: rights block took {took:.1f} s")
+            raise Timeout(f"{what}: rule block took {took:.1f} s")
         return took
 
     def check_victims(self, what):

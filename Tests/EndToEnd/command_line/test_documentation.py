@@ -25,11 +25,11 @@ ARGUMENTS = {
     "revoke": "{name} --now",
     "release": "{name} --claim {claim}",
     "cancel": "{name} --request 00000000000000aa-1",
-    "rights check": "admin/ana hold {name}",
+    "rule check": "admin/ana hold {name}",
     "version": "",
     "init": "",
     "status": "",
-    "member list": "",
+    "node list": "",
     "bench": "--workload read --seconds 1",
 }
 #: What the `sleep 1` of an example waits for. A busy machine can take longer than that second.
@@ -65,8 +65,8 @@ def test_quota_commands_write_the_documented_keys(line):
 
 
 def test_snapshot_commands_write_the_documented_keys(stage, line):
-    check_documented(line, "snapshot save", f"{stage.directory}/documented.snapshot")
-    check_documented(line, "snapshot inspect", f"{stage.directory}/documented.snapshot")
+    check_documented(line, "backup save", f"{stage.directory}/documented.backup")
+    check_documented(line, "backup inspect", f"{stage.directory}/documented.backup")
 
 
 def test_version_flag_prints_the_same_as_the_command(line):
@@ -92,7 +92,7 @@ def test_example_in_the_help_of_every_command_works(stage, dev):
         assert heading, f"the help of {name} has no example"
         example = "\n".join(part.strip() for part in text[heading.end() + 1 :].splitlines())
         # These run until they are stopped, use fixed ports, or need a fourth node or the ID of a credential.
-        if name in ("dev", "serve", "gateway", "credential revoke") or "node 4" in (heading[1] or "") or name == "member remove":
+        if name in ("dev", "serve", "gateway", "credential revoke") or "node 4" in (heading[1] or "") or name == "node remove":
             continue
         example = example.replace("127.0.0.1:7401", dev.endpoints.split(",")[0]).replace("/tmp/", f"{stage.directory}/")
         if name in AWAITED:

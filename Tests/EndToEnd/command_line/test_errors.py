@@ -50,7 +50,7 @@ def test_journal_inspect_refuses_a_missing_directory(stage, line):
 
 @pytest.mark.parametrize(
     "words",
-    ["--help", "status", "list", "get x", "member list", "snapshot save {directory}/lost"],
+    ["--help", "status", "list", "get x", "node list", "backup save {directory}/lost"],
     ids=lambda words: words.split()[0].strip("-"),
 )
 def test_output_to_a_full_disk_is_an_error(stage, line, words):

@@ -94,7 +94,7 @@ def test_rule20_new_connection_uses_the_replaced_certificate(lab, secure):
     driver.send("get", name=lab.name).result()
     for file in ("tls.key", "tls.crt"):
         replace_file(f"{old}/{file}", pathlib.Path(new, file).read_text())
-    secure.admin.value(None, "rights", "block", f"client/{lab.name}-old")
+    secure.admin.value(None, "rule", "block", f"client/{lab.name}-old")
     wait_for(lambda: not driver.send("get", name=lab.name).ended().get("error"), 10, "a read with the new certificate", 0.2)
 
 

@@ -23,7 +23,7 @@ def test_rule23_client_accepts_no_grant_between_a_rollback_and_the_restore(lab):
     assert not leader.tenures[1:], "the work has started under a lower token"
     lab.wait_for_claims(0)
     assert volume.advance(400) > token
-    assert "leasehold snapshot restore" in driver.hold("other").error("cluster_rolled_back")["message"]
+    assert "leasehold backup restore" in driver.hold("other").error("cluster_rolled_back")["message"]
     assert not leader.tenures[1:], "the standby has not waited for the restore"
     volume.restore()
     assert leader.started(2, seconds=45).token > token

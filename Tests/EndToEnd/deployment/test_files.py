@@ -48,7 +48,7 @@ def test_manual_pages_are_valid_and_have_every_word_of_the_help(unpacked):
     mandoc, pages = system_program("mandoc", "mandoc"), sorted(unpacked.glob("share/man/man1/*"))
     assert len(pages) > 50
     succeed([mandoc, "-T", "lint", "-W", "warning", *pages])
-    for command in ("serve", "run", "member list"):
+    for command in ("serve", "run", "node list"):
         page = unpacked / f"share/man/man1/leasehold-{command.replace(' ', '-')}.1"
         shown = re.sub(r".\x08", "", succeed([mandoc, "-T", "utf8", "-O", "width=900", page]))
         words = re.findall(r"[\w-]+", succeed([unpacked / "bin/leasehold", *command.split(), "--help"]).lower())

@@ -209,7 +209,7 @@ def test_cluster_returns_after_all_pods_are_deleted(release, holders, flags):
 def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holders, lost):
     old = release.wait_until_settled(3)["cluster"]
     with release.administrator():
-        release.follow("snapshot save leases.snapshot")
+        release.follow("backup save leases.backup")
     holders.check()
 
     lose_volumes(release, lost)
@@ -223,10 +223,10 @@ def test_nothing_is_granted_after_lost_volumes_until_the_restore(release, holder
     assert release.ready_pods() == []
     assert holders.losses(), "the check of the other tests notices no loss"
 
-    commands = release.text("snapshot restore", {"--quarantine 2m": "--quarantine 15s"})
+    commands = release.text("backup restore", {"--quarantine 2m": "--quarantine 15s"})
     assert len(re.findall(r"^\S", commands, re.MULTILINE)) <= 3
     if 0 in lost:
-        commands = commands.split("\n", 1)[1].replace("last.snapshot", "leases.snapshot")
+        commands = commands.split("\n", 1)[1].replace("last.backup", "leases.backup")
     release.shell(commands)
     assert release.wait_until_settled(3)["cluster"] != old
     holders.wait_for_tokens(above=max(holders.tokens))
@@ -241,7 +241,7 @@ def test_scheduled_backup_is_restored_from_its_volume(prepared):
     path = wait_for(backups, TIMEOUT, "a scheduled backup", 2)[-1]
     lose_volumes(prepared, (1, 2))
     wait_for(lambda: not prepared.ready_pods(), TIMEOUT, "the loss of the majority", 2)
-    commands = prepared.text("snapshot restore", {"- --quarantine 2m < last.snapshot": f"{path} --quarantine 15s"})
+    commands = prepared.text("backup restore", {"- --quarantine 2m < last.backup": f"{path} --quarantine 15s"})
     prepared.shell(commands.split("\n", 1)[1])
     assert prepared.wait_until_settled(3)["cluster"] != old
     holders.wait_for_tokens(above=max(holders.tokens))

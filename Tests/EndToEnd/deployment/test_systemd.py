@@ -139,7 +139,7 @@ def machines(boot, deb, operator):
     assert "founded cluster" in machines[1].shell(block(PAGE, "leasehold init"))
     for machine in machines:
         wait_until_ready(machine)
-    operator.shell(block(PAGE, "status --check") + block(PAGE, "rights grant"))
+    operator.shell(block(PAGE, "status --check") + block(PAGE, "rule add"))
     return machines
 
 
@@ -158,7 +158,7 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
     operator.shell("leasehold acquire audited")
     wait_for(lambda: "audited" in machines[0].path("/var/log/leasehold/audit.jsonl").read_text(), 60, "the audit line")
     # A child process saves the backup, so the confinement must allow one.
-    wait_for(lambda: any(machines[0].path("/var/backups/leasehold").glob("*.snapshot")), 120, "the first backup", 1)
+    wait_for(lambda: any(machines[0].path("/var/backups/leasehold").glob("*.backup")), 120, "the first backup", 1)
 
 
 def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machines, operator, tmp_path):

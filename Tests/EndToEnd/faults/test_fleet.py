@@ -19,7 +19,7 @@ SECONDS_BETWEEN_KILLS = 45
 
 def worker(cluster):
     """The command line of an ordinary client that may hold the leases of a benchmark."""
-    cluster.admin.value(None, "rights", "set", write_rules(cluster.stage, "client/worker hold bench/\n"))
+    cluster.admin.value(None, "rule", "set", write_rules(cluster.stage, "client/worker hold bench/\n"))
     return cluster.line(cluster.client_identity("worker"))
 
 
@@ -62,7 +62,7 @@ def test_clients_of_a_removed_follower_keep_their_leases(stage):
     leader = cluster.start()
     fleet = Fleet(worker(cluster), 100, "9s")
     follower = next(node for node in cluster.running if node is not leader)
-    assert cluster.admin.run("member", "remove", str(follower.id))[0] == 0
+    assert cluster.admin.run("node", "remove", str(follower.id))[0] == 0
     # Each client renews in this time, and some do so before their node knows of its removal.
     time.sleep(4)
     assert fleet.stop()["lost"] == 0

@@ -281,7 +281,7 @@ def test_end_of_an_identity_ends_its_requests_in_all_interfaces_but_not_its_leas
         identifier, secret = new_credential(admin)
         command, identity = ["credential", "revoke", identifier], {"tls": shared_cluster.trust, "credential": secret}
     else:
-        command = ["rights", "block", "client/worker-2"]
+        command = ["rule", "block", "client/worker-2"]
         identity = {"tls": add(stage, shared_cluster.certificates, "client", "worker-2")}
     holder, consul = (Caller(address, **identity) for _ in range(2))
     lease = holder.post("acquire", name=job, ttl="10m")

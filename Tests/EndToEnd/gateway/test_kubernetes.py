@@ -238,12 +238,12 @@ def test_after_a_restore_versions_grow_and_an_old_watch_must_list_again(stage):
     cluster, file = start_http(stage), f"{stage.directory}/backup"
     caller, admin = LeaseCaller(cluster.nodes[1].http_address), CommandLine(stage.binary, cluster.endpoints)
     caller.create(new_lease("plain"))
-    admin.value(None, "snapshot", "save", file)
+    admin.value(None, "backup", "save", file)
     old = caller.patch("plain", {"metadata": {"labels": {"after": "backup"}}})
     cluster.stop()
     new = Cluster(stage, "restored", nodes=1, http=True)
     node = new.nodes[1]
-    admin.value(None, "snapshot", "restore", file, "--data", node.data, "--nodes", new.endpoints)
+    admin.value(None, "backup", "restore", file, "--data", node.data, "--nodes", new.endpoints)
     new.start()
     [event] = LeaseCaller(node.http_address).watch(f"resourceVersion={version_of(old)}")
     assert (event["type"], event["object"]["code"], event["object"]["reason"]) == ("ERROR", 410, "Expired"), "event"

@@ -21,7 +21,7 @@ def write_rules(stage, text):
 
 def set_rules(stage, admin, text, *flags):
     """Replaces the rules."""
-    check_documented(admin, "rights set", write_rules(stage, text), *flags)
+    check_documented(admin, "rule set", write_rules(stage, text), *flags)
 
 
 def watch(line, name, *words):

@@ -162,7 +162,7 @@ class Cluster:
         line = CommandLine(self.binary, endpoints, LEASEHOLD_TLS=str(self.identity or ""))
         result = line.value(None, "init", seconds=60)
         if self.identity and self.rule and result["founded"]:
-            line.value(None, "rights", "grant", *self.rule.split(), "--timeout", "50s", seconds=60)
+            line.value(None, "rule", "add", *self.rule.split(), "--timeout", "50s", seconds=60)
         return result
 
     @property

@@ -32,9 +32,9 @@ class SnapshottedNode:
 
     def restore(self):
         file = f"{self.cluster.directory}/backup"
-        self.line.value(None, "snapshot", "save", file)
+        self.line.value(None, "backup", "save", file)
         self.node.lose_disk()
         self.line.value(
-            None, "snapshot", "restore", file, "--data", self.node.data, "--nodes", self.cluster.endpoints, "--no-quarantine"
+            None, "backup", "restore", file, "--data", self.node.data, "--nodes", self.cluster.endpoints, "--no-quarantine"
         )
         self.cluster.start()

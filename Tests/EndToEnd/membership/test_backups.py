@@ -25,9 +25,9 @@ def backup(module_stage):
     for node in cluster.nodes.values():
         node.kill()
     line = CommandLine(cluster.binary, cluster.endpoints)
-    file = f"{cluster.directory}/leases.snapshot"
-    line.value(None, "snapshot", "save", file, "--data", cluster.nodes[1].data, "--uncommitted")
-    line.value(None, "snapshot", "inspect", file)
+    file = f"{cluster.directory}/leases.backup"
+    line.value(None, "backup", "save", file, "--data", cluster.nodes[1].data, "--uncommitted")
+    line.value(None, "backup", "inspect", file)
     for node in cluster.nodes.values():
         shutil.rmtree(node.data)
     return types.SimpleNamespace(file=file, held=held, last_token=max(token for _, token in held.values()))
@@ -36,7 +36,7 @@ def backup(module_stage):
 def restore(stage, name, file, *flags):
     """Starts one node from a backup. Returns its cluster, and the result of the restore."""
     cluster = Cluster(stage, name, nodes=1)
-    words = ["snapshot", "restore", file, "--data", cluster.nodes[1].data, "--nodes", cluster.endpoints, *flags]
+    words = ["backup", "restore", file, "--data", cluster.nodes[1].data, "--nodes", cluster.endpoints, *flags]
     result = CommandLine(stage.binary, cluster.endpoints).value(None, *words)
     cluster.start()
     return cluster, result
@@ -59,13 +59,13 @@ def test_backup_with_an_inverted_bit_is_refused(stage, backup):
     file = f"{stage.directory}/damaged"
     pathlib.Path(file).write_bytes(data)
     line = CommandLine(stage.binary, "")
-    line.failure(65, "snapshot_corrupt", "snapshot", "inspect", file)
+    line.failure(65, "snapshot_corrupt", "backup", "inspect", file)
     target = ["--data", f"{file}.nowhere", "--nodes", "127.0.0.1:1"]
-    line.failure(65, "snapshot_corrupt", "snapshot", "restore", file, *target)
+    line.failure(65, "snapshot_corrupt", "backup", "restore", file, *target)
 
 
 def test_restore_blocks_the_named_identities(line):
-    assert line.value(None, "rights", "show")["blocked"] == ["client/stolen"], "identities that the restore has blocked"
+    assert line.value(None, "rule", "list")["blocked"] == ["client/stolen"], "identities that the restore has blocked"
 
 
 def test_claim_from_before_the_restore_cannot_be_renewed(cluster, backup):
@@ -79,7 +79,7 @@ def test_restored_node_grows_to_three_with_all_leases_and_higher_tokens(stage, b
     line = CommandLine(stage.binary, cluster.endpoints)
     for other in (2, 3):
         cluster.join(other)
-        promote = ["member", "promote", str(other), "--endpoints", cluster.endpoints]
+        promote = ["node", "promote", str(other), "--endpoints", cluster.endpoints]
         wait_for(lambda: line.run(*promote)[0] == 0, 30, f"node {other} of the restored cluster was not promoted", 0.2)
     cluster.ready()
     tokens, last = new_tokens(cluster), backup.last_token
@@ -98,13 +98,13 @@ def test_two_restores_of_one_backup_share_no_token(stage, cluster, backup):
 
 @pytest.fixture(scope="module")
 def saved(module_stage):
-    """The file and the result of `snapshot save` at a running node that holds a lease of 90 s."""
+    """The file and the result of `backup save` at a running node that holds a lease of 90 s."""
     old = Cluster(module_stage, "old", nodes=1)
     old.start()
     line = CommandLine(old.binary, old.endpoints)
     line.value(None, "acquire", "jobs/a", "--ttl", "90s")
-    file = f"{old.directory}/leases.snapshot"
-    result = line.value(None, "snapshot", "save", file)
+    file = f"{old.directory}/leases.backup"
+    result = line.value(None, "backup", "save", file)
     old.stop()
     return file, result
 

@@ -61,7 +61,7 @@ def test_cluster_grows_shrinks_and_takes_back_removed_nodes(declared):
     assert holder.poll() is None, "the lease was lost"
     with open(audit, encoding="utf-8") as file:
         actions = [line["action"] for line in map(json.loads, file) if line.get("identity") == "automation"]
-    assert [actions.count(name) for name in ("add_member", "promote_member")] == [4, 4]
+    assert [actions.count(name) for name in ("add_node", "promote_node")] == [4, 4]
 
 
 @pytest.mark.nightly
@@ -88,7 +88,7 @@ def test_node_that_lost_its_disk_replaces_itself(declared):
 
 def test_paused_automation_and_manual_changes(declared):
     declared.start()
-    status, _, warning = declared.line.run("member", "remove", "3")
+    status, _, warning = declared.line.run("node", "remove", "3")
     assert status == 0 and "is still in --nodes, so the automation adds it again" in warning
     declared.nodes[3].await_log(" directory_adopted ")
 
@@ -104,7 +104,7 @@ def test_paused_automation_and_manual_changes(declared):
 def test_blocked_name_is_not_added(declared):
     declared.start()
     node = declared.nodes[4]
-    declared.line.value(None, "rights", "block", f"node/{node.host}")
+    declared.line.value(None, "rule", "block", f"node/{node.host}")
     declared.declare(1, 2, 3, 4)
     node.start()
     declared.await_automation("waiting", f"{node.peer_address} is blocked")
@@ -138,9 +138,7 @@ def test_voter_keeps_serving_until_its_exit_is_safe(declared):
 
 
 def restore(declared, node, backup, *flags):
-    return declared.line.value(
-        None, "snapshot", "restore", backup, "--config", node.config, "--no-quarantine", *flags, seconds=60
-    )
+    return declared.line.value(None, "backup", "restore", backup, "--config", node.config, "--no-quarantine", *flags, seconds=60)
 
 
 def save_and_lose_two_disks(declared):
@@ -148,7 +146,7 @@ def save_and_lose_two_disks(declared):
     old = declared.start()["cluster"]
     token = int(declared.line.value(None, "acquire", "db/a", "--ttl", "1s")["token"])
     backup = f"{declared.directory}/backup"
-    declared.line.value(None, "snapshot", "save", backup)
+    declared.line.value(None, "backup", "save", backup)
     for node in declared.declared[1:]:
         node.lose_disk()
     for node in declared.declared[1:]:
@@ -164,7 +162,7 @@ def save_and_lose_two_disks(declared):
 def test_restore_on_the_running_survivor(declared):
     _, token, old = save_and_lose_two_disks(declared)
     survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
-    declared.line.value(None, "snapshot", "save", backup, "--data", survivor.data, "--running", "--uncommitted")
+    declared.line.value(None, "backup", "save", backup, "--data", survivor.data, "--running", "--uncommitted")
     del declared.line.environment["LEASEHOLD_TLS"]
     restored = restore(declared, survivor, backup, "--force")
     declared.declare(1, 2, 3)
@@ -192,9 +190,9 @@ def test_survivor_follows_a_restore_after_30_s_without_a_leader(declared):
 def test_restore_by_mistake_does_not_end_a_working_cluster(declared):
     old = declared.start()["cluster"]
     backup, node = f"{declared.directory}/backup", declared.nodes[3]
-    declared.line.value(None, "snapshot", "save", backup)
+    declared.line.value(None, "backup", "save", backup)
     node.kill()
-    refusal = declared.line.failure(64, "usage", "snapshot", "restore", backup, "--config", node.config)
+    refusal = declared.line.failure(64, "usage", "backup", "restore", backup, "--config", node.config)
     assert "has a leader" in refusal["message"]
     declared.line.environment["LEASEHOLD_ENDPOINTS"] = ",".join(declared.addresses[:2])
     holder = declared.hold("db/writer")

@@ -43,7 +43,7 @@ def grant_without(cluster, absent):
 
 def restore(cluster, node, source, *flags):
     return cluster.line.run(
-        "snapshot", "restore", source, "--config", node.config, "--node-name", node.client_address, "--data", node.data, *flags
+        "backup", "restore", source, "--config", node.config, "--node-name", node.client_address, "--data", node.data, *flags
     )
 
 
@@ -55,7 +55,7 @@ def test_rolled_back_node_stays_out_of_consensus_and_joins_a_majority_as_a_learn
     node.start()
     node.await_log("was rolled back, and the others have no leader")
     assert " disk_rolled_back " in node.said()
-    assert "leasehold snapshot restore" in str(await_problem(node, "disk_rolled_back")["problems"])
+    assert "leasehold backup restore" in str(await_problem(node, "disk_rolled_back")["problems"])
     # These two lack the grants, and have no evidence against each other.
     witness.kill()
     node.kill()

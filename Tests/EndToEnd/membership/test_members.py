@@ -76,7 +76,7 @@ def test_removal_that_would_lose_the_quorum_is_refused(cluster, line):
     wait_for(lambda: all("peer_unreachable" in node.said() for node in living), 30, "the remaining nodes to notice the failure")
 
     def refusal():
-        status, _, error = line.run("member", "remove", str(living[0].id), "-o", "json")
+        status, _, error = line.run("node", "remove", str(living[0].id), "-o", "json")
         # A new leader accepts no change before it has committed an entry.
         return '"change_in_progress"' not in error and (status, error)
 
@@ -93,4 +93,4 @@ def single(module_stage):
 
 
 def test_removal_of_an_unknown_member_is_refused(single):
-    CommandLine(single.binary, single.endpoints).failure(64, "member_unknown", "member", "remove", "77")
+    CommandLine(single.binary, single.endpoints).failure(64, "member_unknown", "node", "remove", "77")

@@ -13,7 +13,7 @@ from harness.relay import Relay
 
 def snapshot(stage, *words, **streams):
     """Runs a snapshot command with binary streams. Returns its exit status, its output, and its last JSON on standard error."""
-    command = [*streams.pop("prefix", []), stage.binary, "snapshot", *words, "-o", "json"]
+    command = [*streams.pop("prefix", []), stage.binary, "backup", *words, "-o", "json"]
     done = subprocess.run(command, **{"stdout": subprocess.PIPE} | streams, stderr=subprocess.PIPE, timeout=80, check=False)
     return done.returncode, done.stdout, json.loads(done.stderr.splitlines()[-1]) if done.stderr else None
 

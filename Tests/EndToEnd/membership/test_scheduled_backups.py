@@ -51,14 +51,14 @@ def test_follower_with_tls_saves_a_backup_that_restores_the_last_change(stage, b
 
     def current():
         file = saved(follower)[-1]
-        return old.admin.value(None, "snapshot", "inspect", str(file))["last"] >= index and file
+        return old.admin.value(None, "backup", "inspect", str(file))["last"] >= index and file
 
     file = wait_for(current, 60, "a backup with the last entry", 0.3)
     old.destroy()
     assert file.stat().st_mode & 0o777 == 0o600, "mode of a backup"
     new = Cluster(stage, "new", nodes=1)
     line = CommandLine(stage.binary, new.endpoints)
-    line.value(None, "snapshot", "restore", str(file), "--data", new.nodes[1].data, "--nodes", new.endpoints)
+    line.value(None, "backup", "restore", str(file), "--data", new.nodes[1].data, "--nodes", new.endpoints)
     new.start()
     assert line.value(None, "settings", "show")["tenures_per_lease"] == 7, "setting in the restored cluster"
 
@@ -71,7 +71,7 @@ def test_new_cluster_is_saved_by_every_node_after_its_first_change(stage, backup
     wait_for(lambda: log_lines(node, "backup_postponed") or log_lines(node, "backup_saved"), 60, "the first attempt")
     line = CommandLine(stage.binary, cluster.endpoints)
     line.value(None, "acquire", "first", "--ttl", "1h")
-    found = {line.value(None, "snapshot", "inspect", str(saved(node)[-1]))["cluster"] for node in cluster.running}
+    found = {line.value(None, "backup", "inspect", str(saved(node)[-1]))["cluster"] for node in cluster.running}
     assert found == {line.value(None, "status")["cluster"]}, "clusters of the backups"
 
 
@@ -80,7 +80,7 @@ def test_retention_spares_the_backups_of_an_earlier_cluster(stage, backups):
     node = cluster.start()
     saved(node)
     cluster.stop()
-    earlier = set(backups.glob("*.snapshot"))
+    earlier = set(backups.glob("*.backup"))
     shutil.rmtree(node.data)
     node.start()
     cluster.init()
@@ -151,7 +151,7 @@ def test_full_volume_fails_the_backup_and_keeps_the_older_one(stage, backups):
     volume = pathlib.Path(f"/proc/{node.pid}/root{backups}")
     (volume / "other").write_bytes(bytes(3_500_000))
     failure(node, "free some space")
-    assert [name for name in os.listdir(volume) if name.endswith(".snapshot")] == [saved(node)[-1].name], "backups"
+    assert [name for name in os.listdir(volume) if name.endswith(".backup")] == [saved(node)[-1].name], "backups"
 
 
 @pytest.mark.nightly

@@ -59,7 +59,7 @@ def test_upgrade_can_be_rolled_back_until_the_level_is_raised(stage):
     assert line.value(None, "settings", "show")["level"] == 1
     raise_level(line, 0, '"level": 2')
     assert line.value(None, "settings", "show")["level"] == 2
-    line.value(None, "snapshot", "save", f"{cluster.directory}/backup")
+    line.value(None, "backup", "save", f"{cluster.directory}/backup")
 
     stop(last)
     cluster.binary = old

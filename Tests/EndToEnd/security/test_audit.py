@@ -80,7 +80,7 @@ def test_refused_connections_are_counted_in_at_most_one_line_per_second(node):
 
 
 def test_denied_request_has_a_line_without_an_index(node, worker):
-    node.cluster.admin.value(None, "rights", "set", write_rules(node.cluster.stage, "client/worker hold jobs/\n"))
+    node.cluster.admin.value(None, "rule", "set", write_rules(node.cluster.stage, "client/worker hold jobs/\n"))
     worker.failure(77, "denied", "acquire", "services/a")
     denied = wait_for(
         lambda: [line for line in lines_of(node, "denied") if line["name"] == "services/a"], 20, "a denied acquire"
@@ -135,9 +135,9 @@ def audited(module_stage, certs):
     cluster.leader(other_than=leader.id)
     wait_for(lambda: worker.run("acquire", "jobs/after", "--ttl", "1h")[0] == 0, 30, "a grant by the next leader")
     admin.value(None, "settings", "set", "tenures-per-lease", "32")
-    admin.value(None, "rights", "set", write_rules(module_stage, "client/worker hold jobs/\n"))
-    admin.value(None, "rights", "block", "client/eve")
-    admin.value(None, "rights", "unblock", "client/eve")
+    admin.value(None, "rule", "set", write_rules(module_stage, "client/worker hold jobs/\n"))
+    admin.value(None, "rule", "block", "client/eve")
+    admin.value(None, "rule", "unblock", "client/eve")
     credential = admin.value(None, "credential", "create", "client/cron")["id"]
     rotating = cluster.running[0]
     os.rename(path_of(rotating), path_of(rotating) + ".1")
@@ -147,9 +147,9 @@ def audited(module_stage, certs):
     cluster.agree()
     admin.value(None, "credential", "revoke", credential)
     fourth = cluster.join(4)
-    wait_for(lambda: len(admin.value(None, "member", "list")["members"]) == 4, 30, "the fourth member")
+    wait_for(lambda: len(admin.value(None, "node", "list")["nodes"]) == 4, 30, "the fourth member")
     admin.value(None, "settings", "set", "automation", "0")
-    admin.value(None, "member", "remove", "4")
+    admin.value(None, "node", "remove", "4")
     cluster.forget(fourth)
     # If the broken lease ended while the logs are read, only some of them would have its line.
     admin.run("revoke", "jobs/broken", "--now")
@@ -207,7 +207,7 @@ def test_every_change_has_a_line(audited):
         for entry in audited.entries
     }
     for expected in (
-        ("add_member", "1", "voter"),
+        ("add_node", "1", "voter"),
         ("grant", "jobs/a", None),
         ("end", "jobs/a", "released"),
         ("revoke", "jobs/revoked", "ended"),
@@ -216,8 +216,8 @@ def test_every_change_has_a_line(audited):
         ("set", "tenures-per-lease", "32"),
         ("add_rule", "client/worker", None),
         ("block", "client/eve", None),
-        ("add_member", "4", "learner"),
-        ("remove_member", "4", None),
+        ("add_node", "4", "learner"),
+        ("remove_node", "4", None),
         ("unblock", "client/eve", None),
         ("create_credential", audited.credential, "client/cron"),
         ("revoke_credential", audited.credential, None),

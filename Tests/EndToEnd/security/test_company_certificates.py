@@ -121,7 +121,7 @@ def site(request):
 
 
 def test_intermediate_identifies_nodes_and_administrators(site):
-    site.line.table("rights", "show")
+    site.line.table("rule", "list")
     python_acquires(f"https://{site.node.http_address}", site.admin)
 
 
@@ -149,7 +149,7 @@ def test_administrator_of_the_sibling_is_refused_without_the_root(company, witho
 
 def test_administrator_of_the_sibling_is_an_ordinary_client_with_the_root(binary, company, with_root):
     denial = CommandLine(binary, with_root.node.client_address, LEASEHOLD_TLS=company.forger).failure(
-        77, "denied", "rights", "show"
+        77, "denied", "rule", "list"
     )
     assert "leasehold:admin/eve" in denial["message"], f"the sibling's client has another name: {denial}"
 

@@ -234,8 +234,8 @@ def test_no_output_file_or_process_shows_a_secret(stage, cluster, secret):
         check_no_secret(secret, admin.table(*words) + str(admin.value(None, *words)))
     for node in cluster.running:
         check_no_secret(secret, Caller(node.http_address, tls=cluster.identity).get("/metrics"))
-    backup = f"{stage.directory}/credentials.snapshot"
-    admin.value(None, "snapshot", "save", backup)
+    backup = f"{stage.directory}/credentials.backup"
+    admin.value(None, "backup", "save", backup)
     watching = watch(worker, "jobs/secret")
     texts = [f"/proc/{watching.pid}/cmdline", f"/proc/{watching.pid}/environ", backup]
     texts += [f"{place}/{name}" for place, _, names in os.walk(cluster.directory) for name in names]

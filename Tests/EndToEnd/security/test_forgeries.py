@@ -77,7 +77,7 @@ def test_name_of_a_new_client_cannot_add_a_second_uri(cluster):
 )
 def test_other_ca_makes_only_ordinary_clients(module_stage, node, issuers, identity, subject, extensions):
     line = node.cluster.line(issue(module_stage, identity.replace("/", "-"), issuers["company"], *extensions, subject=subject))
-    for words in (["get", "a"], ["rights", "show"]):
+    for words in (["get", "a"], ["rule", "list"]):
         message = line.failure(77, "denied", *words)["message"]
         assert identity in message, f"the client is not called {identity}: {message}"
 

@@ -85,7 +85,7 @@ def test_removed_node_has_no_influence(stage):
     cluster.agree()
     assert refusal_of_proxy(leader, identity) is None, "refusal of a member that acts for others"
     cluster.admin.value(None, "settings", "set", "automation", "0")
-    cluster.admin.value(None, "member", "remove", str(removed.id), "--force")
+    cluster.admin.value(None, "node", "remove", str(removed.id), "--force")
     cluster.forget(removed)
     cluster.agree()
     for node in cluster.running:

@@ -79,18 +79,18 @@ def test_name_proves_only_the_member_at_that_host(stage):
     assert "advertises another host" in refusal_of_peer(first, folder_of(second), victim, third.peer_address)
     assert f"node 3 is at {third.peer_address}" in refusal_of_peer(first, folder_of(second), victim, second.peer_address)
     stranger, future = add(stage, cluster.certs, "node", "d.example"), victim | {"id": 9}
-    assert "is not a member" in refusal_of_peer(first, stranger, future, "d.example:7501")
+    assert "is not in the cluster" in refusal_of_peer(first, stranger, future, "d.example:7501")
     assert refusal_of_proxy(first, stranger) == "not_ready", "refusal of an unknown name that acts for others"
-    cluster.admin.failure(77, "denied", "rights", "block", f"node/{third.host}")
+    cluster.admin.failure(77, "denied", "rule", "block", f"node/{third.host}")
 
     cluster.admin.value(None, "settings", "set", "automation", "0")
-    cluster.admin.value(None, "member", "remove", "3", "--force")
+    cluster.admin.value(None, "node", "remove", "3", "--force")
     cluster.forget(third)
     cluster.agree()
     assert refusal_of_proxy(first, folder_of(third)) == "not_ready", "refusal of a removed name that acts for others"
-    # The name is still declared, so it could return as a new member.
+    # The name is still declared, so it could return with a new ID.
     assert refusal_of_peer(first, folder_of(third), future, third.peer_address) is None
-    cluster.admin.value(None, "rights", "block", f"node/{third.host}")
+    cluster.admin.value(None, "rule", "block", f"node/{third.host}")
     cluster.agree()
     assert "is blocked" in refusal_of_peer(first, folder_of(third), future, third.peer_address)
 
@@ -122,7 +122,7 @@ def test_all_nodes_share_the_secret_for_any_node(stage):
     folder = mount(secret, f"{stage.directory}/mounted")
     start(cluster, lambda _: folder)
     check_service(cluster, lambda _: folder)
-    assert "replace the CA" in cluster.admin.failure(77, "denied", "rights", "block", "node")["message"]
+    assert "replace the CA" in cluster.admin.failure(77, "denied", "rule", "block", "node")["message"]
     node = cluster.nodes[1]
     node.kill()
     os.chmod(f"{folder}/tls.key", 0o444)

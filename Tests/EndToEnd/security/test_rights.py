@@ -92,13 +92,13 @@ def test_denial_advises_no_rule_that_is_useless_or_too_wide(without_rules):
     node = without_rules.line(f"{without_rules.certs}/node-127.0.0.1")
     assert "rules do not apply to nodes" in node.failure(77, "denied", "acquire", "a")["message"]
     _, _, error = line_of(without_rules, "worker").run("get", "--", "--timeout=5s")
-    assert "rights grant client/worker read PREFIX" in error
+    assert "rule add client/worker read PREFIX" in error
 
 
 def test_http_denial_names_the_identity_of_a_credential(without_rules):
     _, secret = new_credential(without_rules.admin, "client/prometheus")
     caller = Caller(without_rules.nodes[1].http_address, tls=without_rules.identity, credential=secret)
-    assert "leasehold rights grant client/prometheus hold" in caller.post("acquire", 403, name="a")["message"]
+    assert "leasehold rule add client/prometheus hold" in caller.post("acquire", 403, name="a")["message"]
     assert "process_open_fds" in caller.get("/metrics")
 
 
@@ -110,13 +110,13 @@ def held_without_rules(without_rules):
 @pytest.mark.parametrize(
     "command",
     [
-        "rights show",
-        "rights block client/web",
+        "rule list",
+        "rule block client/web",
         "settings set ttl-minimum 1s",
         "revoke services/a",
         "quota set services/ 1",
         "transfer-leader",
-        "member remove 1",
+        "node remove 1",
     ],
 )
 def test_without_rules_clients_cannot_administer(without_rules, held_without_rules, command):
@@ -132,9 +132,9 @@ def test_rules_are_refused_while_a_holder_would_lose_its_right(stage):
     cluster.start()
     admin, web = cluster.admin, line_of(cluster, "web")
     claim = web.value(None, "acquire", "services/first", "--ttl", "1h")["claim"]
-    error = admin.failure(69, "loses_holders", "rights", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
+    error = admin.failure(69, "loses_holders", "rule", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
     assert error["holders"] == [{"name": "services/first", "claim": claim, "identity": "client/web"}], "listed holders"
-    assert len(admin.value(None, "rights", "show")["rules"]) == 1, "number of rules after the refusal"
+    assert len(admin.value(None, "rule", "list")["rules"]) == 1, "number of rules after the refusal"
     web.value(None, "release", "services/first", "--claim", claim)
     set_rules(stage, admin, RULES)
 
@@ -142,15 +142,15 @@ def test_rules_are_refused_while_a_holder_would_lose_its_right(stage):
 # What rules allow
 
 
-def test_rights_show_lists_the_rules(admin):
-    assert len(check_documented(admin, "rights show")["rules"]) == RULE_COUNT, "number of rules"
+def test_rule_list_shows_the_rules(admin):
+    assert len(check_documented(admin, "rule list")["rules"]) == RULE_COUNT, "number of rules"
 
 
 def follow_denial(line, admin, *words):
     """Runs the command that the denial of another one names, and then repeats the other one."""
-    advice = line.failure(77, "denied", *words)["message"].split("leasehold rights grant ")[1]
+    advice = line.failure(77, "denied", *words)["message"].split("leasehold rule add ")[1]
     for _ in range(2):
-        assert check_documented(admin, "rights grant", *shlex.split(advice))["rules"] == RULE_COUNT + 1, "number of rules"
+        assert check_documented(admin, "rule add", *shlex.split(advice))["rules"] == RULE_COUNT + 1, "number of rules"
     line.value(None, *words)
 
 
@@ -161,19 +161,19 @@ def test_denial_names_the_command_that_grants_the_right(cluster, admin):
 
 def test_right_to_save_backups_allows_nothing_else(stage, cluster, admin):
     archiver, path = line_of(cluster, "archiver"), f"{stage.directory}/saved"
-    follow_denial(archiver, admin, "snapshot", "save", path)
-    admin.value(None, "snapshot", "inspect", path)
-    admin.value(None, "rights", "check", "client/archiver", "backup")
-    admin.failure(64, "usage", "rights", "grant", "client/archiver", "backup", "jobs/")
-    for command in ("get a", "acquire a", "rights show", "rights grant client/archiver hold"):
+    follow_denial(archiver, admin, "backup", "save", path)
+    admin.value(None, "backup", "inspect", path)
+    admin.value(None, "rule", "check", "client/archiver", "backup")
+    admin.failure(64, "usage", "rule", "add", "client/archiver", "backup", "jobs/")
+    for command in ("get a", "acquire a", "rule list", "rule add client/archiver hold"):
         archiver.failure(77, "denied", *command.split())
 
 
 def test_concurrent_grants_all_take_effect(admin):
-    commands = [[admin.binary, "rights", "grant", f"client/{number}", "read"] for number in range(4)]
+    commands = [[admin.binary, "rule", "add", f"client/{number}", "read"] for number in range(4)]
     grants = [processes.start(command, env=admin.environment, stdout=subprocess.DEVNULL) for command in commands]
     assert [grant.wait(30) for grant in grants] == [0] * 4, "exit statuses"
-    assert len(admin.value(None, "rights", "show")["rules"]) == RULE_COUNT + 4, "number of rules"
+    assert len(admin.value(None, "rule", "list")["rules"]) == RULE_COUNT + 4, "number of rules"
 
 
 def test_rule_can_name_clients_of_another_ca(cluster, billing):
@@ -245,20 +245,20 @@ def test_claim_of_another_client_is_unknown(cluster, web, foreign, command):
     "question",
     ["client/worker hold jobs/a", "client/worker read jobs/", "client/web read jobs/public/a", "admin/ana manage services/a"],
 )
-def test_rights_check_confirms_a_right(admin, question):
-    check_documented(admin, "rights check", *question.split())
+def test_rule_check_confirms_a_right(admin, question):
+    check_documented(admin, "rule check", *question.split())
 
 
 @pytest.mark.parametrize(
     "question",
     ["client/worker hold job", "client/worker manage jobs/a", "client/web hold jobs/public/a", "client/other read jobs/a"],
 )
-def test_rights_check_denies_a_missing_right(admin, question):
-    admin.failure(77, "denied", "rights", "check", *question.split())
+def test_rule_check_denies_a_missing_right(admin, question):
+    admin.failure(77, "denied", "rule", "check", *question.split())
 
 
-def test_rights_check_is_for_administrators(worker):
-    worker.failure(77, "denied", "rights", "check", "client/worker", "hold", "jobs/a")
+def test_rule_check_is_for_administrators(worker):
+    worker.failure(77, "denied", "rule", "check", "client/worker", "hold", "jobs/a")
 
 
 def test_rules_survive_two_leaders(stage):
@@ -274,7 +274,7 @@ def test_rules_survive_two_leaders(stage):
         assert worker.value(None, "release", "jobs/nightly", "--claim", claim)["released"] is True, "release"
         leader.start()
         cluster.ready()
-    assert len(cluster.admin.value(None, "rights", "show")["rules"]) == RULE_COUNT, "number of rules after two failovers"
+    assert len(cluster.admin.value(None, "rule", "list")["rules"]) == RULE_COUNT, "number of rules after two failovers"
     cluster.agree()
 
 
@@ -287,7 +287,7 @@ def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, a
     claim = wanted.value(None, "acquire", "shared/kept", "--ttl", "1h")["claim"]
     watching = watch(wanted, "shared/kept", "--count", "2")
     connections = [Connection(address, tls=identity, timeout=10) for address in cluster.addresses]
-    block = check_documented(admin, "rights block", "client/wanted")
+    block = check_documented(admin, "rule block", "client/wanted")
     assert (block["applied"], block["missing"]) == ([1, 2, 3], []), "nodes that have ended the connections, and others"
     error = watching.communicate(timeout=20)[1]
     assert watching.returncode == 77 and "is blocked" in error, f"the end of a watch: {watching.returncode} {error!r}"
@@ -300,9 +300,9 @@ def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, a
         assert refusal(address, tls=identity) == "authentication", "code of the refusal of a blocked client"
     error = wanted.failure(77, "unauthenticated", "get", "shared/kept")
     assert "is blocked; " in error["message"], f"the message does not say that the client is blocked: {error['message']}"
-    assert check_documented(admin, "rights show")["blocked"] == ["client/wanted"], "blocked identities"
+    assert check_documented(admin, "rule list")["blocked"] == ["client/wanted"], "blocked identities"
 
-    check_documented(admin, "rights unblock", "client/wanted")
+    check_documented(admin, "rule unblock", "client/wanted")
     cluster.agree()
     wait_for(lambda: wanted.run("get", "shared/kept")[0] == 0, 20, "an answer to the client that is no longer blocked")
     assert wanted.value(None, "renew", "shared/kept", "--claim", claim)["claim"] == claim, "claim after the block"
@@ -311,15 +311,15 @@ def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, a
 
 @pytest.mark.parametrize("identity", ["node/127.0.0.1", "admin/ana"])
 def test_administrator_can_block_neither_a_node_nor_itself(admin, identity):
-    admin.failure(77, "denied", "rights", "block", identity)
+    admin.failure(77, "denied", "rule", "block", identity)
 
 
 def test_owner_of_the_ca_key_can_always_make_another_administrator(cluster, admin):
     first, second, third = (cluster.line(add(cluster.stage, cluster.certs, "admin", name)) for name in ("bea", "cid", "dan"))
-    second.value(None, "rights", "block", "admin/bea")
-    first.failure(77, "unauthenticated", "rights", "show")
-    third.value(None, "rights", "unblock", "admin/bea")
-    wait_for(lambda: first.run("rights", "show")[0] == 0, 20, "an answer to the administrator that was blocked")
+    second.value(None, "rule", "block", "admin/bea")
+    first.failure(77, "unauthenticated", "rule", "list")
+    third.value(None, "rule", "unblock", "admin/bea")
+    wait_for(lambda: first.run("rule", "list")[0] == 0, 20, "an answer to the administrator that was blocked")
 
 
 def test_node_is_no_client(without_rules):
@@ -332,7 +332,7 @@ def test_node_is_no_client(without_rules):
 def test_holder_that_loses_its_right_keeps_the_lease_but_cannot_renew_it(stage, admin, worker):
     claim = worker.value(None, "acquire", "jobs/lost", "--ttl", "1h")["claim"]
     path = write_rules(stage, WITHOUT_WORKER)
-    losses = admin.failure(69, "loses_holders", "rights", "set", path, keys=["holder_count", "holders"])["holders"]
+    losses = admin.failure(69, "loses_holders", "rule", "set", path, keys=["holder_count", "holders"])["holders"]
     assert {"name": "jobs/lost", "claim": claim, "identity": "client/worker"} in losses, f"no warning of a loss: {losses}"
     set_rules(stage, admin, WITHOUT_WORKER, "--force")
     worker.failure(79, "ended", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
@@ -382,7 +382,7 @@ def test_waiter_that_loses_its_right_leaves_the_queue(stage, admin, worker):
     ids=["too-many", "inner-star"],
 )
 def test_command_line_refuses_invalid_rules(stage, admin, text):
-    admin.failure(64, "usage", "rights", "set", write_rules(stage, text), "--force")
+    admin.failure(64, "usage", "rule", "set", write_rules(stage, text), "--force")
 
 
 MOST_RULES = [(b"client/w*", b"%d/" % number) for number in range(64)]
@@ -394,19 +394,19 @@ MOST_RULES = [(b"client/w*", b"%d/" % number) for number in range(64)]
     ids=["too-many", "inner-star", "valid"],
 )
 def test_node_checks_rules_itself(cluster, admin, rules, code):
-    version = int(admin.value(None, "rights", "show")["version"])
+    version = int(admin.value(None, "rule", "list")["version"])
     client = cluster.client(identity=b"admin/ana")
     answer = client.ask(
         wire.COMMAND, lambda: wire.set_rules(client.instance, 1, client.newest_seen, version, rules, client.identity)
     )
     assert wire.code_of(answer) == code, f"code for {len(rules)} rules, the last for {rules[-1][0]}"
-    assert len(admin.value(None, "rights", "show")["rules"]) == (RULE_COUNT if code else len(rules)), "number of rules"
+    assert len(admin.value(None, "rule", "list")["rules"]) == (RULE_COUNT if code else len(rules)), "number of rules"
 
 
 def test_file_from_windows_keeps_its_rules(stage, admin):
-    rules = admin.value(None, "rights", "show")["rules"]
-    set_rules(stage, admin, "\ufeff" + admin.table("rights", "show").replace("\n", "\r\n"))
-    assert admin.value(None, "rights", "show")["rules"] == rules, "rules from the file"
+    rules = admin.value(None, "rule", "list")["rules"]
+    set_rules(stage, admin, "\ufeff" + admin.table("rule", "list").replace("\n", "\r\n"))
+    assert admin.value(None, "rule", "list")["rules"] == rules, "rules from the file"
 
 
 def test_removal_of_the_last_rule_opens_nothing(stage):
@@ -418,10 +418,10 @@ def test_removal_of_the_last_rule_opens_nothing(stage):
 
 
 def test_file_from_before_the_last_change_is_refused(stage, admin):
-    path = write_rules(stage, admin.table("rights", "show"))
-    admin.value(None, "rights", "set", path)
-    error = admin.failure(75, "version_mismatch", "rights", "set", path, keys=["version"])
-    assert "rights show" in error["message"], f"the message does not say what to do: {error['message']}"
+    path = write_rules(stage, admin.table("rule", "list"))
+    admin.value(None, "rule", "set", path)
+    error = admin.failure(75, "version_mismatch", "rule", "set", path, keys=["version"])
+    assert "rule list" in error["message"], f"the message does not say what to do: {error['message']}"
 
 
 # Backups
@@ -434,9 +434,9 @@ def backup(module_stage):
     cluster.start()
     set_rules(module_stage, cluster.admin, RULES)
     credential = cluster.admin.value(None, "credential", "create", "client/worker", "--note", "in the backup")
-    cluster.admin.value(None, "rights", "block", "client/stolen")
-    path = f"{module_stage.directory}/rights.snapshot"
-    cluster.admin.value(None, "snapshot", "save", path)
+    cluster.admin.value(None, "rule", "block", "client/stolen")
+    path = f"{module_stage.directory}/rights.backup"
+    cluster.admin.value(None, "backup", "save", path)
     return types.SimpleNamespace(path=path, credential=credential)
 
 
@@ -448,13 +448,13 @@ def copy(stage):
 
 def restore(backup, copy, *flags, has_tls=True):
     """The words of the command that restores the backup."""
-    words = ["snapshot", "restore", backup.path, "--data", copy.nodes[1].data, "--nodes", copy.endpoints]
+    words = ["backup", "restore", backup.path, "--data", copy.nodes[1].data, "--nodes", copy.endpoints]
     return [*words, "--no-quarantine", *flags, *(["--tls", f"{copy.certs}/node-127.0.0.1"] if has_tls else [])]
 
 
 def test_restore_of_rules_without_tls_says_what_to_do(backup, copy):
     error = copy.line("").failure(78, "tls_required", *restore(backup, copy, has_tls=False))
-    assert "--drop-rights" in error["message"], f"the message does not say what to do: {error['message']}"
+    assert "--drop-rules" in error["message"], f"the message does not say what to do: {error['message']}"
 
 
 def test_restore_lists_rules_blocks_and_credentials(backup, copy):
@@ -464,8 +464,8 @@ def test_restore_lists_rules_blocks_and_credentials(backup, copy):
 
 
 def test_restore_can_drop_the_rules(backup, copy):
-    value = copy.line("").value(None, *restore(backup, copy, "--drop-rights", has_tls=False))
-    assert (value["rules"], value["credentials"]) == ([], [backup.credential["id"]]), "rules and credentials with --drop-rights"
+    value = copy.line("").value(None, *restore(backup, copy, "--drop-rules", has_tls=False))
+    assert (value["rules"], value["credentials"]) == ([], [backup.credential["id"]]), "rules and credentials with --drop-rules"
     copy.identity = copy.options["tls"] = None
     copy.declare(1)
     copy.start()
@@ -473,7 +473,7 @@ def test_restore_can_drop_the_rules(backup, copy):
 
 
 def test_restore_without_rights_opens_nothing(backup, copy):
-    copy.line("").value(None, *restore(backup, copy, "--drop-rights"))
+    copy.line("").value(None, *restore(backup, copy, "--drop-rules"))
     copy.start(plaintext="accept")
     for line in (line_of(copy, "worker"), copy.line("")):
         line.failure(77, "denied", "acquire", "jobs/a")
@@ -492,7 +492,7 @@ def test_restored_cluster_has_rules_credentials_and_additional_blocks(backup, co
     value = copy.line("").value(None, *restore(backup, copy, "--block", "client/web", "--block", "admin/eve"))
     assert value["blocked"] == ["admin/eve", "client/stolen", "client/web"], "blocks of the restored cluster"
     node = copy.start()
-    shown = copy.admin.value(None, "rights", "show")
+    shown = copy.admin.value(None, "rule", "list")
     assert (shown["rules"], shown["blocked"]) == (value["rules"], value["blocked"]), "rules and blocks after the restore"
     assert len(shown["rules"]) == RULE_COUNT, "number of rules after the restore"
     Connection(node.client_address, tls=copy.identity, credential=backup.credential["secret"].encode(), timeout=10).close()

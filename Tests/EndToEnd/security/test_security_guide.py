@@ -58,9 +58,7 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_credential(stag
         node.start(tls=machine + found[1])
     shell(stage, init.replace(",".join(hosts), cluster.endpoints))
     cluster.ready()
-    script = "".join(
-        block(command) for command in ("export LEASEHOLD_TLS", "rights set", "credential create", "--credential-file")
-    )
+    script = "".join(block(command) for command in ("export LEASEHOLD_TLS", "rule set", "credential create", "--credential-file"))
     shell(stage, script, LEASEHOLD_ENDPOINTS=cluster.endpoints)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=f"{stage.directory}/certs/client-worker")
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]

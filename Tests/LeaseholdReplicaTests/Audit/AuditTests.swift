@@ -104,7 +104,7 @@ struct AuditTests {
         #expect(
             takeLines(&node)
                 == [
-                    #"{"action":"add_member","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#
+                    #"{"action":"add_node","subject":"1","note":"127.0.0.1:1","outcome":"voter"}"#
                 ])
         try send(&node, as: "admin/ana", 1) { Command($0, .settings([SettingChange(.ttlMinimum, 2_000_000_000)])) }
         let rules = ["a", "b"].map { RightsRule(identity: "client/\($0)", right: .hold, prefix: "jobs/") }
@@ -130,7 +130,7 @@ struct AuditTests {
                 start + #""remove_rule","subject":"client/a","name":"jobs/","note":"hold"}"#,
                 start + #""add_rule","subject":"client/b","name":"jobs/","note":"hold"}"#,
                 start + #""block","subject":"client/b"}"#,
-                start + #""add_member","subject":"2","note":"127.0.0.1:3","outcome":"learner"}"#,
+                start + #""add_node","subject":"2","note":"127.0.0.1:3","outcome":"learner"}"#,
             ])
     }
 

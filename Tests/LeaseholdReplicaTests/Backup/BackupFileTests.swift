@@ -54,7 +54,7 @@ struct BackupFileTests {
         for position in bytes.indices {
             var damaged = bytes
             damaged[position] ^= 1 << UInt8(position % 8)
-            guard case .snapshotCorrupt("leases.snapshot", let offset, let reason)? = error(damaged) else {
+            guard case .snapshotCorrupt("leases.backup", let offset, let reason)? = error(damaged) else {
                 Issue.record("a flipped bit of byte \(position) was not detected")
                 continue
             }
@@ -67,7 +67,7 @@ struct BackupFileTests {
         for count in stride(from: 0, to: bytes.count, by: 7) {
             #expect(
                 error(Array(bytes.prefix(count)))
-                    == .snapshotCorrupt(file: "leases.snapshot", offset: count, reason: "the file ends early"))
+                    == .snapshotCorrupt(file: "leases.backup", offset: count, reason: "the file ends early"))
         }
     }
 
@@ -84,7 +84,7 @@ struct BackupFileTests {
         for newer in [newerFile, file(backup.header, content), file(header, self.content(of: backup.machine))] {
             let found = try #require(error(newer))
             #expect(found.code == "not_supported")
-            #expect(found.description.contains("leases.snapshot was written by another version, at offset "))
+            #expect(found.description.contains("leases.backup was written by another version, at offset "))
             #expect(found.description.contains("use a later version of it"))
         }
     }

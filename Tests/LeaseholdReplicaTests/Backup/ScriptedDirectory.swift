@@ -174,7 +174,7 @@ extension Backup {
 
     /// Reads a file in pieces of this size.
     init(file: [UInt8], piece: Int = 1 << 20) throws(JournalError) {
-        var reader = BackupReader(name: "leases.snapshot", hashSeed: 8)
+        var reader = BackupReader(name: "leases.backup", hashSeed: 8)
         var offset = 0
         while !reader.isComplete {
             guard offset < file.count else { throw reader.truncationError }

@@ -27,7 +27,7 @@ struct EnrollmentTests {
     @Test func rolledBackNodeAppliesOnlyToAMajorityAndADivergedOneNever() {
         var scene = DeclaredScene(list: "abc", voters: "abc")
         (scene.own.fault, scene.own.hasLeader) = (.diverged, false)
-        #expect(waits(decide(scene), for: "snapshot restore"))
+        #expect(waits(decide(scene), for: "backup restore"))
         scene.own.fault = .rolledBack
         #expect(decide(scene) == .apply(to: DeclaredScene.cluster))
         for name in ["b", "c"] { scene[name]?.hasLeader = false }

@@ -24,7 +24,7 @@ func (v *clusterView) recordGrant(cluster string, token uint64, mark tokenMark) 
 	}
 	if v.rollback == nil && mark.cluster == cluster && token <= mark.token {
 		v.rollback = newError(ErrClusterRolledBack, "the cluster was rolled back: it granted token %d after token %d; "+
-			"this client accepts no lease from it until an operator restores it with leasehold snapshot restore",
+			"this client accepts no lease from it until an operator restores it with leasehold backup restore",
 			token, mark.token)
 	}
 	v.highestToken = max(v.highestToken, token)

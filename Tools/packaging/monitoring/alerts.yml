@@ -39,7 +39,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: "The members have differed from the declared nodes for 15 minutes."
+          summary: "The cluster has differed from the declared nodes for 15 minutes."
           description: "leasehold status says what the leader waits for."
       - alert: LeaseholdAutomationPaused
         expr: max by (job) (leasehold_automation_paused and leasehold_raft_is_leader == 1) == 1
@@ -116,7 +116,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A client of {{ $labels.instance }} renews a claim that the cluster has not granted yet."
-          description: "If volumes were restored from snapshots, run leasehold snapshot restore. Otherwise a client sends wrong IDs."
+          description: "If volumes were restored from snapshots, run leasehold backup restore. Otherwise a client sends wrong IDs."
       - alert: LeaseholdJobsUnrecorded
         expr: max by (job) (increase(leasehold_job_runs_unrecorded_total[1h])) > 0
         labels: {severity: warning}

@@ -38,7 +38,7 @@ struct MembershipLedger {
         changeCount += 1
     }
 
-    /// Checks a member list that a client received. It must be committed, since an uncommitted one may be rolled back.
+    /// Checks a node list that a client received. It must be committed, since an uncommitted one may be rolled back.
     func checkMemberList(_ list: MemberList, reportedTo client: String, _ findings: inout Findings) {
         guard !committedLists.contains(list) else { return }
         let members = list.members.map { "\($0.node) at \($0.member.peerAddress)" }.joined(separator: ", ")

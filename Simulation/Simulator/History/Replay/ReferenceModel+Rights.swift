@@ -63,7 +63,7 @@ extension ReferenceModel {
 
     /// The note of claims whose owners have lost their right.
     static var lostRightNote: EndNote {
-        EndNote(by: "rights", note: "no rule allows this identity to hold the lease any more")
+        EndNote(by: "rules", note: "no rule allows this identity to hold the lease any more")
     }
 
     /// Replaces the rules, or changes who is blocked.

@@ -66,7 +66,7 @@ export class ClusterView {
       this.rollback ??= new LeaseholdError(
         "cluster_rolled_back",
         `the cluster was rolled back: it granted token ${token} after token ${earlier.token}; this client accepts ` +
-          "no lease from it until an operator restores it with leasehold snapshot restore",
+          "no lease from it until an operator restores it with leasehold backup restore",
       );
     }
     if (this.rollback) throw this.rollback;

@@ -58,7 +58,7 @@ class ClusterView:
         if token <= floor and self.rollback is None:
             self.rollback = (
                 f"the cluster was rolled back: it granted token {token} after token {floor}; this client accepts no "
-                "lease from it until an operator restores it with leasehold snapshot restore"
+                "lease from it until an operator restores it with leasehold backup restore"
             )
         self.highest_token = max(self.highest_token, token)
 

@@ -26,7 +26,7 @@ final class ScratchDirectory {
     var names: [String] { (try? FileSystem.list(path)) ?? [] }
 }
 
-struct SnapshotCommandTests {
+struct BackupCommandTests {
     private static let small = JournalConfiguration(budgetBytes: 512 << 10)
     private static let node = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:7901", clientAddress: "127.0.0.1:7801")
     private static let saved = WallTime(1_750_000_000 * 1_000_000_000)
@@ -116,7 +116,7 @@ struct SnapshotCommandTests {
         for part in [
             #""cluster": "00000000000000070000000000000008", "last": 3, "last_term": 4, "log_time_ms": 5, "#,
             #"5, "wall_time_ms": 1750000000000, "quarantine_ms": 0, "leases": 2, "claims": 2, "clients": 1, "#,
-            #"1, "proposed_quarantine_ms": 60000, "digest": "\#(backup.machine.digest)", "joint": false, "members": [{"id": 1, "voter": true, "#,
+            #"1, "proposed_quarantine_ms": 60000, "digest": "\#(backup.machine.digest)", "joint": false, "nodes": [{"id": 1, "voter": true, "#,
             #"true, "peer_address": "10.0.0.1:7501", "client_address": "10.0.0.1:7401", "#,
             #", "incarnation": "0000000000000001"}, "#,
         ] { #expect(json.contains(part)) }
@@ -131,22 +131,22 @@ struct SnapshotCommandTests {
         let scratch = try ScratchDirectory()
         let bytes = try Self.backup()
         try FileSystem.writeAll(bytes + [10], to: scratch("longer"))
-        let longer = try failure(["snapshot", "inspect", scratch("longer")])
+        let longer = try failure(["backup", "inspect", scratch("longer")])
         #expect(longer?.code == .snapshotCorrupt)
         #expect(longer?.message.contains("offset \(bytes.count)") == true)
         #expect(longer?.message.contains("unexpected bytes after the end") == true)
-        let restore = ["snapshot", "restore", scratch("longer"), "--data", scratch("new")]
+        let restore = ["backup", "restore", scratch("longer"), "--data", scratch("new")]
         #expect(try failure(restore + ["--nodes", "127.0.0.1:1", "--force"])?.code == .snapshotCorrupt)
         #expect(!scratch.names.contains("new"))
 
         try FileSystem.writeAll(Array("hello\n".utf8), to: scratch("text"))
-        let text = try failure(["snapshot", "inspect", scratch("text")])
+        let text = try failure(["backup", "inspect", scratch("text")])
         #expect(text?.code == .snapshotCorrupt && text?.message.contains("is not a backup") == true)
-        let directory = try failure(["snapshot", "inspect", scratch.path])
+        let directory = try failure(["backup", "inspect", scratch.path])
         #expect(directory?.code == .ioError && directory?.message.contains("is a directory") == true)
-        #expect(try failure(["snapshot", "inspect", "/dev/null"])?.message.contains("is not a regular file") == true)
-        #expect(try failure(["snapshot", "save", ""])?.code == .usage)
-        #expect(try failure(["member", "replace", "1", "1"])?.code == .usage)
+        #expect(try failure(["backup", "inspect", "/dev/null"])?.message.contains("is not a regular file") == true)
+        #expect(try failure(["backup", "save", ""])?.code == .usage)
+        #expect(try failure(["node", "replace", "1", "1"])?.code == .usage)
     }
 
     @Test func restoredDirectoriesCanBeBackedUp() throws {
@@ -188,7 +188,7 @@ struct SnapshotCommandTests {
         }
         // Nobody could change the rules.
         let refused = #expect(throws: CommandError.self) { try restore("plain", RestoredRights()) }
-        #expect(refused?.code == .tlsRequired && refused?.message.contains("--drop-rights") == true)
+        #expect(refused?.code == .tlsRequired && refused?.message.contains("--drop-rules") == true)
         #expect(scratch.names == ["f"])
         let itself = RestoredRights(usesTLS: true, blocked: ["node/127.0.0.1"])
         #expect(throws: CommandError.self) { try restore("itself", itself) }
@@ -208,7 +208,7 @@ struct SnapshotCommandTests {
         _ = try RestoredNode(
             scratch("f"), as: Self.node, in: scratch("1"), at: clock, quarantine: .seconds(86_400), journal: Self.small)
         for name in ["f", "1", "none/f"] {
-            let found = try #require(try failure(["snapshot", "save", scratch(name), "--data", scratch("1")]))
+            let found = try #require(try failure(["backup", "save", scratch(name), "--data", scratch("1")]))
             #expect([.usage, .ioError].contains(found.code) && found.message.contains(scratch(name)))
         }
         #expect(try FileSystem.readAll(scratch("f")) == bytes)
@@ -222,7 +222,7 @@ struct SnapshotCommandTests {
         _ = try RestoredNode(
             scratch("f"), as: Self.node, in: scratch("1"), at: clock, quarantine: .seconds(86_400), journal: Self.small)
         let lock = try DirectoryLock(scratch("1"))
-        let found = try #require(try failure(["snapshot", "save", scratch("g"), "--data", scratch("1")]))
+        let found = try #require(try failure(["backup", "save", scratch("g"), "--data", scratch("1")]))
         withExtendedLifetime(lock) {}
         #expect(found.code == .directoryLocked && found.code.exitStatus == 73)
         #expect(found.message.contains("stop its node first"))
@@ -249,9 +249,9 @@ struct SnapshotCommandTests {
             ("missing", "io_error", 74, " does not exist"),
         ] as [(String, String, Int32, String)] {
             let restore = [
-                "snapshot", "restore", scratch(name), "--data", scratch("1"), "--nodes", "127.0.0.1:1", "--force",
+                "backup", "restore", scratch(name), "--data", scratch("1"), "--nodes", "127.0.0.1:1", "--force",
             ]
-            for line in [["snapshot", "inspect", scratch(name)], restore] {
+            for line in [["backup", "inspect", scratch(name)], restore] {
                 let found = try #require(try failure(line))
                 #expect(found.code.rawValue == code && found.code.exitStatus == exit)
                 #expect(found.message.hasPrefix(scratch(name)) && found.message.contains(words))
@@ -286,7 +286,7 @@ struct SnapshotCommandTests {
                 journal: Self.small)
             try FileSystem.rename(scratch("1/identity"), to: scratch("1/identity.tmp"))
         }
-        #expect(try failure(["snapshot", "save", scratch("g"), "--data", scratch("1")])?.code == .ioError)
+        #expect(try failure(["backup", "save", scratch("g"), "--data", scratch("1")])?.code == .ioError)
         try FileSystem.rename(scratch("1/identity.tmp"), to: scratch("1/identity"))
         _ = try StoppedNodeBackup(scratch("1"), to: scratch("g"), takesUncommitted: false)
     }
@@ -295,7 +295,7 @@ struct SnapshotCommandTests {
         let scratch = try ScratchDirectory()
         try FileSystem.makeDirectory(scratch("empty"))
         for name in ["empty", "missing"] {
-            let found = try #require(try failure(["snapshot", "save", scratch("f"), "--data", scratch(name)]))
+            let found = try #require(try failure(["backup", "save", scratch("f"), "--data", scratch(name)]))
             #expect(
                 found.code == .ioError
                     && found.message.contains(
@@ -308,14 +308,14 @@ struct SnapshotCommandTests {
     @Test(arguments: ["", "--nodes a.example,b.example", "--node-name a.example"])
     func restoresNeedTheNameOfTheNode(flags: String) throws {
         let line =
-            ["snapshot", "restore", "/nothing", "--data", "/nothing/here"]
+            ["backup", "restore", "/nothing", "--data", "/nothing/here"]
             + flags.split(separator: " ").map(String.init)
         #expect(try failure(line)?.code == .usage)
     }
 
     @Test func failedBackupsLeaveNoFile() throws {
         let scratch = try ScratchDirectory()
-        let line = ["snapshot", "save", scratch("f"), "--endpoints", "127.0.0.1:1", "--timeout", "20ms"]
+        let line = ["backup", "save", scratch("f"), "--endpoints", "127.0.0.1:1", "--timeout", "20ms"]
         let found = try #require(try failure(line))
         #expect(found.code == .unreachable && scratch.names == [])
     }
@@ -324,7 +324,7 @@ struct SnapshotCommandTests {
         "--data /nothing --endpoints a:1", "--data /nothing --node 1", "--data /nothing --timeout 1s", "--uncommitted",
         "--node first",
     ]) func flagsOfRunningAndStoppedNodesExcludeEachOther(flags: String) throws {
-        let line = ["snapshot", "save", "/tmp/never"] + flags.split(separator: " ").map(String.init)
+        let line = ["backup", "save", "/tmp/never"] + flags.split(separator: " ").map(String.init)
         #expect(try failure(line)?.code == .usage)
     }
 }

@@ -99,7 +99,7 @@ extension ClientSession {
         }
     }
 
-    /// Replaces the advertised address of each member that answers at another endpoint of this command. Nodes do not
+    /// Replaces the advertised address of each node that answers at another endpoint of this command. Nodes do not
     /// forward downloads, and behind a tunnel or NAT only that endpoint leads to the node.
     private mutating func withNamedEndpoints(
         _ list: MemberList, within timeout: Nanoseconds, until signals: TerminationSignals?

@@ -6,47 +6,47 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let rightsGrant = Subcommand(
-        name: "rights grant",
+    static let ruleAdd = Subcommand(
+        name: "rule add",
         parameters: [.required("IDENTITY"), .required("RIGHT"), .optional("PREFIX")],
         flags: Flag.client,
         summary: "Add a rule that gives a right to a client.",
         details: """
             With TLS, a client has no rights until a rule gives them. The rights read, hold and manage apply to the leases
-            whose names begin with PREFIX, or to all. The right backup allows leasehold snapshot save. An identity may end
-            with *. If the rule exists, nothing changes. To remove a rule, use leasehold rights set.
+            whose names begin with PREFIX, or to all. The right backup allows leasehold backup save. An identity may end
+            with *. If the rule exists, nothing changes. To remove a rule, use leasehold rule set.
             """,
         prerequisite: "as an administrator",
-        example: "leasehold rights grant client/worker hold jobs/"
+        example: "leasehold rule add client/worker hold jobs/"
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals
         let rule = try parseRule(identity: words[0], right: words[1], prefix: words.count > 2 ? words[2] : "")
         var session = try ClientSession(arguments)
-        let (rules, version) = try session.grant(rule)
+        let (rules, version) = try session.add(rule)
         try report(rules, version: version, to: arguments.output)
         return 0
     }
 
-    static let rightsShow = Subcommand(
-        name: "rights show",
+    static let ruleList = Subcommand(
+        name: "rule list",
         flags: Flag.client,
         summary: "Show the rules for rights to leases, and who is blocked.",
         details: """
-            The output is a valid file for leasehold rights set. Its first line names the version of the rules, so that set
+            The output is a valid file for leasehold rule set. Its first line names the version of the rules, so that set
             can refuse the file if the rules have changed meanwhile.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold rights show"
+        example: "leasehold rule list"
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
         let rights = try session.readRights()
-        // Escape sequences would change the rules when rights set reads this output.
+        // Escape sequences would change the rules when rule set reads this output.
         try arguments.output.write(arguments.output.format == .table ? rights.text : rights.json.text + "\n")
         return 0
     }
 
-    static let rightsSet = Subcommand(
-        name: "rights set",
+    static let ruleSet = Subcommand(
+        name: "rule set",
         parameters: [.required("FILE")],
         flags: [
             .boolean("force", "also if live holders lose their leases, which then end at their deadlines")
@@ -57,12 +57,12 @@ extension Subcommand {
             An identity may end with *. Without the third column, a rule applies to all leases. Only administrators can
             change rules.
 
-            Begin with the output of leasehold rights show. If the rules have changed since, the command refuses the file. A
+            Begin with the output of leasehold rule list. If the rules have changed since, the command refuses the file. A
             file without the line that names the version replaces the rules of any version. The command also refuses rules
             that take their leases from live holders, and lists them, unless you give --force.
             """,
         prerequisite: "as an administrator",
-        example: "leasehold rights set rules"
+        example: "leasehold rule set rules"
     ) { (arguments) throws(CommandError) -> Int32 in
         let path = arguments.positionals[0]
         let bytes: [UInt8]
@@ -70,14 +70,14 @@ extension Subcommand {
         guard let text = String(validating: bytes, as: UTF8.self) else {
             throw CommandError(.usage, "\(path) is not valid UTF-8; save it with that encoding")
         }
-        let file = try RightsFile(text, path: path)
+        let file = try RuleFile(text, path: path)
         var session = try ClientSession(arguments)
         let current = try session.readRights()
         if let version = file.version, version != current.version {
             throw CommandError(
                 .versionMismatch,
                 "nothing was done: \(path) was made from version \(version) of the rules, and they now have version "
-                    + "\(current.version); run leasehold rights show, and make your changes to its output",
+                    + "\(current.version); run leasehold rule list, and make your changes to its output",
                 details: [("version", .decimalString(current.version))])
         }
         if !arguments.has("force") { try session.requireNoLosses(from: current, to: file.rules) }
@@ -93,14 +93,14 @@ extension Subcommand {
         }
     }
 
-    static let rightsCheck = Subcommand(
-        name: "rights check",
+    static let ruleCheck = Subcommand(
+        name: "rule check",
         parameters: [.required("IDENTITY"), .required("RIGHT"), .optional("NAME")],
         flags: Flag.client,
         summary: "Tell whether an identity has a right to a lease, or to all.",
         details: "If it may not, the command exits with 77 (denied).",
         prerequisite: "as an administrator",
-        example: "leasehold rights check client/worker hold jobs/nightly"
+        example: "leasehold rule check client/worker hold jobs/nightly"
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals + [""]
         let right = try parseRight(words[1])
@@ -118,8 +118,8 @@ extension Subcommand {
         return 0
     }
 
-    static let rightsBlock = Subcommand(
-        name: "rights block",
+    static let ruleBlock = Subcommand(
+        name: "rule block",
         parameters: [.required("IDENTITY")],
         flags: Flag.client,
         summary: "Deny everything to an identity, and end its connections.",
@@ -129,7 +129,7 @@ extension Subcommand {
             created for others remain valid, so the command lists them.
             """,
         prerequisite: "as an administrator",
-        example: "leasehold rights block client/worker"
+        example: "leasehold rule block client/worker"
     ) { (arguments) throws(CommandError) -> Int32 in
         let identity = try parseIdentity(arguments.positionals[0])
         var session = try ClientSession(arguments)
@@ -161,13 +161,13 @@ extension Subcommand {
         return 0
     }
 
-    static let rightsUnblock = Subcommand(
-        name: "rights unblock",
+    static let ruleUnblock = Subcommand(
+        name: "rule unblock",
         parameters: [.required("IDENTITY")],
         flags: Flag.client,
         summary: "End the block of an identity.",
         prerequisite: "as an administrator",
-        example: "leasehold rights unblock client/worker"
+        example: "leasehold rule unblock client/worker"
     ) { (arguments) throws(CommandError) -> Int32 in
         let identity = try parseIdentity(arguments.positionals[0])
         var session = try ClientSession(arguments)
@@ -182,10 +182,10 @@ extension Subcommand {
 
 extension ClientSession {
     /// How often a rule is added while other administrators change the rules.
-    private static var maxGrantAttempts: Int { 20 }
+    private static var maxAddAttempts: Int { 20 }
 
     /// Adds a rule unless it exists. Returns all rules, and their version.
-    fileprivate mutating func grant(_ rule: RightsRule) throws(CommandError) -> (rules: [RightsRule], version: UInt64) {
+    fileprivate mutating func add(_ rule: RightsRule) throws(CommandError) -> (rules: [RightsRule], version: UInt64) {
         var attempts = 0
         while true {
             let current = try readRights()
@@ -196,7 +196,7 @@ extension ClientSession {
             if current.areOpenWithoutTLS { try requireNoLosses(from: current, to: rules) }
             do { return (rules, try changeRights(.setRules(rules, replacing: current.version))) } catch {
                 attempts += 1
-                guard error.code == .versionMismatch, attempts < Self.maxGrantAttempts else { throw error }
+                guard error.code == .versionMismatch, attempts < Self.maxAddAttempts else { throw error }
             }
         }
     }
@@ -228,7 +228,7 @@ extension ClientSession {
     /// Changes the rights, and returns the version of the rules.
     @discardableResult
     mutating func changeRights(_ change: RightsChange) throws(CommandError) -> UInt64 {
-        verificationCommand = "leasehold rights show"
+        verificationCommand = "leasehold rule list"
         let answer = try perform { (core, now) throws(SubmissionError) in
             try core.submit(.changeRights(change), now: now)
         }

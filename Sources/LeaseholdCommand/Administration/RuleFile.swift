@@ -36,7 +36,7 @@ package func parseRule(identity: String, right: String, prefix: String) throws(C
     guard namesKind(identity) else {
         throw CommandError(.usage, "no client is called '\(identity)'; did you mean client/\(identity)?")
     }
-    // Such a rule would change on its way through rights show and rights set.
+    // Such a rule would change on its way through rule list and rule set.
     guard !identity.utf8.contains(UInt8(ascii: " ")), !prefix.hasPrefix(" "), !prefix.hasSuffix(" ") else {
         throw CommandError(.usage, "a rule can have no spaces in its identity, or around its prefix")
     }
@@ -54,7 +54,7 @@ func requireWithinLimits(_ rules: [RightsRule], context: String) throws(CommandE
 }
 
 /// A file of rules.
-package struct RightsFile: Hashable, Sendable {
+package struct RuleFile: Hashable, Sendable {
     /// The rules, in their order.
     package let rules: [RightsRule]
     /// The version of the rules that the file was made from. Nil if the file does not name it.
@@ -117,7 +117,7 @@ extension ClusterRights {
 
     /// The same text as in a rights file.
     package var text: String {
-        "# version \(version) of the rules; leasehold rights set refuses this file if they have changed since\n"
+        "# version \(version) of the rules; leasehold rule set refuses this file if they have changed since\n"
             + (rules.isEmpty ? "# without rules, clients with TLS have no rights\n" : "") + list
     }
 

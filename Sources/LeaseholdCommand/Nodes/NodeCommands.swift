@@ -6,56 +6,56 @@ internal import LeaseholdWire
 internal import Raft
 
 extension Subcommand {
-    static let memberList = Subcommand(
-        name: "member list",
+    static let nodeList = Subcommand(
+        name: "node list",
         flags: Flag.client,
-        summary: "Show the members of the cluster, their votes and addresses.",
+        summary: "Show the nodes of the cluster, their votes and addresses.",
         details: "The list comes from the leader and includes a change in progress.",
         prerequisite: "while leasehold dev runs",
-        example: "leasehold member list"
+        example: "leasehold node list"
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getMembers(now: now) }
-        try MemberReport.write(try members(in: answer), to: arguments.output)
+        try NodeListReport.write(try members(in: answer), to: arguments.output)
         return 0
     }
 
-    static let memberPromote = Subcommand(
-        name: "member promote",
+    static let nodePromote = Subcommand(
+        name: "node promote",
         parameters: [.required("NODE")],
         flags: Flag.client + [Flag.force],
         summary: "Give a learner a vote once it has caught up with the log.",
         prerequisite: "while leasehold dev runs, and node 4 is a learner",
-        example: "leasehold member promote 4"
+        example: "leasehold node promote 4"
     ) { (arguments) throws(CommandError) -> Int32 in
         try change(.promote(try parseNodeID(arguments.positionals[0])), arguments)
     }
 
-    static let memberRemove = Subcommand(
-        name: "member remove",
+    static let nodeRemove = Subcommand(
+        name: "node remove",
         parameters: [.required("NODE")],
         flags: Flag.client + [Flag.force],
         summary: "Remove a learner or a voter, including the leader.",
         details: """
-            For emergencies. NODE is an ID from leasehold member list.
+            For emergencies. NODE is an ID from leasehold node list.
 
             Take the node off --nodes first, or it joins again. The command is refused if the remaining
             voters that answer are no majority. With --force the cluster stops until a majority is back.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold member remove 3"
+        example: "leasehold node remove 3"
     ) { (arguments) throws(CommandError) -> Int32 in
         try change(.remove(try parseNodeID(arguments.positionals[0])), arguments)
     }
 
-    static let memberReplace = Subcommand(
-        name: "member replace",
+    static let nodeReplace = Subcommand(
+        name: "node replace",
         parameters: [.required("NODE"), .required("WITH")],
         flags: Flag.client + [Flag.force],
         summary: "Replace a voter by a learner in one step.",
         details: "The old node may be down. The learner must have caught up with the log.",
         prerequisite: "while leasehold dev runs, and node 4 is a learner",
-        example: "leasehold member replace 3 4"
+        example: "leasehold node replace 3 4"
     ) { (arguments) throws(CommandError) -> Int32 in
         let words = arguments.positionals
         let (node, other) = (try parseNodeID(words[0]), try parseNodeID(words[1]))
@@ -73,7 +73,7 @@ extension Subcommand {
 
     private static func change(_ change: MembershipChange, _ arguments: Arguments) throws(CommandError) -> Int32 {
         var session = try ClientSession(arguments)
-        session.verificationCommand = "leasehold member list"
+        session.verificationCommand = "leasehold node list"
         let request = MembershipChangeRequest(change, isForced: arguments.has("force"))
         let automation = AutomationNotice(&session)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
@@ -81,7 +81,7 @@ extension Subcommand {
         }
         let list = try members(in: answer)
         automation?.write(after: list)
-        try MemberReport.write(list, done: "the membership is changed", to: arguments.output)
+        try NodeListReport.write(list, done: "the nodes are changed", to: arguments.output)
         return 0
     }
 }
@@ -91,14 +91,14 @@ extension Flag {
     static let force = Flag.boolean("force", "do it even if the voters that answer are no majority afterwards")
 }
 
-/// The members as the commands write them.
-enum MemberReport {
+/// The nodes as the commands write them.
+enum NodeListReport {
     /// Writes the list in the requested format.
     static func write(_ list: MemberList, done: String = "", to output: Output) throws(CommandError) {
         try output.write(json(list), done: done) { table(list) }
     }
 
-    /// `{members: [{id, voter, peer_address, client_address, incarnation}]}`.
+    /// `{nodes: [{id, voter, peer_address, client_address, incarnation}]}`.
     static func json(_ list: MemberList) -> JSON {
         let members = list.members.map { item in
             JSON.object([
@@ -108,7 +108,7 @@ enum MemberReport {
                 ("incarnation", .string(hexadecimal(item.member.incarnation.rawValue))),
             ])
         }
-        return .object([("members", .array(members))])
+        return .object([("nodes", .array(members))])
     }
 
     private static func table(_ list: MemberList) -> String {

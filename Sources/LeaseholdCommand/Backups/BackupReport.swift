@@ -39,7 +39,7 @@ package struct BackupReport {
             ("claims", .number(machine.claimCount)), ("clients", .number(machine.instanceCount)),
             ("proposed_quarantine_ms", .number(QuarantineProposal(backup).duration.milliseconds)),
             ("digest", .string(machine.digest.description)), ("joint", .bool(membership.isJoint)),
-            ("members", .array(list)),
+            ("nodes", .array(list)),
         ]
     }
 

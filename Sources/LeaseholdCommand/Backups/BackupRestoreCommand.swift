@@ -9,8 +9,8 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let snapshotRestore = Subcommand(
-        name: "snapshot restore",
+    static let backupRestore = Subcommand(
+        name: "backup restore",
         parameters: [.required("FILE")],
         flags: [
             .value("config", "FILE", "the configuration file of the node (default LEASEHOLD_SERVE_CONFIG)"), .nodes,
@@ -19,10 +19,10 @@ extension Subcommand {
             .value("data", "DIR", "the node's data directory (default /var/lib/leasehold)"),
             .value(
                 "quarantine", "TIME",
-                "grant no leases for this long (default 24h; snapshot inspect proposes a shorter time)"),
+                "grant no leases for this long (default 24h; backup inspect proposes a shorter time)"),
             .boolean("no-quarantine", "grant leases immediately; only fencing tokens protect against old clients"),
             .repeated("block", "WHO", "also block this identity, such as client/worker; can be given several times"),
-            .boolean("drop-rights", "leave out the rules of the backup; with TLS, clients then have no rights"),
+            .boolean("drop-rules", "leave out the rules of the backup; with TLS, clients then have no rights"),
             .boolean("drop-credentials", "leave out the credentials of the backup"),
             .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_TLS; without one: no TLS)"),
         ],
@@ -48,12 +48,12 @@ extension Subcommand {
             The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
             lost: use --block for identities that were blocked since, and revoke credentials again. Without TLS, a
             cluster has no administrators who could change the rules. So a backup with rules needs --tls or
-            --drop-rights.
+            --drop-rules.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold snapshot save /tmp/leases-to-restore.snapshot
-            leasehold snapshot restore /tmp/leases-to-restore.snapshot --data /tmp/leasehold-restored \
+            leasehold backup save /tmp/leases-to-restore.backup
+            leasehold backup restore /tmp/leases-to-restore.backup --data /tmp/leasehold-restored \
             --nodes 127.0.0.1:7801
             """
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -63,7 +63,7 @@ extension Subcommand {
         if !arguments.has("force") { try requireNoLeader(among: declaration) }
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
         var rights = RestoredRights(
-            usesTLS: DialCertificates.folder != nil, dropsRules: arguments.has("drop-rights"),
+            usesTLS: DialCertificates.folder != nil, dropsRules: arguments.has("drop-rules"),
             dropsCredentials: arguments.has("drop-credentials"))
         for identity in arguments.texts("block") { rights.blocked.append(try parseIdentity(identity)) }
         let restored = try RestoredNode(
@@ -145,7 +145,7 @@ package struct RestoredNode {
                 .tlsRequired,
                 "\(path) was not restored: its clients need rules, and without TLS nobody is an administrator who "
                     + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
-                    + "with --drop-rights")
+                    + "with --drop-rules")
         }
         let itself = ExpectedNode(peerAddress: node.peerAddress)
         let blocked = (rights.blocked + backup.machine.rights.blocked).compactMap { Identity($0) }
@@ -268,7 +268,7 @@ package struct RestoredNode {
         let lines = credentials.map { "\($0.id) \($0.identity) \"\(printable($0.note))\"\n" }
         let secrets = lines.isEmpty ? "" : "These credentials are valid in the new cluster:\n\(lines.joined())"
         return "\n\(list)\(secrets)Changes, blocks and revocations after the backup are lost: repeat them with "
-            + "leasehold rights and leasehold credential.\n"
+            + "leasehold rule and leasehold credential.\n"
     }
 
     /// The text form, with the next steps.

@@ -15,8 +15,8 @@ struct BackupDownloadTests {
     private let reference: SnapshotReference
 
     init() throws {
-        let backup = try SnapshotCommandTests.backup()
-        let (_, id) = try SnapshotCommandTests.read(backup)
+        let backup = try BackupCommandTests.backup()
+        let (_, id) = try BackupCommandTests.read(backup)
         bytes = backup
         reference = SnapshotReference(
             position: LogPosition(index: id.lastIndex, term: id.lastTerm), byteCount: id.byteCount,
@@ -90,14 +90,14 @@ struct BackupDownloadTests {
         let isWhole = try download.handleEvents([began(1), .bytes(bytes), .complete])
         _ = try download.commit()
         #expect(isWhole && Set(scratch.names) == ["f", planted])
-        _ = try BackupFile.write(try SnapshotCommandTests.read(bytes).0, to: scratch("g"))
+        _ = try BackupFile.write(try BackupCommandTests.read(bytes).0, to: scratch("g"))
         #expect(Set(scratch.names) == ["f", "g", planted])
         #expect(try FileSystem.readAll(scratch(planted)) == [7])
     }
 
     @Test func stoppedBackupsLeaveNoFile() throws {
         let scratch = try ScratchDirectory()
-        let (backup, _) = try SnapshotCommandTests.read(bytes)
+        let (backup, _) = try BackupCommandTests.read(bytes)
         let signals = try TerminationSignals()
         try signals.check()
         var seen: [String] = []

@@ -74,7 +74,7 @@ struct ScheduledBackupTests {
     }
 
     @Test func nameHasTheTimeTheOwnerAndANumber() {
-        #expect(names(at: [0, 61])[1] == "20261226T200101Z-node1-00000000000000ab-000002.snapshot")
+        #expect(names(at: [0, 61])[1] == "20261226T200101Z-node1-00000000000000ab-000002.backup")
     }
 
     @Test func everyTimeIsReadBackFromItsName() {
@@ -102,7 +102,7 @@ struct ScheduledBackupTests {
         let backups =
             names(at: [0, 1], node: 2) + names(at: [0, 1], incarnation: 0xCD)
             + [
-                "kept-\(own)", "\(own).gz", "leases.snapshot", "4294967295T4294967295Z-1.snapshot", "0T0Z-1.snapshot",
+                "kept-\(own)", "\(own).gz", "leases.backup", "4294967295T4294967295Z-1.backup", "0T0Z-1.backup",
                 "",
             ]
         let found = series(backups + backups.map { "\($0).1f.tmp" } + ["\(own).1f.tmp"])

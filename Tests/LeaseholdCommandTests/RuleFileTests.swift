@@ -5,9 +5,9 @@ import LeaseholdCommand
 import LeaseholdWire
 import Testing
 
-struct RightsFileTests {
+struct RuleFileTests {
     @Test func fileHasARuleInEachLine() throws {
-        let file = try RightsFile(
+        let file = try RuleFile(
             """
             # identity            right    names that begin with
             client/worker-*       hold     jobs/
@@ -25,12 +25,12 @@ struct RightsFileTests {
         var rights = ClusterRights()
         let isValid = rights.setRules(rules, version: 1)
         #expect(isValid)
-        let shown = try RightsFile(rights.text, path: "output")
+        let shown = try RuleFile(rights.text, path: "output")
         #expect(shown.rules == rules && shown.version == 1 && file.version == nil)
     }
 
     @Test(arguments: ["\r\n", "\r"]) func fileFromAnotherSystemHasTheSameRules(end: String) throws {
-        let file = try RightsFile("\u{FEFF}# version 7 of the rules\(end)client/a hold jobs/ \(end)", path: "rules")
+        let file = try RuleFile("\u{FEFF}# version 7 of the rules\(end)client/a hold jobs/ \(end)", path: "rules")
         #expect(file.rules == [RightsRule(identity: "client/a", right: .hold, prefix: "jobs/")] && file.version == 7)
     }
 
@@ -41,7 +41,7 @@ struct RightsFileTests {
         (String(repeating: "client/a hold\n", count: 65), "64 of them may match"),
     ])
     func mistakesAreExplained(text: String, words: String) {
-        let error = #expect(throws: CommandError.self) { try RightsFile(text, path: "rules") }
+        let error = #expect(throws: CommandError.self) { try RuleFile(text, path: "rules") }
         #expect(error?.message.contains(words) == true, "\(String(describing: error))")
     }
 
@@ -59,7 +59,7 @@ struct RightsFileTests {
         var current = ClusterRights()
         _ = current.setRules([RightsRule(identity: "client/*", right: .hold, prefix: "")], version: 0)
         func error(_ text: String) throws -> CommandError? {
-            var affected = AffectedHolders(changing: current, to: try RightsFile(text, path: "rules").rules)
+            var affected = AffectedHolders(changing: current, to: try RuleFile(text, path: "rules").rules)
             affected.add(page)
             return affected.error
         }

@@ -6,8 +6,8 @@ internal import LeaseholdServer
 internal import LeaseholdSystem
 
 extension Subcommand {
-    static let snapshotSave = Subcommand(
-        name: "snapshot save",
+    static let backupSave = Subcommand(
+        name: "backup save",
         parameters: [.required("FILE")],
         flags: Flag.client + [
             .value("node", "NODE", "the ID of the node to download from (default: a follower)"),
@@ -35,7 +35,7 @@ extension Subcommand {
             entries that may never have been committed.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold snapshot save /tmp/leases.snapshot"
+        example: "leasehold backup save /tmp/leases.backup"
     ) { (arguments) throws(CommandError) -> Int32 in
         let (path, arguments) = (arguments.positionals[0], arguments)
         guard !path.isEmpty else { throw CommandError(.usage, "FILE is empty: name the backup file") }

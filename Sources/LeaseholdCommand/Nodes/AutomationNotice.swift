@@ -7,7 +7,7 @@ package import LeaseholdWire
 /// Tells an operator which parts of a manual membership change the automation would undo.
 package struct AutomationNotice {
     private let automation: AutomationStatus
-    /// The peer addresses of the members before the change.
+    /// The peer addresses of the nodes before the change.
     private let before: [String]
 
     /// Nil if the node has no automation.
@@ -25,7 +25,7 @@ package struct AutomationNotice {
         self.init(status)
     }
 
-    /// - Parameter after: The peer addresses of the members after the change.
+    /// - Parameter after: The peer addresses of the nodes after the change.
     package func lines(after: [String]) -> [String] {
         let (when, advice) =
             automation.state == .paused

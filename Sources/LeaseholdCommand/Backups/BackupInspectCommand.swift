@@ -2,8 +2,8 @@ internal import CommandLineToolkit
 internal import LeaseholdBase
 
 extension Subcommand {
-    static let snapshotInspect = Subcommand(
-        name: "snapshot inspect",
+    static let backupInspect = Subcommand(
+        name: "backup inspect",
         parameters: [.required("FILE")],
         summary: "Check a backup file, and show its content.",
         details: """
@@ -13,8 +13,8 @@ extension Subcommand {
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold snapshot save /tmp/leases-to-inspect.snapshot
-            leasehold snapshot inspect /tmp/leases-to-inspect.snapshot
+            leasehold backup save /tmp/leases-to-inspect.backup
+            leasehold backup inspect /tmp/leases-to-inspect.backup
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let path = arguments.positionals[0]

@@ -122,7 +122,7 @@ extension BackupDestination where Self: ~Copyable {
         case .unknownNode(let node):
             return CommandError(
                 .memberUnknown,
-                "nothing was saved: the cluster has no node \(node); leasehold member list shows the members")
+                "nothing was saved: the cluster has no node \(node); leasehold node list shows the nodes")
         case .unresponsive(let node):
             return CommandError(
                 .unreachable,

@@ -5,46 +5,46 @@ import Testing
 
 /// Properties of the assignment, for random groups.
 struct PartitionAssignmentTests {
-    /// Up to 70 partitions and 12 members. Owners are skewed, and some partitions have none.
-    private static func randomGroup(_ random: inout RandomSource) -> (owners: [Int?], memberCount: Int) {
-        let memberCount = random.integer(in: 1...12)
+    /// Up to 70 partitions and 12 workers. Owners are skewed, and some partitions have none.
+    private static func randomGroup(_ random: inout RandomSource) -> (owners: [Int?], workerCount: Int) {
+        let workerCount = random.integer(in: 1...12)
         let owners = (0..<random.integer(in: 1...70)).map { _ -> Int? in
-            random.chance(1, in: 5) ? nil : random.integer(in: 0...random.integer(in: 0...memberCount - 1))
+            random.chance(1, in: 5) ? nil : random.integer(in: 0...random.integer(in: 0...workerCount - 1))
         }
-        return (owners, memberCount)
+        return (owners, workerCount)
     }
 
     /// The ranks are unrelated to the ages.
-    private func members(_ count: Int) -> [PartitionAssignment.Member] {
-        (0..<count).map { PartitionAssignment.Member(rank: UInt64(($0 * 7 + 5) % 13)) }
+    private func workers(_ count: Int) -> [PartitionAssignment.Worker] {
+        (0..<count).map { PartitionAssignment.Worker(rank: UInt64(($0 * 7 + 5) % 13)) }
     }
 
-    private func assign(owners: [Int?], memberCount: Int) -> [Int?] {
-        PartitionAssignment(owners: owners, members: members(memberCount)).targets
+    private func assign(owners: [Int?], workerCount: Int) -> [Int?] {
+        PartitionAssignment(owners: owners, workers: workers(workerCount)).targets
     }
 
-    private func shares(_ owners: [Int?], _ memberCount: Int) -> [Int] {
-        (0..<memberCount).map { member in owners.count { $0 == member } }
+    private func shares(_ owners: [Int?], _ workerCount: Int) -> [Int] {
+        (0..<workerCount).map { worker in owners.count { $0 == worker } }
     }
 
     @Test func sharesDifferByAtMostOne() {
         var random = RandomSource(seed: 1)
         for _ in 0..<500 {
-            let (owners, memberCount) = Self.randomGroup(&random)
-            let shares = shares(assign(owners: owners, memberCount: memberCount), memberCount)
+            let (owners, workerCount) = Self.randomGroup(&random)
+            let shares = shares(assign(owners: owners, workerCount: workerCount), workerCount)
             #expect(shares.reduce(0, +) == owners.count)
             #expect((shares.max() ?? 0) - (shares.min() ?? 0) <= 1)
         }
     }
 
-    @Test func membersKeepTheirLowestPartitionsUpToTheirShare() {
+    @Test func workersKeepTheirLowestPartitionsUpToTheirShare() {
         var random = RandomSource(seed: 2)
         for _ in 0..<500 {
-            let (owners, memberCount) = Self.randomGroup(&random)
-            let targets = assign(owners: owners, memberCount: memberCount)
-            for (member, share) in shares(targets, memberCount).enumerated() {
-                let owned = owners.indices.filter { owners[$0] == member }
-                #expect(owned.filter { targets[$0] == member } == Array(owned.prefix(share)))
+            let (owners, workerCount) = Self.randomGroup(&random)
+            let targets = assign(owners: owners, workerCount: workerCount)
+            for (worker, share) in shares(targets, workerCount).enumerated() {
+                let owned = owners.indices.filter { owners[$0] == worker }
+                #expect(owned.filter { targets[$0] == worker } == Array(owned.prefix(share)))
             }
         }
     }
@@ -52,64 +52,64 @@ struct PartitionAssignmentTests {
     @Test func targetIsTheSameAfterAnySubsetOfItsMoves() {
         var random = RandomSource(seed: 3)
         for _ in 0..<2_000 {
-            let (owners, memberCount) = Self.randomGroup(&random)
-            var members = members(memberCount)
-            for index in members.indices where random.chance(1, in: 3) {
-                members[index].declined = PartitionSet(owners.indices.filter { _ in random.chance(1, in: 4) })
-                if random.chance(1, in: 3) { members[index].state = .silent }
+            let (owners, workerCount) = Self.randomGroup(&random)
+            var workers = workers(workerCount)
+            for index in workers.indices where random.chance(1, in: 3) {
+                workers[index].declined = PartitionSet(owners.indices.filter { _ in random.chance(1, in: 4) })
+                if random.chance(1, in: 3) { workers[index].state = .silent }
             }
-            let targets = PartitionAssignment(owners: owners, members: members).targets
+            let targets = PartitionAssignment(owners: owners, workers: workers).targets
             // A move has not begun, or the old owner has released the partition, or the new one has it.
             let later = zip(owners, targets).map { $0 == $1 ? $0 : [$0, nil, $1][random.integer(in: 0...2)] }
-            #expect(PartitionAssignment(owners: later, members: members).targets == targets)
+            #expect(PartitionAssignment(owners: later, workers: workers).targets == targets)
         }
     }
 
-    @Test func joinOrDepartureMovesOnlyTheShareOfThatMember() {
+    @Test func joinOrDepartureMovesOnlyTheShareOfThatWorker() {
         var random = RandomSource(seed: 4)
         for _ in 0..<500 {
-            let (owners, memberCount) = Self.randomGroup(&random)
-            let settled = assign(owners: owners, memberCount: memberCount)
-            let joined = assign(owners: settled, memberCount: memberCount + 1)
-            #expect(zip(settled, joined).allSatisfy { $0 == $1 || $1 == memberCount })
-            let leaver = random.integer(in: 0...memberCount)
+            let (owners, workerCount) = Self.randomGroup(&random)
+            let settled = assign(owners: owners, workerCount: workerCount)
+            let joined = assign(owners: settled, workerCount: workerCount + 1)
+            #expect(zip(settled, joined).allSatisfy { $0 == $1 || $1 == workerCount })
+            let leaver = random.integer(in: 0...workerCount)
             let remaining = joined.map { $0 == leaver ? nil : $0.map { $0 > leaver ? $0 - 1 : $0 } }
-            var members = members(memberCount + 1)
-            members.remove(at: leaver)
-            let left = PartitionAssignment(owners: remaining, members: members).targets
+            var workers = workers(workerCount + 1)
+            workers.remove(at: leaver)
+            let left = PartitionAssignment(owners: remaining, workers: workers).targets
             #expect(zip(remaining, left).allSatisfy { $0 == nil || $0 == $1 })
         }
     }
 
-    @Test func partitionThatFailsEverywhereVisitsThreeMembersAndMovesNoOther() throws {
+    @Test func partitionThatFailsEverywhereVisitsThreeWorkersAndMovesNoOther() throws {
         var random = RandomSource(seed: 5)
         for _ in 0..<200 {
-            let (initial, memberCount) = Self.randomGroup(&random)
-            var (owners, members) = (assign(owners: initial, memberCount: memberCount), members(memberCount))
+            let (initial, workerCount) = Self.randomGroup(&random)
+            var (owners, workers) = (assign(owners: initial, workerCount: workerCount), workers(workerCount))
             let poisoned = random.integer(in: 0...owners.count - 1)
             for _ in 0..<6 {
                 let owner = try #require(owners[poisoned])
-                members[owner].declined.insert(poisoned)
+                workers[owner].declined.insert(poisoned)
                 owners[poisoned] = nil
-                owners[poisoned] = PartitionAssignment(owners: owners, members: members).targets[poisoned]
-                #expect(PartitionAssignment(owners: owners, members: members).targets == owners)
+                owners[poisoned] = PartitionAssignment(owners: owners, workers: workers).targets[poisoned]
+                #expect(PartitionAssignment(owners: owners, workers: workers).targets == owners)
             }
-            #expect(members.count { $0.declined.count > 0 } == min(3, memberCount))
+            #expect(workers.count { $0.declined.count > 0 } == min(3, workerCount))
         }
     }
 
     @Test func partitionsOfBrokenMachinesSpreadOverTheHealthyOnes() {
-        var members = members(5)
-        for index in 0..<3 { members[index].declined = PartitionSet([2 * index, 2 * index + 1]) }
+        var workers = workers(5)
+        for index in 0..<3 { workers[index].declined = PartitionSet([2 * index, 2 * index + 1]) }
         let owners = [nil, nil, nil, nil, nil, nil, 3, 3, 4, 4]
-        #expect(PartitionAssignment(owners: owners, members: members).targets == [3, 4, 3, 4, 3, 4, 3, 3, 4, 4])
+        #expect(PartitionAssignment(owners: owners, workers: workers).targets == [3, 4, 3, 4, 3, 4, 3, 3, 4, 4])
     }
 
-    @Test(arguments: [1, 2, 1_024]) func membersThatAllDeclineEverythingKeepTheirShares(count: Int) {
+    @Test(arguments: [1, 2, 1_024]) func workersThatAllDeclineEverythingKeepTheirShares(count: Int) {
         let (owners, all) = ([Int?](repeating: nil, count: 4_096), PartitionSet(Array(0..<4_096)))
-        let members = members(count).map { PartitionAssignment.Member(rank: $0.rank, declined: all) }
+        let workers = workers(count).map { PartitionAssignment.Worker(rank: $0.rank, declined: all) }
         #expect(
-            PartitionAssignment(owners: owners, members: members).targets == assign(owners: owners, memberCount: count))
+            PartitionAssignment(owners: owners, workers: workers).targets == assign(owners: owners, workerCount: count))
     }
 
     @Test func smallGroupsSpreadOverTheSameWorkers() {
@@ -117,7 +117,7 @@ struct PartitionAssignmentTests {
             let ranks = (1...4).map {
                 PartitionAssignment.rank(of: WorkerID($0), inGroupNamed: Array("topic\(group)".utf8))
             }
-            return PartitionAssignment(owners: [0, 0], members: ranks.map { .init(rank: $0) }).targets
+            return PartitionAssignment(owners: [0, 0], workers: ranks.map { .init(rank: $0) }).targets
         }
         #expect(shares(targets, 4).allSatisfy { (35...65).contains($0) })
     }
@@ -132,28 +132,28 @@ struct PartitionAssignmentTests {
         for text in ["", "0", "0x1", "F", "é1"] { #expect(read(Array(text.utf8), count: 6) == PartitionSet()) }
     }
 
-    @Test func groupWithoutMembersHasNoTargets() {
-        #expect(assign(owners: [nil, nil], memberCount: 0) == [nil, nil])
+    @Test func groupWithoutWorkersHasNoTargets() {
+        #expect(assign(owners: [nil, nil], workerCount: 0) == [nil, nil])
     }
 }
 
 struct PartitionGroupTests {
-    @Test func workerWithAnotherCountIsRefusedWhileAnyMemberOrOwnerExists() {
+    @Test func workerWithAnotherCountIsRefusedWhileAnyWorkerOrOwnerExists() {
         var log = TestLog()
-        #expect(log.claim("g/members", worker: 1, count: 4) == granted(1))
+        #expect(log.claim("g/workers", worker: 1, count: 4) == granted(1))
         #expect(log.claim("g/3", worker: 1, count: 4) == granted(2))
         let mismatch = Outcome.refused(.partitionCountMismatch(current: 4))
-        #expect(log.claim("g/members", worker: 2, count: 5) == mismatch && log.events == [])
+        #expect(log.claim("g/workers", worker: 2, count: 5) == mismatch && log.events == [])
         log.release(1, 1)
-        #expect(log.claim("g/members", worker: 2, count: 5) == mismatch, "an owner is left")
+        #expect(log.claim("g/workers", worker: 2, count: 5) == mismatch, "an owner is left")
         #expect(log.claim("g/0", worker: 2, count: 5) == mismatch)
         #expect(log.claim("other/0", worker: 2, count: 5) == granted(log.index))
         log.pulse(after: .seconds(10))
-        #expect(log.claim("g/members", worker: 2, count: 5) == granted(log.index))
+        #expect(log.claim("g/workers", worker: 2, count: 5) == granted(log.index))
         #expect(log.violations == [])
     }
 
-    @Test(arguments: ["g", "/0", "g/", "g/4", "g/01", "g/+1", "g/member", "g/00000"])
+    @Test(arguments: ["g", "/0", "g/", "g/4", "g/01", "g/+1", "g/worker", "g/00000"])
     func workerClaimsOnlyTheLeasesOfItsGroup(name: String) {
         var log = TestLog()
         #expect(log.claim(name, worker: 1, count: 4) == .refused(.malformed))
@@ -166,11 +166,11 @@ struct PartitionGroupTests {
             header.identity = identity
             return log.apply(Command(header, operation))
         }
-        let rules = [("client/a", "g/members"), ("client/b", "g/")].map {
+        let rules = [("client/a", "g/workers"), ("client/b", "g/")].map {
             RightsRule(identity: $0, right: .hold, prefix: $1)
         }
         _ = apply(.changeRights(.setRules(rules, replacing: 0)), as: "admin/a")
-        var registration = Acquire(name: "g/members", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)
+        var registration = Acquire(name: "g/workers", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)
         registration.worker = GroupWorker(id: WorkerID(1), partitionCount: 4)
         #expect(
             apply(.acquire(registration), as: "client/a") == .refused(.denied(identity: "client/a", .hold, name: "g/"))
@@ -181,23 +181,23 @@ struct PartitionGroupTests {
     @Test func limitsOfAGroupHold() {
         var log = TestLog()
         log.checksInvariants = false
-        #expect(log.claim("g/members", worker: 1, count: 4_097) == .refused(.malformed))
-        for worker in 1...1_024 as ClosedRange<UInt64> { log.claim("g/members", worker: worker, count: 4_096) }
-        let full = Outcome.refused(.quotaExceeded(prefix: "g/members", limit: 1_024))
-        #expect(log.claim("g/members", worker: 2_000, count: 4_096) == full)
+        #expect(log.claim("g/workers", worker: 1, count: 4_097) == .refused(.malformed))
+        for worker in 1...1_024 as ClosedRange<UInt64> { log.claim("g/workers", worker: worker, count: 4_096) }
+        let full = Outcome.refused(.quotaExceeded(prefix: "g/workers", limit: 1_024))
+        #expect(log.claim("g/workers", worker: 2_000, count: 4_096) == full)
         #expect(log.assigned(1_024) == [4_092, 4_093, 4_094, 4_095] && log.machine.violations() == [])
     }
 
     @Test func workerKeepsItsPartitionsWhenItRegistersAgain() throws {
         var log = TestLog()
-        log.claim("g/members", worker: 1, count: 4)
-        log.claim("g/members", worker: 2, count: 4)
+        log.claim("g/workers", worker: 1, count: 4)
+        log.claim("g/workers", worker: 2, count: 4)
         log.claim("g/2", worker: 1, count: 4)
         #expect(log.assigned(1) == [0, 2] && log.assigned(2) == [1, 3] && log.assigned(3) == [])
-        log.claim("g/members", worker: 1, count: 4)
-        #expect(log.assigned(1) == [0, 2], "two registrations are one member")
+        log.claim("g/workers", worker: 1, count: 4)
+        #expect(log.assigned(1) == [0, 2], "two registrations are one worker")
         log.release(1, 1)
-        #expect(log.assigned(1) == [2, 3] && log.assigned(2) == [0, 1], "it is the youngest member now")
+        #expect(log.assigned(1) == [2, 3] && log.assigned(2) == [0, 1], "it is the youngest worker now")
 
         let original = log.machine
         log.machine = try StateMachine(snapshot: original.snapshotBytes())
@@ -208,8 +208,8 @@ struct PartitionGroupTests {
 
     @Test func onlyChangesThatAreNotMovesAffectTheAssignment() {
         var log = TestLog()
-        log.claim("g/members", worker: 1, count: 4)
-        log.claim("g/members", worker: 2, count: 4)
+        log.claim("g/workers", worker: 1, count: 4)
+        log.claim("g/workers", worker: 2, count: 4)
         #expect(log.assigned(2) == [2, 3])
         log.claim("g/0", worker: 1, count: 4)
         #expect(log.machine.groupChanges.map(\.affectsAssignment) == [false])
@@ -220,11 +220,11 @@ struct PartitionGroupTests {
         #expect(log.machine.groupChanges.map(\.affectsAssignment) == [true] && log.assigned(2) == [2, 3])
     }
 
-    @Test func newcomerWaitsForTheOlderMembersAndOnlyTheLastAnswerIsAChange() {
+    @Test func newcomerWaitsForTheOlderWorkersAndOnlyTheLastAnswerIsAChange() {
         var log = TestLog()
-        for worker in 1...2 as ClosedRange<UInt64> { log.claim("g/members", worker: worker, count: 3) }
+        for worker in 1...2 as ClosedRange<UInt64> { log.claim("g/workers", worker: worker, count: 3) }
         log.pulse(after: .seconds(1))
-        log.claim("g/members", worker: 3, count: 3)
+        log.claim("g/workers", worker: 3, count: 3)
         #expect(log.assigned(3) == [])
         log.renew(1)
         #expect(log.machine.groupChanges == [] && log.assigned(3) == [])
@@ -237,11 +237,11 @@ struct PartitionGroupTests {
         var healthy: [UInt64: UInt64] = [:]
         for second in 0..<50 {
             if second < 3 || second == 25 {
-                log.claim("g/members", worker: UInt64(second + 1), count: 60)
+                log.claim("g/workers", worker: UInt64(second + 1), count: 60)
                 healthy[UInt64(second + 1)] = log.index
             }
             log.pulse(after: .milliseconds(500))
-            if second >= 3, second % period == 0 { log.claim("g/members", worker: UInt64(100 + second), count: 60) }
+            if second >= 3, second % period == 0 { log.claim("g/workers", worker: UInt64(100 + second), count: 60) }
             for claim in healthy.values.sorted() { log.renew(claim) }
             let shares = healthy.keys.map { log.assigned($0).count }
             #expect(shares.reduce(0, +) >= 45 && (second < 35 || shares.allSatisfy { $0 >= 12 }), "second \(second)")
@@ -249,12 +249,12 @@ struct PartitionGroupTests {
         }
     }
 
-    @Test func silentMemberKeepsWhatItOwnsAndDoesNotBlockTheOnlyOtherOne() {
+    @Test func silentWorkerKeepsWhatItOwnsAndDoesNotBlockTheOnlyOtherOne() {
         var log = TestLog()
-        log.claim("g/members", worker: 1, count: 4)
+        log.claim("g/workers", worker: 1, count: 4)
         log.claim("g/1", worker: 1, count: 4)
         log.pulse(after: .seconds(1))
-        log.claim("g/members", worker: 2, count: 4)
+        log.claim("g/workers", worker: 2, count: 4)
         #expect(log.assigned(2) == [])
         log.pulse(after: .seconds(2))
         log.renew(4)
@@ -263,7 +263,7 @@ struct PartitionGroupTests {
 
     @Test func declinesAndPartitionsWithoutAnOwnerAreCounted() throws {
         var log = TestLog()
-        for worker in 1...2 as ClosedRange<UInt64> { log.claim("g/members", worker: worker, count: 4) }
+        for worker in 1...2 as ClosedRange<UInt64> { log.claim("g/workers", worker: worker, count: 4) }
         log.claim("g/0", worker: 1, count: 4)
         #expect(log.assigned(2) == [2, 3])
         log.apply(Command(log.header(), .update(Update(claim: ClaimReference(id: ClaimID(1)), value: Array("3".utf8)))))
@@ -275,15 +275,15 @@ struct PartitionGroupTests {
             log.machine.unownedPartitionCount == 0 && log.machine.declinedPartitionCount == 0 && log.violations == [])
     }
 
-    @Test func viewShowsOwnersThatAreNotMembers() throws {
+    @Test func viewShowsOwnersThatAreNotRegistered() throws {
         var log = TestLog()
-        log.claim("g/members", worker: 1, count: 4)
+        log.claim("g/workers", worker: 1, count: 4)
         log.claim("g/0", worker: 2, count: 4)
         log.claim("g/1", worker: 2, count: 4)
         log.acquire("g/2", 3, holder: "x" + String(repeating: "é", count: 100))
         var examinedClaims = 0
         let view = log.machine.group(named: Array("g".utf8), examinedClaims: &examinedClaims)
-        #expect(view.memberCount == 1 && view.workers.map(\.id.rawValue) == [1, 2, 0])
+        #expect(view.registeredCount == 1 && view.workers.map(\.id.rawValue) == [1, 2, 0])
         #expect(view.workers[2].label == "x" + String(repeating: "é", count: 39))
         #expect(view.partitions.map(\.owner) == [1, 1, 2, nil] && view.partitions.allSatisfy { $0.target == 0 })
         var bytes: [UInt8] = []
@@ -298,7 +298,7 @@ extension TestLog {
     /// Registers a worker, or acquires a partition for it.
     @discardableResult fileprivate mutating func claim(_ name: String, worker: UInt64, count: Int) -> Outcome? {
         var acquire = Acquire(
-            name: name, holder: "h", ttl: .seconds(10), capacity: name.hasSuffix("members") ? Limits.unlimited : 1)
+            name: name, holder: "h", ttl: .seconds(10), capacity: name.hasSuffix("workers") ? Limits.unlimited : 1)
         acquire.worker = GroupWorker(id: WorkerID(worker), partitionCount: count)
         return apply(Command(header(worker), .acquire(acquire)))
     }

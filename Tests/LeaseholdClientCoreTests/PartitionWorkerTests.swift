@@ -17,7 +17,7 @@ struct PartitionWorkerTests {
             #expect(worker.nextActions(now: now) == [.register])
             worker.handleRegistration(ClaimID(index), now: now)
             #expect(actions() == [])
-            #expect(assign([0, 1], members: 1) == [.renew, .acquire(0), .acquire(1)])
+            #expect(assign([0, 1], workers: 1) == [.renew, .acquire(0), .acquire(1)])
             for partition in 0...1 { #expect(grant(partition)) }
             #expect(actions(after: .seconds(10)) == [])
         }
@@ -28,9 +28,9 @@ struct PartitionWorkerTests {
             return worker.nextActions(now: now).filter { if case .read = $0 { false } else { true } }
         }
 
-        mutating func assign(_ partitions: [Int], members: UInt64) -> [PartitionWorker.Action] {
+        mutating func assign(_ partitions: [Int], workers: UInt64) -> [PartitionWorker.Action] {
             index += 1
-            let assignment = WorkerAssignment(membersVersion: members, rollCall: rollCall, partitions: partitions)
+            let assignment = WorkerAssignment(workersVersion: workers, rollCall: rollCall, partitions: partitions)
             let metadata = ReadMetadata(index: LogIndex(index))
             worker.handleRead(
                 AssignmentResponse(metadata: metadata, version: index, content: .worker(assignment)), now: now)
@@ -40,38 +40,38 @@ struct PartitionWorkerTests {
         mutating func grant(_ partition: Int) -> Bool { worker.handleGrant(of: partition, now: now) }
     }
 
-    @Test func ownerGivesNothingUpUntilTheMembersAreUnchangedForASecond() throws {
+    @Test func ownerGivesNothingUpUntilTheWorkersAreUnchangedForASecond() throws {
         var harness = try Harness()
-        #expect(harness.assign([0], members: 2) == [] && harness.worker.deadline == harness.now + .seconds(1))
-        #expect(harness.actions(after: .milliseconds(900)) == [] && harness.assign([0], members: 3) == [])
+        #expect(harness.assign([0], workers: 2) == [] && harness.worker.deadline == harness.now + .seconds(1))
+        #expect(harness.actions(after: .milliseconds(900)) == [] && harness.assign([0], workers: 3) == [])
         #expect(harness.actions(after: .milliseconds(999)) == [])
         #expect(harness.actions(after: .milliseconds(1)) == [.stop(1)])
     }
 
-    @Test func membersThatKeepChangingDelayAMoveByFiveSeconds() throws {
+    @Test func workersThatKeepChangingDelayAMoveByFiveSeconds() throws {
         var harness = try Harness()
-        for members in 2...10 as ClosedRange<UInt64> {
-            #expect(harness.assign([0], members: members) == [] && harness.actions(after: .milliseconds(500)) == [])
+        for workers in 2...10 as ClosedRange<UInt64> {
+            #expect(harness.assign([0], workers: workers) == [] && harness.actions(after: .milliseconds(500)) == [])
         }
-        #expect(harness.assign([0], members: 11) == [] && harness.actions(after: .milliseconds(500)) == [.stop(1)])
+        #expect(harness.assign([0], workers: 11) == [] && harness.actions(after: .milliseconds(500)) == [.stop(1)])
     }
 
     @Test func waitOutsideTheTargetIsCancelledAndItsGrantStartsNoWork() throws {
         var harness = try Harness()
-        #expect(harness.assign([0, 1, 2], members: 2) == [.acquire(2)])
-        #expect(harness.assign([0, 1], members: 3) == [.cancel(2)])
+        #expect(harness.assign([0, 1, 2], workers: 2) == [.acquire(2)])
+        #expect(harness.assign([0, 1], workers: 3) == [.cancel(2)])
         // The partition returns to the target, but the driver has abandoned that acquire.
-        #expect(harness.assign([0, 1, 2], members: 4) == [])
+        #expect(harness.assign([0, 1, 2], workers: 4) == [])
         #expect(harness.grant(2) == false)
         harness.worker.handleEnd(of: 2, now: harness.now)
         #expect(harness.actions() == [.acquire(2)])
     }
 
-    @Test func targetThatKeepsChangingWithTheSameMembersSlowsAcquiresDown() throws {
+    @Test func targetThatKeepsChangingWithTheSameWorkersSlowsAcquiresDown() throws {
         var harness = try Harness()
         var acquireCount = 0
         for step in 0..<300 {
-            let actions = harness.assign([0, 1, 2 + step % 2], members: 1) + harness.actions(after: .milliseconds(100))
+            let actions = harness.assign([0, 1, 2 + step % 2], workers: 1) + harness.actions(after: .milliseconds(100))
             for case .cancel(let partition) in actions { harness.worker.handleEnd(of: partition, now: harness.now) }
             for case .acquire in actions { acquireCount += 1 }
         }
@@ -86,7 +86,7 @@ struct PartitionWorkerTests {
     }
 
     @Test(arguments: [
-        // The code, and whether it ends a new worker, the registration of a member, and the acquire of a partition.
+        // The code, and whether it ends a new worker, the registration of a worker, and the acquire of a partition.
         ("partition_count_mismatch", [true, true, true]), ("ttl_out_of_range", [true, true, true]),
         ("capacity_mismatch", [true, true, false]), ("denied", [true, false, false]),
         ("tls_required", [true, false, false]), ("unauthenticated", [true, false, false]),
@@ -94,9 +94,9 @@ struct PartitionWorkerTests {
         ("outcome_unknown", [false, false, false]), ("internal", [false, false, false]),
     ])
     func onlyInvalidRequestsAndAnIdentityThatWasNeverAcceptedEndAWorker(code: String, ends: [Bool]) throws {
-        let (new, member) = (try PartitionWorker(group: "g", partitionCount: 4, seed: 1), try Harness().worker)
+        let (new, registered) = (try PartitionWorker(group: "g", partitionCount: 4, seed: 1), try Harness().worker)
         let cases: [(PartitionWorker, GroupLeaseName.Role)] = [
-            (new, .members), (member, .members), (member, .partition(2)),
+            (new, .workers), (registered, .workers), (registered, .partition(2)),
         ]
         for ((original, role), isEnd) in zip(cases, ends) {
             var worker = original
@@ -109,7 +109,7 @@ struct PartitionWorkerTests {
     @Test func eachRollCallIsAnsweredOnce() throws {
         var harness = try Harness()
         harness.rollCall = ClaimID(11)
-        #expect(harness.assign([0, 1], members: 1) == [.renew] && harness.assign([0, 1], members: 2) == [])
+        #expect(harness.assign([0, 1], workers: 1) == [.renew] && harness.assign([0, 1], workers: 2) == [])
     }
 
     @Test func thirdFailureDeclinesAPartitionUntilItsWorkHasRecovered() throws {
@@ -132,7 +132,7 @@ struct PartitionWorkerTests {
         harness.worker.handleHang(of: 0, now: harness.now)
         #expect(harness.actions() == decline)
         harness.worker.handleUpdateEnd(isDone: false, now: harness.now)
-        #expect(harness.assign([1], members: 2) == [] && harness.actions(after: .seconds(1)) == decline + [.stop(0)])
+        #expect(harness.assign([1], workers: 2) == [] && harness.actions(after: .seconds(1)) == decline + [.stop(0)])
         harness.worker.handleUpdateEnd(isDone: true, now: harness.now)
         harness.worker.handleRegistrationEnd(now: harness.now)
         #expect(harness.actions(after: .seconds(3_600)) == [.register])
@@ -147,15 +147,15 @@ struct PartitionWorkerTests {
     @Test func olderAssignmentIsIgnored() throws {
         var harness = try Harness()
         harness.index = 5
-        #expect(harness.assign([2, 3], members: 2) == [] && harness.actions(after: .seconds(10)) == [])
+        #expect(harness.assign([2, 3], workers: 2) == [] && harness.actions(after: .seconds(10)) == [])
     }
 
     @Test func stoppingWorkerLeavesFirstAndTakesNothingNew() throws {
         var harness = try Harness()
-        #expect(harness.assign([0, 1, 2], members: 2) == [.acquire(2)])
+        #expect(harness.assign([0, 1, 2], workers: 2) == [.acquire(2)])
         harness.worker.stop()
         #expect(harness.actions() == [.deregister, .cancelRead, .stop(0), .stop(1), .cancel(2)])
-        #expect(harness.assign([3], members: 3) == [] && harness.grant(2) == false)
+        #expect(harness.assign([3], workers: 3) == [] && harness.grant(2) == false)
         for partition in 0...2 { harness.worker.handleEnd(of: partition, now: harness.now) }
         #expect(!harness.worker.isDone)
         harness.worker.handleRegistrationEnd(now: harness.now)

@@ -9,7 +9,7 @@ struct RollCallTests {
         var node = try SingleNode()
         var claims: [ClaimID] = []
         for worker: UInt64 in 1...2 {
-            var acquire = Acquire(name: "g/members", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)
+            var acquire = Acquire(name: "g/workers", holder: "h", ttl: .seconds(10), capacity: Limits.unlimited)
             acquire.worker = GroupWorker(id: WorkerID(worker), partitionCount: 2)
             let request = RequestID(instance: ClientInstance(worker), sequence: RequestSequence(1))
             let header = RequestHeader(

@@ -66,7 +66,7 @@ final class PartitionMoves: Sendable {
             return shares.reduce(0, +) == count && (shares.max() ?? 0) - (shares.min() ?? 0) <= 1
         }
         guard hasEvenShares() else { return false }
-        // The extra partitions may still have to move to other members.
+        // The extra partitions may still have to move to other workers.
         return try await observer.partitions(of: "moves").allSatisfy { $0.owner == $0.target } && hasEvenShares()
     }
 }

@@ -118,7 +118,7 @@ extension SimulatedClient {
             if random.chance(1, in: 2) { acquireAsOutsider(plan, &random, world, now) }
         } else {
             // The registration of an earlier worker has another ID, so the new one must not resume it.
-            lapsedRegistrations.removeAll { $0.name == GroupLeaseName.members(of: Self.group) }
+            lapsedRegistrations.removeAll { $0.name == GroupLeaseName.workers(of: Self.group) }
             let count = partitions.reportedCount.take() ?? plan.count + (random.chance(1, in: 8) ? 1 : 0)
             partitions.worker = try? PartitionWorker(group: Self.group, partitionCount: count, seed: random.next())
             partitions.changeAt = now + random.duration(in: .zero...(.milliseconds(Int64(plan.lifetimeAtMost))))
@@ -126,7 +126,7 @@ extension SimulatedClient {
         }
     }
 
-    /// Acquires a partition without being a member: as a plain lease, or as a worker whose count may be wrong.
+    /// Acquires a partition without a registration: as a plain lease, or as a worker whose count may be wrong.
     private func acquireAsOutsider(
         _ plan: PartitionPlan, _ random: inout RandomSource, _ world: World, _ now: MonotonicTime
     ) {
@@ -145,13 +145,13 @@ extension SimulatedClient {
         guard let worker = partitions.worker else { return }
         let ttl = max(workload.ttl.upperBound, .seconds(3))
         switch action {
-        case .register: request(.members, worker.registration(holder: label, ttl: ttl), world, now)
+        case .register: request(.workers, worker.registration(holder: label, ttl: ttl), world, now)
         case .acquire(let number):
             request(.partition(number), worker.acquire(number, holder: label, ttl: ttl), world, now)
-        case .deregister: giveUp(.members, world, now)
-        case .renew: if let tenure = heldTenure(.members) { core?.renewNow(tenure.lease, now: now) }
+        case .deregister: giveUp(.workers, world, now)
+        case .renew: if let tenure = heldTenure(.workers) { core?.renewNow(tenure.lease, now: now) }
         case .update(let value):
-            if let tenure = heldTenure(.members) {
+            if let tenure = heldTenure(.workers) {
                 let update = Update(claim: tenure.claim, value: value)
                 partitions.update = submitRecorded(.update(update), .other, world) { core throws(SubmissionError) in
                     try core.submit(.update(update), now: now)
@@ -195,7 +195,7 @@ extension SimulatedClient {
     private func giveUp(_ role: GroupLeaseName.Role, _ world: World, _ now: MonotonicTime) {
         switch partitions.claims.first(where: { $0.role == role })?.claim {
         case .requested(let handle): core?.abandon(handle, now: now)
-        case .held(let tenure): if role == .members { tenure.releaseAt = now } else { cancelWork(tenure, world) }
+        case .held(let tenure): if role == .workers { tenure.releaseAt = now } else { cancelWork(tenure, world) }
         case nil: break
         }
     }
@@ -203,7 +203,7 @@ extension SimulatedClient {
     private func endClaim(_ role: GroupLeaseName.Role, _ now: MonotonicTime) {
         partitions.claims.removeAll { $0.role == role }
         switch role {
-        case .members: partitions.worker?.handleRegistrationEnd(now: now)
+        case .workers: partitions.worker?.handleRegistrationEnd(now: now)
         case .partition(let number): partitions.worker?.handleEnd(of: number, now: now)
         }
     }
@@ -254,7 +254,7 @@ extension SimulatedClient {
         }
         partitions.claims[index].claim = .held(tenure)
         switch role {
-        case .members:
+        case .workers:
             if partitions.worker?.handleRegistration(acquired.claim, now: now) != true { tenure.releaseAt = now }
         case .partition(let number):
             if partitions.worker?.handleGrant(of: number, now: now) != true { tenure.releaseAt = now }

@@ -92,8 +92,8 @@ package enum Limits {
     package static let credentialTTL = Nanoseconds.seconds(1)...Nanoseconds.seconds(3_650 * 86_400)
     /// A partition group has up to 4,096 partitions, otherwise ``LeaseError/malformed``.
     package static let partitionsPerGroup = 4_096
-    /// A partition group has up to 1,024 members, otherwise ``LeaseError/quotaExceeded(prefix:limit:)``.
-    package static let membersPerGroup = 1_024
+    /// A partition group has up to 1,024 workers, otherwise ``LeaseError/quotaExceeded(prefix:limit:)``.
+    package static let workersPerGroup = 1_024
     /// A service has up to 1,000 claims that wait or hold under its disruption budgets, otherwise
     /// ``LeaseError/overloaded``.
     package static let budgetsPerService = 1_000

@@ -24,12 +24,12 @@ package struct GroupWorker: Hashable, Sendable, BitwiseCopyable {
         self.partitionCount = UInt16(clamping: partitionCount)
     }
 
-    /// Whether this worker may have a claim with these terms. A registration names the members of a group, and has
+    /// Whether this worker may have a claim with these terms. A registration names the workers of a group, and has
     /// unlimited capacity. Any other claim names one of the partitions, and is exclusive.
     package func mayClaim(_ name: RawSpan, capacity: UInt32) -> Bool {
         guard id != .none, (1...Limits.partitionsPerGroup).contains(Int(partitionCount)) else { return false }
         switch GroupLeaseName(name)?.role {
-        case .members: return capacity == Limits.unlimited
+        case .workers: return capacity == Limits.unlimited
         case .partition(let number): return capacity == 1 && number < partitionCount
         case nil: return false
         }
@@ -49,11 +49,11 @@ package struct GroupWorker: Hashable, Sendable, BitwiseCopyable {
 
 /// The name of a lease of a partition group.
 ///
-/// The workers of the group `orders` are members of the service `orders/members`, and its partitions are the leases
+/// The workers of the group `orders` register in the service `orders/workers`, and its partitions are the leases
 /// `orders/0`, `orders/1` and so on. So one rule or quota for the prefix `orders/` covers the group.
 package struct GroupLeaseName: Hashable, Sendable {
     package enum Role: Hashable, Sendable {
-        case members
+        case workers
         case partition(Int)
     }
 
@@ -61,12 +61,12 @@ package struct GroupLeaseName: Hashable, Sendable {
     package let groupByteCount: Int
     package let role: Role
 
-    private static var membersSuffix: String { "members" }
+    private static var workersSuffix: String { "workers" }
     /// The longest name of a group.
-    package static var maxGroupBytes: Int { Limits.nameBytes - 1 - membersSuffix.utf8.count }
+    package static var maxGroupBytes: Int { Limits.nameBytes - 1 - workersSuffix.utf8.count }
 
-    /// The name of the service whose members are the workers of a group.
-    package static func members(of group: String) -> String { "\(group)/\(membersSuffix)" }
+    /// The name of the service in which the workers of a group register.
+    package static func workers(of group: String) -> String { "\(group)/\(workersSuffix)" }
 
     /// The name of the lease of a partition.
     package static func partition(_ number: Int, of group: String) -> String { "\(group)/\(number)" }
@@ -79,8 +79,8 @@ package struct GroupLeaseName: Hashable, Sendable {
         groupByteCount = start - 1
         guard groupByteCount > 0, groupByteCount <= Self.maxGroupBytes else { return nil }
         let suffix = name.extracting(start..<name.byteCount)
-        if suffix.byteCount == Self.membersSuffix.utf8.count, suffix.hasPrefix(text: Self.membersSuffix) {
-            role = .members
+        if suffix.byteCount == Self.workersSuffix.utf8.count, suffix.hasPrefix(text: Self.workersSuffix) {
+            role = .workers
             return
         }
         guard (1...4).contains(suffix.byteCount), suffix.byteCount == 1 || suffix[0] != UInt8(ascii: "0") else {

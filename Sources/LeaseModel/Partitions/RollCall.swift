@@ -1,21 +1,21 @@
 package import LeaseholdBase
 
-/// Whether a member of a partition group gets a share. One that is not active only keeps what it owns.
-package enum GroupMemberState: UInt8, Sendable {
+/// Whether a worker of a partition group gets a share. One that is not active only keeps what it owns.
+package enum WorkerState: UInt8, Sendable {
     case active
-    /// An older member has not renewed its registration since this one joined.
+    /// An older worker has not renewed its registration since this one joined.
     case waiting
-    /// It has not renewed its registration in time after a younger member joined.
+    /// It has not renewed its registration in time after a younger worker joined.
     case silent
 }
 
-/// Keeps dead members of a partition group from collecting shares.
+/// Keeps dead workers of a partition group from collecting shares.
 ///
-/// A worker in a crash loop leaves a registration behind at each start. So all workers renew theirs when a member joins,
+/// A worker in a crash loop leaves a registration behind at each start. So all workers renew theirs when a worker joins,
 /// and the newcomer waits for the older ones. That takes milliseconds in a healthy group. After a crash it takes until
 /// the dead registration expires, so only one start of the loop has a share at a time.
 package enum RollCall {
-    package struct Member: Hashable, Sendable {
+    package struct Worker: Hashable, Sendable {
         package var joinedAt: LogTime
         /// Not before ``joinedAt``.
         package var renewedAt: LogTime
@@ -23,24 +23,24 @@ package enum RollCall {
         package init(joinedAt: LogTime, renewedAt: LogTime) { (self.joinedAt, self.renewedAt) = (joinedAt, renewedAt) }
     }
 
-    /// How long the members have to answer. The latest renewal in the group serves as the clock, so the states change
+    /// How long the workers have to answer. The latest renewal in the group serves as the clock, so the states change
     /// only with the group's claims.
     package static let timeout = Nanoseconds.seconds(2)
 
-    /// The states of the members, which are ordered by age. At least one is active.
-    /// - Complexity: O(members).
-    package static func states(of members: [Member]) -> [GroupMemberState] {
-        let now = members.reduce(LogTime.zero) { max($0, $1.renewedAt) }
-        let lastTimedOutJoin = members.last { $0.joinedAt + timeout <= now }?.joinedAt ?? .zero
-        // Silent members before the first active one block nobody. Otherwise a group could have no active member.
+    /// The states of the workers, which are ordered by age. At least one is active.
+    /// - Complexity: O(workers).
+    package static func states(of workers: [Worker]) -> [WorkerState] {
+        let now = workers.reduce(LogTime.zero) { max($0, $1.renewedAt) }
+        let lastTimedOutJoin = workers.last { $0.joinedAt + timeout <= now }?.joinedAt ?? .zero
+        // Silent workers before the first active one block nobody. Otherwise a group could have no active worker.
         var earliestRenewal = LogTime.never
-        return members.map { member in
+        return workers.map { worker in
             #if PLANTED_BUGS
             if planted(.rollCallSkipped) { return .active }
             #endif
-            let isSilent = member.renewedAt < lastTimedOutJoin
-            let isWaiting = earliestRenewal < member.joinedAt
-            if !isSilent || earliestRenewal != .never { earliestRenewal = min(earliestRenewal, member.renewedAt) }
+            let isSilent = worker.renewedAt < lastTimedOutJoin
+            let isWaiting = earliestRenewal < worker.joinedAt
+            if !isSilent || earliestRenewal != .never { earliestRenewal = min(earliestRenewal, worker.renewedAt) }
             return isSilent ? .silent : isWaiting ? .waiting : .active
         }
     }

@@ -1,21 +1,21 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-/// The members of a partition group, oldest first.
+/// The workers of a partition group, oldest first.
 struct GroupRoster {
-    struct Member {
+    struct Worker {
         var id: WorkerID
         /// A worker that has registered again may still have its old claim, which decides its age.
         var oldestClaim: ClaimSlot
         var newestClaim: ClaimSlot
-        var times: RollCall.Member
+        var times: RollCall.Worker
     }
 
-    var members: [Member] = []
+    var workers: [Worker] = []
     /// Never iterated.
     var indexes: [WorkerID: Int] = [:]
 
-    var states: [GroupMemberState] { RollCall.states(of: members.map(\.times)) }
+    var states: [WorkerState] { RollCall.states(of: workers.map(\.times)) }
 }
 
 /// The claims of workers.
@@ -33,8 +33,8 @@ extension ClaimStore {
         return PartitionSet(value: value(ofClaim: slot), partitionCount: Int(worker.partitionCount))
     }
 
-    /// The workers among the members of a service.
-    /// - Complexity: O(members).
+    /// The workers that are registered in a service.
+    /// - Complexity: O(workers).
     func roster(ofService lease: LeaseSlot) -> GroupRoster {
         var roster = GroupRoster()
         var slot = leases[lease].holders.first
@@ -42,15 +42,15 @@ extension ClaimStore {
             let claim = claims[slot]
             defer { slot = claim.next }
             guard let id = worker(ofClaim: slot)?.id else { continue }
-            let index = roster.indexes[id] ?? roster.members.count
-            if index == roster.members.count {
+            let index = roster.indexes[id] ?? roster.workers.count
+            if index == roster.workers.count {
                 roster.indexes[id] = index
-                let times = RollCall.Member(joinedAt: claim.grantedAt, renewedAt: claim.grantedAt)
-                roster.members.append(GroupRoster.Member(id: id, oldestClaim: slot, newestClaim: slot, times: times))
+                let times = RollCall.Worker(joinedAt: claim.grantedAt, renewedAt: claim.grantedAt)
+                roster.workers.append(GroupRoster.Worker(id: id, oldestClaim: slot, newestClaim: slot, times: times))
             }
-            roster.members[index].newestClaim = slot
-            roster.members[index].times.renewedAt = max(
-                roster.members[index].times.renewedAt, claim.deadline - claim.ttl)
+            roster.workers[index].newestClaim = slot
+            roster.workers[index].times.renewedAt = max(
+                roster.workers[index].times.renewedAt, claim.deadline - claim.ttl)
         }
         return roster
     }
@@ -74,11 +74,11 @@ extension ClaimStore {
         groupStore.renewedServices.append(claim.lease)
     }
 
-    /// Reports the groups in which the renewals of this entry have changed the state of a member.
+    /// Reports the groups in which the renewals of this entry have changed the state of a worker.
     ///
-    /// All members answer a roll call, and usually only the last answer changes a state. A notice to each of them for
+    /// All workers answer a roll call, and usually only the last answer changes a state. A notice to each of them for
     /// each answer would take quadratic time.
-    /// - Complexity: O(members) for each renewed group with a cached assignment.
+    /// - Complexity: O(workers) for each renewed group with a cached assignment.
     mutating func reviewRenewedGroups() {
         var previous = LeaseSlot.none
         for lease in groupStore.renewedServices.sorted(by: { $0.rawValue < $1.rawValue }) where lease != previous {
@@ -86,9 +86,9 @@ extension ClaimStore {
             // The entry may have ended the last registration since.
             guard leases[lease].holders.count > 0, let parsed = GroupLeaseName(name(ofLease: lease)) else { continue }
             let group = name(ofLease: lease).extracting(0..<parsed.groupByteCount).array
-            // Members of the service that are not workers have no limit, so they must not be scanned for each entry.
+            // Registrations that are not workers have no limit, so they must not be scanned for each entry.
             if let cached = groupStore.cachedAssignment(of: group),
-                leases[lease].holders.count <= Limits.membersPerGroup,
+                leases[lease].holders.count <= Limits.workersPerGroup,
                 cached.states == roster(ofService: lease).states
             {
                 continue

@@ -21,17 +21,17 @@ struct GroupStore: Sendable {
     /// The assignment of a group.
     struct Assignment: Sendable {
         var group: [UInt8]
-        /// The oldest member first.
-        var members: [WorkerID]
-        var states: [GroupMemberState]
-        var membersVersion: UInt64
+        /// The oldest worker first.
+        var workers: [WorkerID]
+        var states: [WorkerState]
+        var workersVersion: UInt64
         var rollCall: ClaimID
         var targets: [Int?]
 
         /// Whether the targets stay the same after a change of a worker's claim.
         func isKept(after change: ClaimChange, of role: GroupLeaseName.Role, by worker: WorkerID) -> Bool {
             guard case .partition(let number) = role else { return false }
-            let isTarget = targets[number].map { members[$0] } == worker
+            let isTarget = targets[number].map { workers[$0] } == worker
             switch change {
             case .added(isHolder: false), .removed(isHolder: false), .updated: return true
             case .added(isHolder: true), .granted: return isTarget
@@ -66,7 +66,7 @@ struct GroupStore: Sendable {
     private(set) var groups: [[UInt8]: Group] = [:]
     /// The groups that the current entry has changed.
     var changes: [GroupChange] = []
-    /// The members of the groups in which a renewal of the current entry may have changed a ``GroupMemberState``.
+    /// The workers of the groups in which a renewal of the current entry may have changed a ``WorkerState``.
     var renewedServices: [LeaseSlot] = []
     /// The partitions of all groups that no worker owns.
     private(set) var unownedCount = 0
@@ -86,7 +86,7 @@ struct GroupStore: Sendable {
         if group.claimCount == 0 { unownedCount += Int(group.partitionCount) }
         group.claimCount += change.count
         if group.claimCount == 0 { unownedCount -= Int(group.partitionCount) }
-        if parsed.role == .members {
+        if parsed.role == .workers {
             group.registrationCount += change.count
         } else {
             unownedCount -= change.holderCount
@@ -109,13 +109,13 @@ struct GroupStore: Sendable {
         guard let parsed = GroupLeaseName(name) else { return .malformed }
         guard let group = groups[name.extracting(0..<parsed.groupByteCount).array] else { return nil }
         #if PLANTED_BUGS
-        if planted(.partitionCountUnchecked), parsed.role != .members { return nil }
+        if planted(.partitionCountUnchecked), parsed.role != .workers { return nil }
         #endif
         guard group.partitionCount == worker.partitionCount else {
             return .partitionCountMismatch(current: Int(group.partitionCount))
         }
-        guard parsed.role != .members || group.registrationCount < Limits.membersPerGroup else {
-            return .quotaExceeded(prefix: Text.string(name), limit: UInt64(Limits.membersPerGroup))
+        guard parsed.role != .workers || group.registrationCount < Limits.workersPerGroup else {
+            return .quotaExceeded(prefix: Text.string(name), limit: UInt64(Limits.workersPerGroup))
         }
         return nil
     }

@@ -12,7 +12,7 @@ extension StateMachine {
 
     /// The partitions that a worker should own.
     /// - Parameter examinedClaims: Increases by the number of claims that were examined.
-    /// - Complexity: O(partitions + members). Only the first call after a change of the assignment examines claims.
+    /// - Complexity: O(partitions + workers). Only the first call after a change of the assignment examines claims.
     package mutating func assignment(
         of worker: WorkerID, inGroupNamed name: [UInt8], examinedClaims: inout Int
     ) -> WorkerAssignment {
@@ -22,34 +22,34 @@ extension StateMachine {
         } else {
             let scan = scanGroup(named: name, examinedClaims: &examinedClaims)
             var version = StateHash(.content)
-            for member in scan.members where member.state == .active {
-                version.add(member.rank)
-                for word in member.declined.words { version.add(word) }
+            for worker in scan.workers where worker.state == .active {
+                version.add(worker.rank)
+                for word in worker.declined.words { version.add(word) }
             }
             assignment = GroupStore.Assignment(
-                group: name, members: scan.roster.members.map(\.id), states: scan.members.map(\.state),
-                membersVersion: version.value64,
-                rollCall: scan.roster.members.last.map { claimStore.claims[$0.oldestClaim].id } ?? ClaimID(0),
+                group: name, workers: scan.roster.workers.map(\.id), states: scan.workers.map(\.state),
+                workersVersion: version.value64,
+                rollCall: scan.roster.workers.last.map { claimStore.claims[$0.oldestClaim].id } ?? ClaimID(0),
                 targets: scan.assignment.targets)
             if !assignment.targets.isEmpty { claimStore.groupStore.cache(assignment) }
         }
         // Comparing a target takes a small part of the time that a claim takes.
         examinedClaims += assignment.targets.count / 16
-        let member = assignment.members.firstIndex(of: worker)
-        let partitions = member == nil ? [] : assignment.targets.indices.filter { assignment.targets[$0] == member }
+        let index = assignment.workers.firstIndex(of: worker)
+        let partitions = index == nil ? [] : assignment.targets.indices.filter { assignment.targets[$0] == index }
         return WorkerAssignment(
-            membersVersion: assignment.membersVersion, rollCall: assignment.rollCall, partitions: partitions)
+            workersVersion: assignment.workersVersion, rollCall: assignment.rollCall, partitions: partitions)
     }
 
-    /// The members, owners and targets of a group.
+    /// The workers, owners and targets of a group.
     /// - Parameter examinedClaims: Increases by the number of claims that were examined.
-    /// - Complexity: O(partitions + members).
+    /// - Complexity: O(partitions + workers).
     package func group(named name: [UInt8], examinedClaims: inout Int) -> GroupView {
         let scan = scanGroup(named: name, examinedClaims: &examinedClaims)
         var view = GroupView(
-            workers: scan.roster.members.map { worker(ofClaim: $0.oldestClaim) }, memberCount: scan.members.count)
-        for (index, member) in scan.members.enumerated() {
-            (view.workers[index].state, view.workers[index].declinedCount) = (member.state, member.declined.count)
+            workers: scan.roster.workers.map { worker(ofClaim: $0.oldestClaim) }, registeredCount: scan.workers.count)
+        for (index, worker) in scan.workers.enumerated() {
+            (view.workers[index].state, view.workers[index].declinedCount) = (worker.state, worker.declined.count)
         }
         var indexes = scan.roster.indexes
         for (number, holder) in scan.holders.enumerated() {
@@ -66,7 +66,7 @@ extension StateMachine {
                 }
             }
             let isDeclinedByOwner = partition.owner.map {
-                $0 < scan.members.count && scan.members[$0].declined.contains(number)
+                $0 < scan.workers.count && scan.workers[$0].declined.contains(number)
             }
             partition.isFailing = isDeclinedByOwner ?? (partition.declineCount > 0)
             view.partitions.append(partition)
@@ -85,26 +85,26 @@ extension StateMachine {
 
     private struct GroupScan {
         var roster = GroupRoster()
-        var members: [PartitionAssignment.Member] = []
+        var workers: [PartitionAssignment.Worker] = []
         /// The first holder of each partition, or ``Slot/none``.
         var holders: [ClaimSlot] = []
-        var assignment = PartitionAssignment(owners: [], members: [])
+        var assignment = PartitionAssignment(owners: [], workers: [])
     }
 
     private func scanGroup(named name: [UInt8], examinedClaims: inout Int) -> GroupScan {
         var scan = GroupScan()
         guard let group = claimStore.groupStore.groups[name] else { return scan }
-        var leaseName = Array(GroupLeaseName.members(of: String(decoding: name, as: UTF8.self)).utf8)
+        var leaseName = Array(GroupLeaseName.workers(of: String(decoding: name, as: UTF8.self)).utf8)
         if let service = unsafe claimStore.lease(named: leaseName.span.bytes) {
             scan.roster = claimStore.roster(ofService: service)
             examinedClaims += Int(claimStore.leases[service].holders.count)
         }
-        for (member, state) in zip(scan.roster.members, scan.roster.states) {
-            scan.members.append(
-                PartitionAssignment.Member(
-                    rank: PartitionAssignment.rank(of: member.id, inGroupNamed: name), state: state,
-                    declined: claimStore.declinedPartitions(ofClaim: member.newestClaim)))
-            examinedClaims += Int(claimStore.claims[member.newestClaim].valueLength) / 16
+        for (worker, state) in zip(scan.roster.workers, scan.roster.states) {
+            scan.workers.append(
+                PartitionAssignment.Worker(
+                    rank: PartitionAssignment.rank(of: worker.id, inGroupNamed: name), state: state,
+                    declined: claimStore.declinedPartitions(ofClaim: worker.newestClaim)))
+            examinedClaims += Int(claimStore.claims[worker.newestClaim].valueLength) / 16
         }
         for number in 0..<group.partitionCount {
             leaseName.removeLast(leaseName.count - name.count - 1)
@@ -116,7 +116,7 @@ extension StateMachine {
         let owners = scan.holders.map { holder in
             holder == .none ? nil : claimStore.worker(ofClaim: holder).flatMap { scan.roster.indexes[$0.id] }
         }
-        scan.assignment = PartitionAssignment(owners: owners, members: scan.members)
+        scan.assignment = PartitionAssignment(owners: owners, workers: scan.workers)
         return scan
     }
 

@@ -36,7 +36,7 @@ extension LeaseClient {
     /// ```
     /// - Parameters:
     ///   - group: 1 to 247 bytes of UTF-8 without control characters. The group `orders` uses the leases
-    ///     `orders/members`, `orders/0`, `orders/1` and so on. It has up to 1,024 workers.
+    ///     `orders/workers`, `orders/0`, `orders/1` and so on. It has up to 1,024 workers.
     ///   - count: The number of partitions, from 1 to 4,096. All workers of a group use the same count.
     ///   - ttl: How long the partitions of a worker that has died stay without an owner.
     ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
@@ -71,7 +71,7 @@ extension LeaseClient {
     /// - Parameters:
     ///   - group: The name of the group.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
-    /// - Returns: The partitions in order. Empty if the group has neither members nor owners.
+    /// - Returns: The partitions in order. Empty if the group has neither workers nor owners.
     public func partitions(of group: String, timeout: Duration? = nil) async throws -> [PartitionStatus] {
         let response = try await thread.call(CoreRequest.assignment(AssignmentRequest(group: group)), timeout: timeout)
         guard case .group(let view) = response.content else { throw LeaseholdError.unknown(.unexpectedAnswer) }
@@ -101,7 +101,7 @@ public struct PartitionStatus: Hashable, Sendable {
     public let owner: Worker?
     /// The owner's fencing token.
     public let token: Lease.Token?
-    /// The member that should own the partition. If it is not the owner, the partition is moving. Nil without members.
+    /// The worker that should own the partition. If it is not the owner, the partition is moving. Nil without workers.
     public let target: Worker?
 }
 

@@ -115,7 +115,7 @@ final class PartitionTasks: Sendable {
 
     /// Registers the worker, and holds the registration until it is lost or the task is cancelled.
     private func register() async {
-        let name = GroupLeaseName.members(of: group)
+        let name = GroupLeaseName.workers(of: group)
         var acquire = AcquireOptions(name, options.ttl, [], .none, for: .registration, capacity: Lease.unlimited)
         (acquire.worker, acquire.previousLease) = (identity, state.withLock { $0.lastRegistration?.details })
         var retryAfter = Nanoseconds.zero
@@ -130,7 +130,7 @@ final class PartitionTasks: Sendable {
             if await tenure.waitForEnd(isInBackground: true) == nil, !tenure.isReleased {
                 await client.releaseAfterBody(tenure, options.timeout)
             }
-        } catch { retryAfter = handleFailure(error, acquiring: .members) }
+        } catch { retryAfter = handleFailure(error, acquiring: .workers) }
         update { state, now in state.worker.handleRegistrationEnd(retryAfter: retryAfter, now: now) }
     }
 
@@ -229,7 +229,7 @@ final class PartitionTasks: Sendable {
             if isFinal { state.fail(error) }
         }
         if isFinal { return .zero }
-        var name = GroupLeaseName.members(of: group)
+        var name = GroupLeaseName.workers(of: group)
         if case .partition(let number)? = role { name = GroupLeaseName.partition(number, of: group) }
         let delay = error.retryAfter ?? .zero
         client.thread.callbackQueue.notify(.acquireFailed(name: name, error, retryAfter: delay))

@@ -40,19 +40,19 @@ package struct PartitionWorker: Sendable {
         case stop(Int)
     }
 
-    /// Owners give nothing up until the members have been unchanged for this long, so that workers that start together
+    /// Owners give nothing up until the workers have been unchanged for this long, so that workers that start together
     /// cause one round of moves.
     package static let quietPeriod = Nanoseconds.seconds(1)
-    /// Members that keep changing delay a move by no more than this.
+    /// Workers that keep changing delay a move by no more than this.
     package static let maxMoveDelay = Nanoseconds.seconds(5)
     /// How long one read waits for a change.
     package static let readWait = Nanoseconds.seconds(60)
-    /// The pause after an update of the registration. Each update makes all members read their assignment.
+    /// The pause after an update of the registration. Each update makes all workers read their assignment.
     private static let updatePause = Nanoseconds.seconds(1)
     /// Work that has run for longer than the longest delay begins again with the shortest.
     private static let backoff = Backoff(shortest: .milliseconds(100), longest: .seconds(5))
 
-    /// The pause of acquires after the target has changed although the members have not.
+    /// The pause of acquires after the target has changed although the workers have not.
     private static let shiftBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(5))
 
     /// A request that the worker makes again and again.
@@ -98,7 +98,7 @@ package struct PartitionWorker: Sendable {
     package private(set) var isStopping = false
 
     private var random: RandomSource
-    private var membership = Activity()
+    private var registering = Activity()
     private var reading = Activity()
     private var partitions: [Activity]
     private var isTarget: [Bool]
@@ -110,8 +110,8 @@ package struct PartitionWorker: Sendable {
     /// The next read. Nil before the first registration.
     private var request: AssignmentRequest?
     private var lastClaim: ClaimID?
-    private var membersVersion: UInt64?
-    /// When the members first changed after the last round of moves, and when the next round begins.
+    private var workersVersion: UInt64?
+    /// When the workers first changed after the last round of moves, and when the next round begins.
     private var pendingMoves: (since: MonotonicTime, at: MonotonicTime)?
 
     /// No partition is acquired before this time.
@@ -139,10 +139,10 @@ package struct PartitionWorker: Sendable {
         failures = PartitionFailures(partitionCount: partitionCount)
     }
 
-    /// The acquire that makes this worker a member.
+    /// The acquire that registers this worker.
     package func registration(holder: String, ttl: Nanoseconds) -> Acquire {
         var acquire = Acquire(
-            name: GroupLeaseName.members(of: group), holder: holder, ttl: ttl, capacity: Limits.unlimited)
+            name: GroupLeaseName.workers(of: group), holder: holder, ttl: ttl, capacity: Limits.unlimited)
         acquire.worker = identity
         return acquire
     }
@@ -156,7 +156,7 @@ package struct PartitionWorker: Sendable {
     }
 
     /// Whether the worker was stopped, and all its actions have ended.
-    package var isDone: Bool { isStopping && activeCount == 0 && membership.phase == .idle && reading.phase == .idle }
+    package var isDone: Bool { isStopping && activeCount == 0 && registering.phase == .idle && reading.phase == .idle }
 
     // MARK: Events
 
@@ -167,12 +167,12 @@ package struct PartitionWorker: Sendable {
         partitionsDeadline = .zero
     }
 
-    /// Records that the worker is a member. Every later read reflects that.
+    /// Records that the worker is registered. Every later read reflects that.
     /// - Returns: Whether the worker keeps the registration. If not, the driver releases it.
     @discardableResult
     package mutating func handleRegistration(_ claim: ClaimID, now: MonotonicTime) -> Bool {
-        guard membership.phase == .requested else { return false }
-        (membership.phase, membership.startedAt) = (.running, now)
+        guard registering.phase == .requested else { return false }
+        (registering.phase, registering.startedAt) = (.running, now)
         request = request ?? AssignmentRequest(group: group, worker: identity.id)
         // A new claim may be from a cluster that has replaced the old one, so its index may be lower.
         if claim != lastClaim { request?.minIndex = LogIndex(claim.rawValue) }
@@ -184,7 +184,7 @@ package struct PartitionWorker: Sendable {
     /// Records that a registration has failed, was lost or was released.
     /// - Parameter retryAfter: The delay that the cluster has asked for.
     package mutating func handleRegistrationEnd(retryAfter: Nanoseconds = .zero, now: MonotonicTime) {
-        membership.end(retryAfter: retryAfter, now: now, &random)
+        registering.end(retryAfter: retryAfter, now: now, &random)
     }
 
     /// Records the end of an update of the registration.
@@ -206,8 +206,8 @@ package struct PartitionWorker: Sendable {
         if assignment.rollCall != rollCall { (rollCall, isRenewalDue) = (assignment.rollCall, true) }
         let earlierTarget = isTarget
         setTarget(assignment.partitions)
-        if assignment.membersVersion != membersVersion {
-            membersVersion = assignment.membersVersion
+        if assignment.workersVersion != workersVersion {
+            workersVersion = assignment.workersVersion
             let since = pendingMoves?.since ?? now
             pendingMoves = (since, min(now + Self.quietPeriod, since + Self.maxMoveDelay))
         } else if now >= acquiresResumeAt, isTarget != earlierTarget {
@@ -302,12 +302,12 @@ package struct PartitionWorker: Sendable {
         deadline = .never
         if isStopping {
             // The others learn of the departure first, so that they wait in the queues when the partitions are released.
-            if membership.cancel() { actions.append(.deregister) }
+            if registering.cancel() { actions.append(.deregister) }
             if reading.cancel() { actions.append(.cancelRead) }
         } else {
-            if membership.begin(now: now, deadline: &deadline) { actions.append(.register) }
+            if registering.begin(now: now, deadline: &deadline) { actions.append(.register) }
             if let request, reading.begin(now: now, deadline: &deadline) { actions.append(.read(request)) }
-            if membership.phase == .running { appendReports(to: &actions, now: now) }
+            if registering.phase == .running { appendReports(to: &actions, now: now) }
         }
         if let moves = pendingMoves, now >= moves.at || isStopping { (pendingMoves, partitionsDeadline) = (nil, .zero) }
         if now >= partitionsDeadline { (changedPartitions, partitionsDeadline) = (Array(partitions.indices), .never) }

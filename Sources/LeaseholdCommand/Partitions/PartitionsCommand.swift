@@ -41,7 +41,7 @@ extension GroupReport {
         let counts =
             "\(states.count { $0 == .moving }) moving, \(states.count { $0 == .unowned }) without an owner, "
             + "\(states.count { $0 == .failing }) failing"
-        let members = group.memberCount == 1 ? "1 member" : "\(group.memberCount) members"
+        let registered = group.registeredCount == 1 ? "1 worker" : "\(group.registeredCount) workers"
         var workers = Table([
             .text("holder"), .number("worker"), .text("state"), .number("declines"), .number("owns"),
             .text("partitions"),
@@ -56,7 +56,7 @@ extension GroupReport {
                 ])
         }
         let total = states.count == 1 ? "1 partition" : "\(states.count) partitions"
-        let text = "\(name): \(total), \(members); \(counts)\n\n\(workers.text)"
+        let text = "\(name): \(total), \(registered); \(counts)\n\n\(workers.text)"
         return states.allSatisfy { $0 == .owned } ? text : text + "\n" + unsettledTable
     }
 

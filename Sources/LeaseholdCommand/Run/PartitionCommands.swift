@@ -41,7 +41,7 @@ struct PartitionCommands {
         unrelatedChildren = Set(processes.filter { $0.parent == CurrentProcess.id }.map(\.id))
     }
 
-    /// When ``start(membership:)`` or ``takeEnded(now:)`` is due without an event.
+    /// When ``start(registration:)`` or ``takeEnded(now:)`` is due without an event.
     var deadline: MonotonicTime {
         commands.reduce(.never) { deadline, command in
             guard command.guardian != nil, command.state.outcome == nil else { return .zero }
@@ -95,9 +95,9 @@ struct PartitionCommands {
     // MARK: Processes
 
     /// Starts some of the queued commands.
-    /// - Parameter membership: The worker's registration. If this process is killed, the guardians release it too, so
+    /// - Parameter registration: The worker's registration. If this process is killed, the guardians release it too, so
     ///   that other workers take over without waiting for its TTL.
-    mutating func start(membership: ClaimReference?) throws(SystemError) {
+    mutating func start(registration: ClaimReference?) throws(SystemError) {
         let queued = commands.indices.filter { commands[$0].guardian == nil && commands[$0].state.outcome == nil }
         for index in queued.prefix(Self.maxStartsPerTurn) {
             let grant = commands[index].grant
@@ -107,7 +107,7 @@ struct PartitionCommands {
             }
             let environment = plan.environment(
                 [grant.lease], recordPath: commands[index].recordFile?.path, partition: commands[index].partition)
-            let claims = [membership, grant.lease.reference].compactMap { $0 }
+            let claims = [registration, grant.lease.reference].compactMap { $0 }
             commands[index].guardian = try GuardianProcess(
                 plan, &commands[index].state, claims: claims, environment: environment)
         }

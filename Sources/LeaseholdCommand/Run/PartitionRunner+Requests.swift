@@ -25,11 +25,11 @@ extension PartitionRunner {
         switch action {
         case .register:
             let (acquire, previous) = (worker.registration(holder: holder, ttl: ttl), lastRegistration)
-            submit(.acquire(.members)) { (core, now) throws(SubmissionError) in
+            submit(.acquire(.workers)) { (core, now) throws(SubmissionError) in
                 try core.acquire(acquire, isManaged: true, resuming: previous, now: now)
             }
         case .deregister:
-            if let grant = registration.take() { release(.members, grant) } else { abandon(.acquire(.members)) }
+            if let grant = registration.take() { release(.workers, grant) } else { abandon(.acquire(.workers)) }
         case .renew:
             guard let registration else { break }
             session.loop.cores[session.coreIndex].renewNow(registration.handle, now: SystemClocks.monotonic)
@@ -127,12 +127,12 @@ extension PartitionRunner {
         let now = SystemClocks.monotonic
         guard case .held(let handle, let lease) = AcquireOutcome(acquired, in: session.loop.cores[session.coreIndex])
         else {
-            if role == .members { lastRegistration = nil }
+            if role == .workers { lastRegistration = nil }
             return handleClaimEnd(role)
         }
         let grant = Runner.Grant(handle: handle, lease: lease, record: acquired.record)
         switch role {
-        case .members:
+        case .workers:
             guard worker.handleRegistration(lease.claim, now: now) else { return release(role, grant) }
             (registration, lastRegistration) = (grant, lease)
         case .partition(let partition):
@@ -164,7 +164,7 @@ extension PartitionRunner {
 
     private mutating func handleClaimEnd(_ role: GroupLeaseName.Role) {
         switch role {
-        case .members: worker.handleRegistrationEnd(now: SystemClocks.monotonic)
+        case .workers: worker.handleRegistrationEnd(now: SystemClocks.monotonic)
         case .partition(let partition): worker.handleEnd(of: partition, now: SystemClocks.monotonic)
         }
     }

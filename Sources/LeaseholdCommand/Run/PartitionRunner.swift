@@ -105,7 +105,7 @@ struct PartitionRunner: ~Copyable {
         }
         // Other workers take over the partitions of one that cannot start processes.
         do throws(SystemError) {
-            if !worker.isStopping { try commands.start(membership: registration?.lease.reference) }
+            if !worker.isStopping { try commands.start(registration: registration?.lease.reference) }
         } catch { fail(CommandError(.ioError, "a command cannot be started: \(error)")) }
         session.loop.scheduleTurn(of: session.coreIndex)
         let dueAt = session.loop.cores[session.coreIndex].deadline

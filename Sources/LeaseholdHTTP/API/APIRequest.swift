@@ -187,7 +187,7 @@ package enum APIRequest: Hashable, Sendable {
         let worker = GroupWorker(id: WorkerID(id), partitionCount: count)
         guard unsafe worker.mayClaim(Array(acquire.name.utf8).span.bytes, capacity: acquire.capacity) else {
             throw .usage(
-                "a worker acquires GROUP/members with the capacity \"unlimited\", or GROUP/0 to GROUP/\(count - 1) with "
+                "a worker acquires GROUP/workers with the capacity \"unlimited\", or GROUP/0 to GROUP/\(count - 1) with "
                     + "the capacity 1")
         }
         return worker

@@ -133,7 +133,7 @@ extension APIRoute {
         ("holders", "claim token holder capacity value remaining_ms"),
         ("members", "claim token holder value remaining_ms"),
         ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
-        ("workers", "worker holder member state owned_count declined_count"),
+        ("workers", "worker holder registered state owned_count declined_count"),
         ("partitions", "partition state owner token target declines"),
         ("leases", leaseKeys), ("last_success", "occurrence holder token claim granted_at_ms ended_at_ms"),
         ("jobs", "name period_ms overdue failing done last_success last_failure"),
@@ -160,7 +160,7 @@ extension APIRoute {
     ]
     private static let booleans = [
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",
-        "failing", "forced", "forgotten", "member",
+        "failing", "forced", "forgotten", "registered",
     ]
     private static let alwaysPresent = ["name", "claim", "message", "position", "event", "index", "capacity"]
 

@@ -103,7 +103,7 @@ package struct APIRoute: Sendable {
                 APIParameter(
                     "max_attempts", .number(1...Int(UInt16.max)), "with occurrence: refuse after this many failures"),
                 APIParameter("force", .boolean, "with occurrence: run in any case, and do not complete it"),
-                APIParameter("worker", .identifier, "for GROUP/members and GROUP/NUMBER: the worker's own random ID"),
+                APIParameter("worker", .identifier, "for GROUP/workers and GROUP/NUMBER: the worker's own random ID"),
                 APIParameter(
                     "partition_count", .number(1...Limits.partitionsPerGroup), "with worker: the size of its group"),
             ] + value, result: heldLease + " record"),
@@ -194,7 +194,7 @@ package struct APIRoute: Sendable {
         APIRoute(
             .get, prefix + "assignments/", .assignment, "Read which partitions of a group a worker should own",
             [APIParameter("worker", .identifier, "the ID that the worker has registered", isRequired: true)]
-                + groupChange, result: "name assigned members_version roll_call version index"),
+                + groupChange, result: "name assigned workers_version roll_call version index"),
         APIRoute(
             .get, prefix + "status", .status, "Read the status of all nodes",
             result:

@@ -42,7 +42,7 @@ struct PartitionsCall: HTTPCall {
         }
         return .object([
             ("name", .string(request.group)), ("assigned", .array(assignment.partitions.map { .number($0) })),
-            ("members_version", .decimalString(assignment.membersVersion)),
+            ("workers_version", .decimalString(assignment.workersVersion)),
             ("roll_call", .decimalString(assignment.rollCall.rawValue)),
             ("version", .decimalString(response.version)), ("index", .number(response.metadata.index.rawValue)),
         ])

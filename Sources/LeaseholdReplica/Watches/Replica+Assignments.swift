@@ -11,7 +11,7 @@ internal import Raft
 /// with a stalled disk, it forwards their renewals.
 extension Replica {
     /// Responds with an assignment, unless the client has it. Then it responds again when the group changes.
-    /// - Complexity: O(partitions + members), which counts against the identity's share of local reads.
+    /// - Complexity: O(partitions + workers), which counts against the identity's share of local reads.
     mutating func handleAssignmentRequest(
         _ body: RawSpan, _ requester: Requester, as identity: RawSpan, now: TimeReading
     ) {

@@ -54,7 +54,7 @@ package struct GroupReport: Sendable {
         let workers = zip(group.workers.indices, ownedPartitions).map { worker, owned in
             JSON.object([
                 ("worker", id(worker)), ("holder", .string(group.workers[worker].label)),
-                ("member", .bool(worker < group.memberCount)),
+                ("registered", .bool(worker < group.registeredCount)),
                 ("state", .string(Self.stateName(of: group.workers[worker]))),
                 ("owned_count", .number(owned.count)), ("declined_count", .number(group.workers[worker].declinedCount)),
             ])

@@ -147,16 +147,16 @@ def test_partition_groups_show_owners_moves_and_partitions_without_an_owner(node
     caller = Caller(node.http_address)
     assert not page.locator("#groups").is_visible(), "the section without groups"
     old, new = ({"worker": str(worker), "partition_count": 8, "ttl": "10m"} for worker in (1, 2))
-    member = caller.post("acquire", name="orders/members", capacity="unlimited", holder="<b>old</b>", **old)
+    member = caller.post("acquire", name="orders/workers", capacity="unlimited", holder="<b>old</b>", **old)
     for number in range(7):
         caller.post("acquire", name=f"orders/{number}", holder="<b>old</b>", **old)
-    caller.post("acquire", name="orders/members", capacity="unlimited", holder="new", **new)
+    caller.post("acquire", name="orders/workers", capacity="unlimited", holder="new", **new)
     shows(page, "#group-rows", "new \u00d70 (waiting)")
-    caller.post("renew", name="orders/members", claim=member["claim"])
+    caller.post("renew", name="orders/workers", claim=member["claim"])
     shows(page, "#group-count", "1 · 3 moving · 1 without an owner")
     for words in ("<b>old</b> \u00d77, new \u00d70", "4\u20136: <b>old</b> → new, 7: nobody → new"):
         shows(page, "#group-rows", words)
-    caller.post("update", name="orders/members", claim=member["claim"], value="80")
+    caller.post("update", name="orders/workers", claim=member["claim"], value="80")
     shows(page, "#group-count", "1 · 3 moving · 1 failing")
     for words in ("(declines 1)", "7: failing → new"):
         shows(page, "#group-rows", words)

@@ -17,7 +17,7 @@ def shared_cluster(module_stage):
 
 def register(caller, group, worker, count=4, status=200):
     terms = {"worker": str(worker), "partition_count": count, "holder": f"host-{worker}", "ttl": "10m"}
-    return caller.post("acquire", status, name=f"{group}/members", capacity="unlimited", **terms)
+    return caller.post("acquire", status, name=f"{group}/workers", capacity="unlimited", **terms)
 
 
 def own(caller, group, worker, number, count=4):
@@ -61,10 +61,10 @@ def test_read_waits_until_the_assignment_changes(caller, address, other_address,
     register(Caller(other_address), name, 2)
     called = waiting.result(30)
     assert called["roll_call"] != first["roll_call"], "a change of an owner must not end the wait"
-    assert called["assigned"] == [0, 1, 2, 3], "the newcomer waits for the older member"
-    caller.post("renew", name=f"{name}/members", claim=claim)
+    assert called["assigned"] == [0, 1, 2, 3], "the newcomer waits for the older worker"
+    caller.post("renew", name=f"{name}/workers", claim=claim)
     changed = caller.get(f"{API}assignments/{name}?worker=1&version={called['version']}&min_index={called['index']}&wait=20s")
-    assert changed["assigned"] == [0, 3] and changed["members_version"] != first["members_version"]
+    assert changed["assigned"] == [0, 3] and changed["workers_version"] != first["workers_version"]
 
 
 def test_invalid_workers_are_refused(caller, name):
@@ -82,17 +82,17 @@ def test_command_shows_owners_moves_and_partitions_without_an_owner(caller, admi
     for number in range(7):
         own(caller, name, 1, number, count=8)
     register(caller, name, 2, count=8)
-    caller.post("renew", name=f"{name}/members", claim=claim)
+    caller.post("renew", name=f"{name}/workers", claim=claim)
     # The command may ask a follower, which applies an entry a moment later.
     rows = wait_for(lambda: "3 moving" in (text := admin.table("partitions", name)) and text, 30, "the moves")
     rows = [" ".join(row.split()) for row in rows.splitlines()]
-    assert rows[0] == f"{name}: 8 partitions, 2 members; 3 moving, 1 without an owner, 0 failing"
+    assert rows[0] == f"{name}: 8 partitions, 2 workers; 3 moving, 1 without an owner, 0 failing"
     assert rows[3:5] == ["host-1 1 active 0 7 0-6", "host-2 2 active 0 0 -"]
     assert rows[7:] == ["4-6 moving host-1 host-2", "7 no owner - host-2"]
     check_documented(admin, "partitions", name)
 
 
-def test_declined_partition_goes_to_another_member_and_is_reported(caller, admin, name):
+def test_declined_partition_goes_to_another_worker_and_is_reported(caller, admin, name):
     first = register(caller, name, 1)
     register(caller, name, 2)
     caller.post("renew", name=first["name"], claim=first["claim"])

@@ -135,7 +135,7 @@ extension ModelRun {
     private mutating func workerAcquire() -> Acquire {
         let isRegistration = random.chance(1, in: 3)
         var acquire = Acquire(
-            name: isRegistration ? "a/members" : "a/\(random.below(5))", holder: "worker",
+            name: isRegistration ? "a/workers" : "a/\(random.below(5))", holder: "worker",
             ttl: .seconds(Int64(1 + random.below(20))), capacity: isRegistration ? Limits.unlimited : 1)
         if isRegistration { acquire.value = Array(String(random.below(64) & random.below(64), radix: 16).utf8) }
         if random.chance(isRegistration ? 1 : 10, in: 20) { acquire.wait = .forever }

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// stayRegistered keeps the worker a member of its group until ctx ends.
+// stayRegistered keeps the worker registered in its group until ctx ends.
 func (w *worker) stayRegistered(ctx context.Context) {
-	name, wasRegistered := w.group+"/members", false
+	name, wasRegistered := w.group+"/workers", false
 	for failures := 1; ; failures++ {
 		spec := w.spec
 		spec.Options, _ = Options{TTL: w.spec.TTL, Capacity: Unlimited}.withDefaults()
@@ -57,7 +57,7 @@ func (w *worker) publishDeclines(ctx context.Context, registration *tenure) {
 type assignmentJSON struct {
 	RollCall       string `json:"roll_call"`
 	Assigned       []int  `json:"assigned"`
-	MembersVersion uint64 `json:"members_version,string"`
+	WorkersVersion uint64 `json:"workers_version,string"`
 	Version        string `json:"version"`
 	Index          uint64 `json:"index"`
 }
@@ -87,13 +87,13 @@ func (w *worker) followAssignment(ctx context.Context) {
 			}
 			w.minIndex = assignment.Index
 			if assignment.RollCall != "" && assignment.RollCall != rollCall {
-				// A new member gets partitions only when the older ones have shown that they are alive.
+				// A new worker gets partitions only when the older ones have shown that they are alive.
 				rollCall = assignment.RollCall
 				w.registration.renewNow()
 			}
 			if isNew = assignment.Version != version; isNew {
 				version = assignment.Version
-				w.plan.handleAssignment(assignment.Assigned, assignment.MembersVersion, time.Now())
+				w.plan.handleAssignment(assignment.Assigned, assignment.WorkersVersion, time.Now())
 			}
 		})
 		if !isNew {

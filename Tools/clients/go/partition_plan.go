@@ -7,14 +7,14 @@ import (
 )
 
 const (
-	// quietPeriod is how long the members must be unchanged before an owner gives up a partition. So workers that start
+	// quietPeriod is how long the workers must be unchanged before an owner gives up a partition. So workers that start
 	// together cause one round of moves.
 	quietPeriod = time.Second
-	// maxMoveDelay limits the delay of a move while the members keep changing.
+	// maxMoveDelay limits the delay of a move while the workers keep changing.
 	maxMoveDelay = 5 * time.Second
 	// maxWorkerPause is the longest pause before a worker tries something again.
 	maxWorkerPause = 5 * time.Second
-	// minShiftPause is the first pause of acquires after the assignment has changed although the members have not.
+	// minShiftPause is the first pause of acquires after the assignment has changed although the workers have not.
 	minShiftPause = 20 * time.Millisecond
 	// After declineThreshold failures in a row, a worker declines a partition for declineStep times their number.
 	declineThreshold        = 3
@@ -63,8 +63,8 @@ type partitionPlan struct {
 	wakeAt time.Time
 
 	hasAssignment  bool
-	membersVersion uint64
-	// changedSince is when the members first changed after the last round of moves, and movesAt begins the next round.
+	workersVersion uint64
+	// changedSince is when the workers first changed after the last round of moves, and movesAt begins the next round.
 	changedSince, movesAt time.Time
 	// No partition is acquired before acquiresAt. pauseCount is how many such pauses have followed each other.
 	acquiresAt time.Time
@@ -76,7 +76,7 @@ func newPartitionPlan(count int) *partitionPlan {
 }
 
 // handleAssignment records an assignment that differs from the one before.
-func (p *partitionPlan) handleAssignment(assigned []int, membersVersion uint64, now time.Time) {
+func (p *partitionPlan) handleAssignment(assigned []int, workersVersion uint64, now time.Time) {
 	hasChanged := false
 	assigned = slices.Sorted(slices.Values(assigned))
 	for number := range p.partitions {
@@ -85,8 +85,8 @@ func (p *partitionPlan) handleAssignment(assigned []int, membersVersion uint64, 
 			p.changed = append(p.changed, number)
 		}
 	}
-	if !p.hasAssignment || membersVersion != p.membersVersion {
-		p.hasAssignment, p.membersVersion = true, membersVersion
+	if !p.hasAssignment || workersVersion != p.workersVersion {
+		p.hasAssignment, p.workersVersion = true, workersVersion
 		if !now.Before(p.movesAt) {
 			p.changedSince = now
 		}

@@ -37,7 +37,7 @@ func TestWaitEndsAtOnceAndWorkAfterTheQuietPeriod(t *testing.T) {
 	expectActions(t, plan, at(11_000), nil, []int{0})
 }
 
-func TestChangingMembersDelayAMoveByAtMostFiveSeconds(t *testing.T) {
+func TestChangingWorkersDelayAMoveByAtMostFiveSeconds(t *testing.T) {
 	plan := runningPlan(t)
 	for now := int64(10_000); now < 15_000; now += 500 {
 		plan.handleAssignment([]int{1}, uint64(now), at(now))
@@ -54,7 +54,7 @@ func TestPartitionThatReturnsInTheQuietPeriodKeepsRunning(t *testing.T) {
 	expectActions(t, plan, at(20_000), nil, nil)
 }
 
-func TestChangeWithTheSameMembersPausesAcquires(t *testing.T) {
+func TestChangeWithTheSameWorkersPausesAcquires(t *testing.T) {
 	plan := runningPlan(t)
 	plan.handleAssignment([]int{0, 1, 2}, 1, at(10_000))
 	expectActions(t, plan, at(10_000), nil, nil)

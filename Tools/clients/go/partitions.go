@@ -37,7 +37,7 @@ type Partition struct {
 // When ctx ends or the client is closed, RunPartitions leaves the group, stops all work in order, waits for it, and
 // returns nil. It does the same, but fails, if the cluster refuses the worker, as with [ErrPartitionCountMismatch].
 func (c *Client) RunPartitions(ctx context.Context, group string, count int, options Options, work func(context.Context, Partition) error) error {
-	spec, err := newClaimSpec(options, group, group+"/members")
+	spec, err := newClaimSpec(options, group, group+"/workers")
 	if err = cmp.Or(err, options.refuse("RunPartitions", "Wait", "Capacity")); err != nil {
 		return err
 	}
@@ -88,11 +88,11 @@ type worker struct {
 func (w *worker) run(ctx context.Context) error {
 	// The worker ends its tasks itself, in the right order.
 	detached := context.WithoutCancel(ctx)
-	memberCtx, leave := context.WithCancel(detached)
+	registrationCtx, leave := context.WithCancel(detached)
 	partitionsCtx, giveUp := context.WithCancelCause(detached)
 	left := make(chan struct{})
-	w.start(func() { defer close(left); w.stayRegistered(memberCtx) })
-	w.start(func() { w.followAssignment(memberCtx) })
+	w.start(func() { defer close(left); w.stayRegistered(registrationCtx) })
+	w.start(func() { w.followAssignment(registrationCtx) })
 
 	for isRunning := true; isRunning; {
 		timer := w.applyPlan(partitionsCtx)

@@ -23,7 +23,7 @@ extension ReferenceModel {
         guard worker.id.rawValue > 0, (1...4_096).contains(worker.partitionCount), (1...247).contains(group.utf8.count),
             acquire.lockDelay == .zero, acquire.budget == nil, acquire.job == nil
         else { return false }
-        if suffix == "members" { return acquire.capacity == Limits.unlimited && acquire.wait == .none }
+        if suffix == "workers" { return acquire.capacity == Limits.unlimited && acquire.wait == .none }
         return acquire.capacity == 1 && (0..<worker.partitionCount).contains { "\($0)" == suffix }
     }
 
@@ -34,52 +34,52 @@ extension ReferenceModel {
         if let count = others.first?.worker?.partitionCount, count != worker.partitionCount {
             return .partitionCountMismatch(current: Int(count))
         }
-        guard suffix == "members", others.count(where: { $0.name == name }) >= 1_024 else { return nil }
+        guard suffix == "workers", others.count(where: { $0.name == name }) >= 1_024 else { return nil }
         return .quotaExceeded(prefix: name, limit: 1_024)
     }
 
-    private struct Member {
+    private struct Worker {
         var id: WorkerID
         var joinedAt: LogTime
         var renewedAt: LogTime
         var declined: [Int]
     }
 
-    /// The members among the claims of a group, oldest first.
-    private func members(of group: String, among all: [Claim], count: Int) -> [Member] {
-        let registrations = all.filter { $0.name == "\(group)/members" }
+    /// The workers among the claims of a group, oldest first.
+    private func workers(of group: String, among all: [Claim], count: Int) -> [Worker] {
+        let registrations = all.filter { $0.name == "\(group)/workers" }
         return registrations.compactMap { claim in
             let own = registrations.filter { $0.worker == claim.worker }
             guard own[0].id == claim.id, let id = claim.worker?.id, let joinedAt = claim.grant?.at else { return nil }
             let digits = own[own.count - 1].value.reversed().map { Array("0123456789abcdef".utf8).firstIndex(of: $0) }
             let declined = (0..<min(count, 4 * digits.count)).filter { ((digits[$0 / 4] ?? 0) >> ($0 % 4)) % 2 == 1 }
-            return Member(
+            return Worker(
                 id: id, joinedAt: joinedAt, renewedAt: own.reduce(joinedAt) { max($0, $1.deadline - $1.ttl) },
                 declined: digits.contains(nil) ? [] : declined)
         }
     }
 
-    /// The members that have missed no roll call, and whose own one the older members have answered.
-    private func activeMembers(among members: [Member]) -> [Member] {
-        func isSilent(_ member: Member) -> Bool {
-            members.contains { newcomer in
-                member.renewedAt < newcomer.joinedAt
-                    && members.contains { $0.renewedAt >= newcomer.joinedAt + .seconds(2) }
+    /// The workers that have missed no roll call, and whose own one the older workers have answered.
+    private func activeWorkers(among workers: [Worker]) -> [Worker] {
+        func isSilent(_ worker: Worker) -> Bool {
+            workers.contains { newcomer in
+                worker.renewedAt < newcomer.joinedAt
+                    && workers.contains { $0.renewedAt >= newcomer.joinedAt + .seconds(2) }
             }
         }
-        let counted = members.drop(while: isSilent)
-        return counted.filter { member in !isSilent(member) && counted.allSatisfy { $0.renewedAt >= member.joinedAt } }
+        let counted = workers.drop(while: isSilent)
+        return counted.filter { worker in !isSilent(worker) && counted.allSatisfy { $0.renewedAt >= worker.joinedAt } }
     }
 
     /// The partitions that a worker should own.
     func assignment(of worker: WorkerID, in group: String) -> [Int] {
         let all = workerClaims(in: group)
         let count = Int(all.first?.worker?.partitionCount ?? 0)
-        let members = members(of: group, among: all, count: count)
-        let active = activeMembers(among: members)
+        let workers = workers(of: group, among: all, count: count)
+        let active = activeWorkers(among: workers)
         let owners = (0..<count).map { number in
             let id = all.first { $0.name == "\(group)/\(number)" && $0.grant != nil }?.worker?.id
-            return members.first { $0.id == id }?.id
+            return workers.first { $0.id == id }?.id
         }
         guard let age = active.firstIndex(where: { $0.id == worker }) else {
             return (0..<count).filter { owners[$0] == worker }
@@ -92,8 +92,8 @@ extension ReferenceModel {
             let position = ranks.count { $0 < rank }
             return shared.indices.count { $0 % active.count == position }
         }
-        let kept = zip(active, shares).map { member, share in
-            shared.filter { owners[$0] == member.id && declines[$0] == 0 }.prefix(share)
+        let kept = zip(active, shares).map { worker, share in
+            shared.filter { owners[$0] == worker.id && declines[$0] == 0 }.prefix(share)
         }
         let room = zip(shares, kept).map { $0 - $1.count }
         let added = shared.filter { !kept.joined().contains($0) }.dropFirst(room[..<age].reduce(0, +)).prefix(room[age])

@@ -133,11 +133,11 @@ class Cluster:
 
     def assignments(self, name, worker, **_):
         """Deals the partitions to the members in turn. It holds no response."""
-        members = self.live(f"{name}/members")
+        members = self.live(f"{name}/workers")
         count = members[0].count if members else 0
         assigned = [number for number in range(count) if members[number % len(members)].worker == worker]
         version = "".join(member.id for member in members) or "0"
-        return 200, {"assigned": assigned, "members_version": version, "version": version, "index": 10**6}
+        return 200, {"assigned": assigned, "workers_version": version, "version": version, "index": 10**6}
 
     def acquire(self, name, ttl="15000ms", wait="0ms", capacity=1, holder="", value=None, **others):
         capacity = math.inf if capacity == "unlimited" else capacity

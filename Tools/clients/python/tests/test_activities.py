@@ -121,7 +121,7 @@ class GroupTests(WorldTest):
         self.world.run(1)
         self.end(group)
         self.world.run(1)
-        self.assertEqual(json.loads(self.sent("release")[0].body)["name"], "g/members")
+        self.assertEqual(json.loads(self.sent("release")[0].body)["name"], "g/workers")
         self.assertEqual((self.world.cluster.live(), group.core.is_idle), ([], True))
 
     def test_stray_service_is_retried_but_another_count_ends_the_worker(self):

@@ -65,7 +65,7 @@ class SupervisionTests(WorldTest):
         self.begin(Group(options_for("g", wait=math.inf, work=WorkOptions(progress_timeout=1)), 2, 1))
         for _ in range(2):
             self.world.run(8)
-            (member,) = self.world.cluster.live("g/members")
+            (member,) = self.world.cluster.live("g/workers")
             self.assertEqual(member.value, "3")
             member.reason = "revoked"
 

@@ -15,7 +15,7 @@ def owner_of(*numbers):
     return worker
 
 
-def test_members_that_keep_changing_delay_a_move_by_five_seconds():
+def test_workers_that_keep_changing_delay_a_move_by_five_seconds():
     worker = owner_of(0)
     for half_seconds in range(20, 30):
         worker.handle_assignment([], str(half_seconds), half_seconds / 2)

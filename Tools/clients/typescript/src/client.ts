@@ -168,7 +168,7 @@ export class ClusterClient {
   ): Promise<void> {
     checkWork(work);
     checkOptions(options, ["count", "ttlMs", "signal", "onError", ...WORK_KEYS]);
-    checkName(`${checkName(group)}/members`);
+    checkName(`${checkName(group)}/workers`);
     const count = checkInteger("count", options.count, 1, 4096);
     await this.#call(options, (signal) =>
       new PartitionWorker(this.#session, group, count, holdOptions(options), signal, work).run(),

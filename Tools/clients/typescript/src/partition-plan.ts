@@ -1,8 +1,8 @@
 import { backoff, failurePause, HEALTHY_ATTEMPT_MS } from "./policy.js";
 
-/** Owners give nothing up until the members have been unchanged for this long. */
+/** Owners give nothing up until the workers have been unchanged for this long. */
 const QUIET_PERIOD_MS = 1000;
-/** Members that keep changing delay a move by no more than this. */
+/** Workers that keep changing delay a move by no more than this. */
 const MAX_MOVE_DELAY_MS = 5000;
 const MAX_PAUSE_MS = 5000;
 /** After this many failures in a row, the worker asks the cluster to assign the partition to another one. */
@@ -46,8 +46,8 @@ export class PartitionPlan {
   readonly #changed = new Set<Partition>();
   /** When the pause or the decline of some partition ends. */
   #nextRetryAt = Infinity;
-  #membersVersion: string | undefined;
-  /** When the members first changed after the last round of moves, and when the next round begins. */
+  #workersVersion: string | undefined;
+  /** When the workers first changed after the last round of moves, and when the next round begins. */
   #pendingMoves: { since: number; at: number } | undefined;
   #acquiresResumeAt = -Infinity;
   #pauseCount = 0;
@@ -73,11 +73,11 @@ export class PartitionPlan {
   }
 
   /** Records an assignment with a new version. */
-  handleAssignment(assigned: readonly number[], membersVersion: string, now: number): void {
+  handleAssignment(assigned: readonly number[], workersVersion: string, now: number): void {
     const target = new Set(assigned);
     const changed = this.#partitions.filter(({ number, isAssigned }) => isAssigned !== target.has(number));
-    if (membersVersion !== this.#membersVersion) {
-      this.#membersVersion = membersVersion;
+    if (workersVersion !== this.#workersVersion) {
+      this.#workersVersion = workersVersion;
       const since = this.#pendingMoves?.since ?? now;
       this.#pendingMoves = { since, at: Math.min(now + QUIET_PERIOD_MS, since + MAX_MOVE_DELAY_MS) };
     } else if (changed.length > 0 && now >= this.#acquiresResumeAt) {

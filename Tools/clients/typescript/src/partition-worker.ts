@@ -31,7 +31,7 @@ function parseAssignment(response: Response) {
   const body = parseBody(response);
   return {
     assigned: asArray(body.assigned).map(asInteger),
-    membersVersion: asDigits(body.members_version),
+    workersVersion: asDigits(body.workers_version),
     version: asDigits(body.version),
     rollCall: optional(body.roll_call, asDigits),
     index: asBigInt(body.index),
@@ -74,7 +74,7 @@ export class PartitionWorker {
   async run(): Promise<void> {
     const { clock } = this.#session;
     const { signal } = this.#stop;
-    const membership = this.#stayMember().catch((error) => this.#fail(error));
+    const registration = this.#register().catch((error) => this.#fail(error));
     for (let declined = 0n; !signal.aborted; ) {
       for (const { kind, partition } of this.#plan.nextActions(clock.now())) {
         if (kind === "acquire") this.#start(partition);
@@ -88,9 +88,9 @@ export class PartitionWorker {
     }
     this.#reader?.abort();
     // The others learn of the departure first, so that they wait in the queues when the partitions are released.
-    if (codeOf(signal.reason) !== "lost") await waitFor(clock, membership, clock.now() + DEPARTURE_WAIT_MS);
+    if (codeOf(signal.reason) !== "lost") await waitFor(clock, registration, clock.now() + DEPARTURE_WAIT_MS);
     for (const { controller } of this.#active.values()) controller.abort(signal.reason);
-    await Promise.all([membership, ...[...this.#active.values()].map(({ done }) => done)]);
+    await Promise.all([registration, ...[...this.#active.values()].map(({ done }) => done)]);
     this.#stop.detach();
     if (this.#failure) throw this.#failure.error;
   }
@@ -100,7 +100,7 @@ export class PartitionWorker {
     this.#stop.abort(new LeaseholdError("stopped", `the worker of ${this.#group} has failed`, { cause: error }));
   }
 
-  #stayMember(): Promise<void> {
+  #register(): Promise<void> {
     const whileRegistered = (lease: Lease) => {
       // The reader outlives a lost registration, so that the worker hands over what it no longer should own.
       this.#reader?.abort();
@@ -108,10 +108,10 @@ export class PartitionWorker {
       void this.#followAssignment(lease, this.#reader.signal);
       return this.#declines.publish(lease, DECLINE_INTERVAL_MS);
     };
-    const name = `${this.#group}/members`;
+    const name = `${this.#group}/workers`;
     const { ttlMs, worker } = this.#options;
-    const member = { ttlMs, worker, value: () => this.#declines.takeLatest() };
-    return stayRegistered(this.#session, name, member, this.#stop.signal, whileRegistered);
+    const terms = { ttlMs, worker, value: () => this.#declines.takeLatest() };
+    return stayRegistered(this.#session, name, terms, this.#stop.signal, whileRegistered);
   }
 
   /** Shows the cluster that this worker is alive. After a failure, the next regular renewal does that. */
@@ -148,7 +148,7 @@ export class PartitionWorker {
           [minIndex, version] = [value.index, value.version];
           if (value.rollCall && value.rollCall !== rollCall) this.#answerRollCall(registration);
           rollCall = value.rollCall ?? rollCall;
-          this.#plan.handleAssignment(value.assigned, value.membersVersion, clock.now());
+          this.#plan.handleAssignment(value.assigned, value.workersVersion, clock.now());
           this.#event.wake();
         } else {
           await pause(clock, sentAt + 100 - clock.now(), signal);

@@ -25,7 +25,7 @@ test("a wait ends at once, and work after the quiet period", () => {
   assert.deepEqual(actions(plan, 3000), ["stop 0"]);
 });
 
-test("members that keep changing delay a move by 5 s", () => {
+test("workers that keep changing delay a move by 5 s", () => {
   const plan = startedPlan();
   for (let now = 2000; now < 7000; now += 500) {
     plan.handleAssignment([1], String(now), now);
@@ -34,7 +34,7 @@ test("members that keep changing delay a move by 5 s", () => {
   assert.deepEqual(actions(plan, 7000), ["stop 0"]);
 });
 
-test("a target that shifts under the same members pauses acquires", () => {
+test("a target that shifts under the same workers pauses acquires", () => {
   const plan = startedPlan();
   plan.handleAssignment([0, 1, 2], "1", 2000);
   assert.deepEqual(actions(plan, 2000), []);

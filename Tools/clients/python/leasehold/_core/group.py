@@ -26,10 +26,10 @@ class Assignment(NamedTuple):
     """What a worker should own."""
 
     partitions: list[int]
-    members_version: str
+    workers_version: str
     version: str
     log_index: int
-    #: Changes when the cluster wants to know which members still run.
+    #: Changes when the cluster wants to know which workers still run.
     roll_call: str | None
 
 
@@ -67,7 +67,7 @@ class Group(Membership):
         self._partition_options = options._replace(worker=(worker_id, count), was_accepted=True)
         super().__init__(
             self._partition_options._replace(
-                name=f"{self.name}/members", capacity="unlimited", wait=0.0, work=WorkOptions()
+                name=f"{self.name}/workers", capacity="unlimited", wait=0.0, work=WorkOptions()
             )
         )
         self.on_loss = options.work.on_loss
@@ -138,11 +138,11 @@ class Group(Membership):
     def _parse(self, response: Response) -> Assignment:
         answer = response.json()
         partitions = [int(number) for number in answer["assigned"]]
-        # While the group has no member and no owner, it can get another count.
+        # While the group has no worker and no owner, it can get another count.
         partitions = [number for number in partitions if 0 <= number < self._count]
         return Assignment(
             partitions,
-            str(answer["members_version"]),
+            str(answer["workers_version"]),
             str(int(answer["version"])),
             int(answer["index"]),
             answer.get("roll_call"),
@@ -159,10 +159,10 @@ class Group(Membership):
             # A node may answer before the wait has passed.
             self._read_failures, next_read_at = 0, result.started_at + _READ_WAIT / 10
         else:
-            partitions, members_version, self._version, self._min_index, roll_call = result.value
+            partitions, workers_version, self._version, self._min_index, roll_call = result.value
             self._answer_roll_call(roll_call, now)
             self._read_failures, next_read_at = 0, now
-            self._worker.handle_assignment(partitions, members_version, now)
+            self._worker.handle_assignment(partitions, workers_version, now)
             self._act(now)
         self.core.timers.set(self._read_assignment, next_read_at)
 

@@ -17,10 +17,10 @@ from typing import Iterable
 
 from .timers import STABLE_WORK, Timers, backoff, pause_after_failure
 
-#: Owners give nothing up until the members have been unchanged for this many seconds. So workers that start together
+#: Owners give nothing up until the workers have been unchanged for this many seconds. So workers that start together
 #: cause one round of moves.
 QUIET_PERIOD = 1.0
-#: Members that keep changing delay a move by at most this many seconds.
+#: Workers that keep changing delay a move by at most this many seconds.
 MAX_MOVE_DELAY = 5.0
 #: The longest pause in seconds. Work that has run for longer begins again with the shortest.
 _MAX_PAUSE = 5.0
@@ -45,7 +45,7 @@ class PartitionWorker:
     def __init__(self, choices: random.Random) -> None:
         self._random = choices
         self._target: frozenset[int] = frozenset()
-        self._members_version: str | None = None
+        self._workers_version: str | None = None
         self._acquiring: set[int] = set()
         self._running: set[int] = set()
         self._ending: set[int] = set()
@@ -62,7 +62,7 @@ class PartitionWorker:
         self._retry_at: dict[int, float] = {}
         #: When to look at each partition again.
         self._timers: Timers[int] = Timers()
-        #: When the members first changed after the last round of moves, and when the next round begins.
+        #: When the workers first changed after the last round of moves, and when the next round begins.
         self._changed_since = self._moves_at = -math.inf
         self._acquires_resume_at = -math.inf
         self._pause_count = 0
@@ -77,11 +77,11 @@ class PartitionWorker:
         """The value for the registration: a hexadecimal number with a bit for each declined partition."""
         return b"%x" % self._declined_mask if self._declined_mask else b""
 
-    def handle_assignment(self, partitions: Iterable[int], members_version: str, now: float) -> None:
+    def handle_assignment(self, partitions: Iterable[int], workers_version: str, now: float) -> None:
         """Records what this worker should own."""
         target = frozenset(partitions)
-        if members_version != self._members_version:
-            self._members_version = members_version
+        if workers_version != self._workers_version:
+            self._workers_version = workers_version
             self._changed_since = now if now >= self._moves_at else self._changed_since
             self._moves_at = min(now + QUIET_PERIOD, self._changed_since + MAX_MOVE_DELAY)
         elif target != self._target and now >= self._acquires_resume_at:

@@ -94,7 +94,7 @@ package struct Gateway: ~Copyable {
         core.handleClientEvents(driver.clients.events, used: driver.clients.usedClients, now)
         for event in driver.httpEvents { handle(event, now) }
         core.endTurn(now)
-        driver.reportHeldBack(core.takeHeldBackNotice(), now: now)
+        driver.reportThrottled(core.takeThrottledNotice(), now: now)
         if now >= nextReload { reloadCertificate(now) }
     }
 

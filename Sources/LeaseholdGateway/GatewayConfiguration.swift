@@ -37,8 +37,8 @@ package struct GatewayConfiguration: Sendable {
     /// Receives the address of each caller without a valid identity or without any right, and the reason. It must not
     /// block.
     package var reportRefusal: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
-    /// Receives a message that names a source or identity whose connections are held back, at most every ten seconds.
-    package var reportHeldBack: @Sendable (_ notice: String) -> Void = { _ in }
+    /// Receives a message that names a source or identity whose connections are throttled, at most every ten seconds.
+    package var reportThrottled: @Sendable (_ notice: String) -> Void = { _ in }
     /// How long the cluster may take to answer a request.
     package var requestTimeout = Nanoseconds.seconds(10)
     package var maxConnections = HTTPLimits.connections

@@ -117,8 +117,8 @@ final class SocketDriver: GatewayDriver {
         return page
     }
 
-    func reportHeldBack(_ noticeOfCore: String?, now: MonotonicTime) {
-        if let notice = noticeOfCore ?? loop.takeHeldBackNotice(now: now) { configuration.reportHeldBack(notice) }
+    func reportThrottled(_ noticeOfCore: String?, now: MonotonicTime) {
+        if let notice = noticeOfCore ?? loop.takeThrottledNotice(now: now) { configuration.reportThrottled(notice) }
     }
 
     func reportRefusal(of address: String, _ reason: String) { configuration.reportRefusal(address, reason) }

@@ -63,7 +63,7 @@ final class GatewayHarness: GatewayDriver {
 
     func retire(_ index: Int) { gateway?.retire(ConnectionID(slot: index, generation: 1), now) }
 
-    func takeHeldBackNotice() -> String? { gateway?.takeHeldBackNotice() }
+    func takeThrottledNotice() -> String? { gateway?.takeThrottledNotice() }
 
     var hasWork: Bool { gateway?.deadline == .zero }
 

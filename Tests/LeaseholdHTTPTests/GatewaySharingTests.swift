@@ -156,12 +156,12 @@ struct GatewaySharingTests {
         gateway.turn()
         #expect(gateway.answerChecks(.withoutRights(.anonymous)) == flood.count)
         for turns in 1...2 {
-            #expect(gateway.takeHeldBackNotice() == nil)
+            #expect(gateway.takeThrottledNotice() == nil)
             gateway.now = gateway.now + .seconds(1)
             gateway.turn()
             #expect(flood.count { gateway.connections[$0].statuses == [200] } <= 4 * turns)
         }
-        #expect(gateway.takeHeldBackNotice()?.hasPrefix("client/nobody at 10.0.0.1") == true)
+        #expect(gateway.takeThrottledNotice()?.hasPrefix("client/nobody at 10.0.0.1") == true)
         for _ in 0..<100 where gateway.hasWork { gateway.turn() }
         #expect(flood.allSatisfy { gateway.connections[$0].statuses == [200] })
     }

@@ -229,13 +229,13 @@ struct FloodTests {
         #expect(forwarded.count == 1 && responses.isEmpty)
     }
 
-    @Test func heldBackIdentityIsNamedOnceAndCounted() throws {
+    @Test func throttledIdentityIsNamedOnceAndCounted() throws {
         var scene = try Scene { $0.ordinary.reads = 4 }
         for _ in 0..<2 {
             for _ in 0..<10 { scene.send(.get, get("a"), as: "client/tenant") }
             _ = try scene.responses(to: "client/tenant")
         }
-        let lines = scene.node.logged.filter { $0.event == "held_back" }.map(\.message)
+        let lines = scene.node.logged.filter { $0.event == "throttled" }.map(\.message)
         #expect(
             lines == [
                 "client/tenant has used its share of reads: 7 of its requests were refused as overloaded; if it "
@@ -243,7 +243,7 @@ struct FloodTests {
             ])
         var page = MetricsPage()
         scene.node.replica.writeMetrics(to: &page, now: scene.node.now)
-        #expect(page.text.contains(#"leasehold_held_back_total{identity="client/tenant"} 14"#))
+        #expect(page.text.contains(#"leasehold_throttled_total{identity="client/tenant"} 14"#))
     }
 
     // MARK: The work of a turn

@@ -83,7 +83,7 @@ struct SharedConnectionsTests {
         #expect(loopback.isOpen(modest.far))
         #expect((1..<30).contains(greedy.count { loopback.isOpen($0.far) }))
         #expect(loopback.loop.shared.buffers.used <= 4 << 20)
-        #expect(loopback.loop.takeHeldBackNotice(now: .zero)?.hasPrefix("client/greedy ") == true)
+        #expect(loopback.loop.takeThrottledNotice(now: .zero)?.hasPrefix("client/greedy ") == true)
         for pair in greedy + [modest] { loopback.loop.abort(pair.far) }
         #expect(loopback.loop.shared.buffers.used == 0)
     }

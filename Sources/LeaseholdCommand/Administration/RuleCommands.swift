@@ -139,8 +139,8 @@ extension Subcommand {
         let credentials = try session.readCredentials().filter { $0.creator == identity }.map(\.id.description)
         let result = JSON.object([
             ("identity", .string(identity)), ("blocked", .bool(true)),
-            ("applied", .array(nodes.applied.map { .number($0.rawValue) })),
-            ("missing", .array(nodes.missing.map { .number($0.rawValue) })),
+            ("confirmed_nodes", .array(nodes.applied.map { .number($0.rawValue) })),
+            ("unconfirmed_nodes", .array(nodes.missing.map { .number($0.rawValue) })),
             ("created_credentials", .array(credentials.map { .string($0) })),
         ])
         try arguments.output.write(result, done: "\(identity) is blocked") {

@@ -170,7 +170,7 @@ extension Subcommand {
                 rows.map { identity, days in
                     .object([
                         ("identity", .string(identity.identity.fullName)), ("folder", .string(identity.path)),
-                        ("valid_until_ms", .number(identity.certificate.validUntil.rawValue / 1_000_000)),
+                        ("expires_at_ms", .number(identity.certificate.validUntil.rawValue / 1_000_000)),
                         ("days_left", .number(days)),
                     ])
                 })

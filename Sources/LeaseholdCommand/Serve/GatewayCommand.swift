@@ -42,7 +42,7 @@ extension Subcommand {
             guard let line = refusalLog.withLock({ $0.line(for: message, now: SystemClocks.monotonic) }) else { return }
             EventLogWriter().write(line)
         }
-        configuration.reportHeldBack = { EventLogWriter().write(.connectionsHeldBack($0)) }
+        configuration.reportThrottled = { EventLogWriter().write(.connectionsThrottled($0)) }
         configuration.limitConnections(descriptors: CurrentProcess.raiseDescriptorLimit())
         let addresses = endpoint.isAdvertisable ? [endpoint] : []
         if let loaded = try loadCertificates(node: nil, httpAddresses: addresses, arguments) {

@@ -80,8 +80,8 @@ extension GatewayCore {
             + "\(counts.usage(of: largest)) HTTP connections, and has to wait"
     }
 
-    /// Returns a message for the log that names who is being held back.
-    package mutating func takeHeldBackNotice() -> String? { flood.notice.take() }
+    /// Returns a message for the log that names who is being throttled.
+    package mutating func takeThrottledNotice() -> String? { flood.notice.take() }
 
     /// The search for a caller that floods the gateway.
     struct Flood {

@@ -43,7 +43,7 @@ struct Admission: Sendable {
     }
 
     /// The identities whose requests were refused.
-    var heldBack = ThrottledIdentities()
+    var throttled = ThrottledIdentities()
     private var pools = [FairShare](repeating: FairShare(capacity: 0), count: 2 * Resource.allCases.count)
     private let hash: SeededHash
 

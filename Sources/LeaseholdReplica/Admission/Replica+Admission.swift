@@ -13,7 +13,7 @@ extension Replica {
             owner: admission.owner(identity), units: units, resource: resource, isUrgent: isUrgent)
         guard admission.admits(ticket) else {
             output.hit(.shareUsedUp)
-            admission.heldBack.record(ticket, of: identity)
+            admission.throttled.record(ticket, of: identity)
             let message = "this client has used its share of the requests that may wait at this node"
             refuseRequest(requester, with: Refusal(.overloaded, scope: scope, retryAfter: retryDelay, message: message))
             return nil
@@ -22,9 +22,9 @@ extension Replica {
         return ticket
     }
 
-    /// Names the identity that is held back most, at a limited rate.
+    /// Names the identity that is throttled most, at a limited rate.
     mutating func logThrottledIdentity(now: TimeReading) {
-        if let line = admission.heldBack.takeLogLine(now: now.monotonic) { log(.warning, "held_back", line) }
+        if let line = admission.throttled.takeLogLine(now: now.monotonic) { log(.warning, "throttled", line) }
     }
 
     /// The invariants that do not hold. O(1).

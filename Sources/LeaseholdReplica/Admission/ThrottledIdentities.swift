@@ -58,7 +58,7 @@ struct ThrottledIdentities: Sendable {
 
     func write(to page: inout MetricsPage) {
         page.addCounters(
-            "leasehold_held_back_total", "Attempts refused because their identity had used its share.",
+            "leasehold_throttled_total", "Attempts refused because their identity had used its share.",
             by: "identity", entries.map { ($0.name, $0.total) })
     }
 }

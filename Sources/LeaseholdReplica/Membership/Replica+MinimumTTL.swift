@@ -29,7 +29,7 @@ extension Replica {
         guard case .appended = unsafe raft.propose(.command, payload: payload.span.bytes, now: now) else { return }
         output.hit(.minimumTTLRaised)
         log(
-            .info, "minimum_ttl_raised",
+            .info, "ttl_minimum_raised",
             "raising the minimum TTL from \(settings.ttlMinimum) to \(needed), this leader's election timeout")
     }
 }

@@ -9,7 +9,7 @@ extension Replica {
     /// Adds the metrics of this node to a page.
     /// - Complexity: O(watches + sessions).
     package func writeMetrics(to page: inout MetricsPage, now: TimeReading) {
-        page.addGauge("leasehold_leases_held", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
+        page.addGauge("leasehold_claims_holding", "Claims that hold a lease.", machine.claimCount - machine.waiterCount)
         page.addGauge("leasehold_claims_waiting", "Claims that wait in a queue.", machine.waiterCount)
         page.addGauge("leasehold_records", "Stored records.", machine.recordCount)
         page.addGauge(
@@ -18,7 +18,7 @@ extension Replica {
         page.addCounter(
             "leasehold_job_runs_unrecorded_total", "Runs that may be repeated, because their job found no room.",
             machine.unrecordedRunCount)
-        page.addGauge("leasehold_sessions", "Sessions, which lock keys.", machine.sessionCount)
+        page.addGauge("leasehold_consul_sessions", "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_partitions_unowned", "Partitions that no worker owns.", machine.unownedPartitionCount)
         page.addGauge(
             "leasehold_partitions_declined",
@@ -32,7 +32,7 @@ extension Replica {
             "leasehold_identity_state_bytes", "The state of the largest identity, from a quarter of the limit.",
             by: "identity", [(largest.name, UInt64(largest.bytes))])
         output.metrics.value.write(to: &page)
-        admission.heldBack.write(to: &page)
+        admission.throttled.write(to: &page)
         page.addGauge("leasehold_raft_is_leader", "Whether this node is the leader.", raft.isLeader ? 1 : 0)
         page.addGauge("leasehold_raft_term", "The Raft term of this node.", raft.term.rawValue)
         page.addGauge(
@@ -41,9 +41,9 @@ extension Replica {
         writeMembershipMetrics(to: &page, now: now)
         page.addGauge("leasehold_client_connections", "Open connections at the client port.", sessions.clientCount)
         page.addGauge("leasehold_client_channels", "Identities that gateways carry in their connections.", channelCount)
-        page.addGauge("leasehold_watchers", "Watches that this node serves.", watches.count)
+        page.addGauge("leasehold_watches", "Watches that this node serves.", watches.count)
         page.addGauge(
-            "leasehold_watch_backlog", "Watches that are behind the newest event.", watches.watchers.behindCount)
+            "leasehold_watches_behind", "Watches that are behind the newest event.", watches.watchers.behindCount)
         if let snapshot = journal.readableSnapshot {
             let age: Nanoseconds = now.wall - snapshot.header.wallTime
             page.addGauge("leasehold_snapshot_age_seconds", "The age of the newest snapshot.", age.milliseconds / 1_000)

@@ -69,7 +69,8 @@ struct ReplicaMetrics: Sendable {
             "leasehold_refusals_total", "Attempts refused, by error code.", by: "code", refusals.map { ($0, $1) })
         page.addHistogram("leasehold_grant_wait_seconds", "Time in the queue before a grant.", grantWait)
         page.addHistogram("leasehold_renewal_margin_seconds", "Time left when a claim was renewed.", renewalMargin)
-        page.addHistogram("leasehold_expiry_lag_seconds", "Time from a deadline to its recorded expiration.", expiryLag)
+        page.addHistogram(
+            "leasehold_expiration_lag_seconds", "Time from a deadline to its recorded expiration.", expiryLag)
         page.addHistogram("leasehold_raft_commit_seconds", "Time from appending an entry to applying it.", commitTime)
         page.addCounter("leasehold_raft_leader_changes_total", "New leaders that this node has seen.", leaderChanges)
     }

@@ -21,7 +21,7 @@ extension Peers {
                     + "by more than \(driftLimit); this node does not lead while others can")
         } else if previous.isOutlier {
             output.hit(.ownClockRecovered)
-            output.log(.info, "clock_right", "this node's clock no longer differs from the others")
+            output.log(.info, "clock_ok", "this node's clock no longer differs from the others")
         }
         return others
     }
@@ -53,7 +53,7 @@ extension Peers {
         case .unknown: return
         case .agrees:
             if logged != .unknown {
-                output.log(.info, "clock_right", "the clock of node \(node) agrees with this leader's")
+                output.log(.info, "clock_ok", "the clock of node \(node) agrees with this leader's")
             }
         case .ahead, .behind:
             output.hit(.peerClockLogged)

@@ -237,7 +237,7 @@ package struct Server: ~Copyable {
             for event in events { handleLoopEvent(event, now) }
             deliverDiskCompletions(now)
             if now.monotonic >= nextMetrics { reportRefusedClients(now) }
-            if let notice = loop.takeHeldBackNotice(now: now.monotonic) { log.write(.connectionsHeldBack(notice)) }
+            if let notice = loop.takeThrottledNotice(now: now.monotonic) { log.write(.connectionsThrottled(notice)) }
             startFileChecks(now)
             try restartIfRestored()
             replica.endTurn(now: now)

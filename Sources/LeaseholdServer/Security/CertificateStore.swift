@@ -158,7 +158,7 @@ package struct CertificateStore: Sendable {
 
     package func writeMetrics(to page: inout MetricsPage) {
         page.addGauges(
-            "leasehold_certificate_expiry_timestamp_seconds", "When the certificate in use expires, in Unix time.",
+            "leasehold_certificate_expiration_timestamp_seconds", "When the certificate in use expires, in Unix time.",
             by: "folder", watches.map { ($0, $1.validity.until.rawValue / 1_000_000_000) })
         page.addGauges(
             "leasehold_certificate_lifetime_seconds", "The whole lifetime of the certificate in use.", by: "folder",

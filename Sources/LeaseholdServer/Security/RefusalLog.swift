@@ -62,8 +62,8 @@ package struct RefusedClients: Sendable {
 }
 
 extension LogLine {
-    /// The line for a notice of ``ConnectionLoop/takeHeldBackNotice(now:)``.
-    package static func connectionsHeldBack(_ notice: String) -> LogLine {
-        LogLine(.warning, "connections_held_back", notice)
+    /// The line for a notice of ``ConnectionLoop/takeThrottledNotice(now:)``.
+    package static func connectionsThrottled(_ notice: String) -> LogLine {
+        LogLine(.warning, "connections_throttled", notice)
     }
 }

@@ -182,14 +182,14 @@ extension ConnectionLoop {
             prefix + "_evictions_total", "Connections closed because the buffers were full.", shared.evictionCount)
     }
 
-    /// Returns a message for the log that names who is being held back. There is at most one every ten seconds.
-    package mutating func takeHeldBackNotice(now: MonotonicTime) -> String? {
+    /// Returns a message for the log that names who is being throttled. There is at most one every ten seconds.
+    package mutating func takeThrottledNotice(now: MonotonicTime) -> String? {
         guard now >= nextNotice else { return nil }
         var parts: [String] = []
         if let owner = shared.evictedOwner.take() {
             parts.append("\(owner) has the most data in the buffers of connections, and loses connections")
         }
-        if let source = handshakes?.thread.takeHeldBackSource(now: now) {
+        if let source = handshakes?.thread.takeThrottledSource(now: now) {
             parts.append("\(source) uses the most time for TLS handshakes, and has to wait")
         }
         nextNotice = now + (parts.isEmpty ? .milliseconds(100) : Self.noticeInterval)

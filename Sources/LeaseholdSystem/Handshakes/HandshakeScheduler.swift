@@ -47,7 +47,7 @@ package struct HandshakeSource: Hashable, Sendable {
 ///   failover runs at full speed.
 /// - The source that has used the least time recently goes first. The time of its neighbors counts too, unless a caller
 ///   at its address was identified before.
-/// - A source whose handshakes mostly fail is held back: it goes last, and gets neither idle nor saved time.
+/// - A source whose handshakes mostly fail is throttled: it goes last, and gets neither idle nor saved time.
 /// - Members go first, with a further twentieth of the processors. Beyond that, they are ordinary sources.
 package struct HandshakeScheduler: Sendable {
     /// Identifies a step. Later steps have higher numbers.
@@ -124,7 +124,7 @@ package struct HandshakeScheduler: Sendable {
         /// The part for handshakes that have identified nobody.
         var failed = Nanoseconds.zero
 
-        var isHeldBack: Bool { failed >= HandshakeScheduler.notableUsage && failed * 2 > total }
+        var isThrottled: Bool { failed >= HandshakeScheduler.notableUsage && failed * 2 > total }
     }
 
     /// Lower ranks go first: by class, by usage, and as in a ``HandshakeQueue``.
@@ -136,7 +136,7 @@ package struct HandshakeScheduler: Sendable {
     /// Usage up to one expensive handshake does not count. Otherwise the second step of a handshake would wait for the
     /// first steps of all new sources.
     private static var freeUsage: Nanoseconds { .milliseconds(5) }
-    /// A source with less usage is never held back or reported.
+    /// A source with less usage is never throttled or reported.
     private static var notableUsage: Nanoseconds { .milliseconds(50) }
     /// Usage below this is forgotten.
     private static var minUsage: Nanoseconds { .microseconds(200) }
@@ -154,7 +154,7 @@ package struct HandshakeScheduler: Sendable {
     private var refilledAt: MonotonicTime
     private var nextDecay: MonotonicTime
     /// The source with the most usage that had to wait for the budget or went last, since the owner last cleared this.
-    var heldBack: HandshakeSource?
+    var throttled: HandshakeSource?
 
     /// - Parameter processors: How many processors the process may use, such as 0.5 in a container.
     package init(processors: Double, now: MonotonicTime) {
@@ -194,7 +194,7 @@ package struct HandshakeScheduler: Sendable {
         usesIdleTime = best.rank.class == Self.ordinaryClass && idleTime.isAvailable
         let delay = usesIdleTime ? .zero : delay(forClass: best.rank.class)
         // On a busy machine, a flood may never exhaust the budget.
-        if delay > .zero || best.rank.class == Self.heldBackClass { heldBack = heaviest.source ?? heldBack }
+        if delay > .zero || best.rank.class == Self.throttledClass { throttled = heaviest.source ?? throttled }
         guard delay == .zero else { return .wait(delay) }
         remove(best.ticket, from: best.source)
         return .run(best.ticket)
@@ -221,7 +221,7 @@ package struct HandshakeScheduler: Sendable {
 
     private static var memberClass: Int { 0 }
     private static var ordinaryClass: Int { 1 }
-    private static var heldBackClass: Int { 2 }
+    private static var throttledClass: Int { 2 }
 
     private func usesMemberBudget(_ source: HandshakeSource) -> Bool { source.isMember && memberBudget.credit > .zero }
 
@@ -230,13 +230,13 @@ package struct HandshakeScheduler: Sendable {
         for level in 1..<NetworkSource.levelCount where !source.isKnown {
             total = total + max((usage[Account(source, level: level)]?.total ?? .zero) - Self.freeUsage, .zero)
         }
-        let ownClass = own.isHeldBack ? Self.heldBackClass : Self.ordinaryClass
+        let ownClass = own.isThrottled ? Self.throttledClass : Self.ordinaryClass
         return (usesMemberBudget(source) ? Self.memberClass : ownClass, total, position)
     }
 
     private func delay(forClass rankClass: Int) -> Nanoseconds {
         if rankClass == Self.memberClass { return .zero }
-        return budget.delay(until: rankClass == Self.heldBackClass ? budget.capacity - budget.capacity / 100 : .zero)
+        return budget.delay(until: rankClass == Self.throttledClass ? budget.capacity - budget.capacity / 100 : .zero)
     }
 
     private mutating func change(_ account: Account, _ body: (inout Usage) -> Void) {

@@ -106,9 +106,9 @@ package final class HandshakeThread: Sendable {
 
     /// The source with the most usage that had to wait for the budget since the last report. Several loops ask, so the
     /// thread limits the rate of reports.
-    func takeHeldBackSource(now: MonotonicTime) -> NetworkSource? {
+    func takeThrottledSource(now: MonotonicTime) -> NetworkSource? {
         state.withLock { state in
-            guard now >= state.nextReport, let source = state.scheduler.heldBack.take() else { return nil }
+            guard now >= state.nextReport, let source = state.scheduler.throttled.take() else { return nil }
             state.nextReport = now + ConnectionLoop.noticeInterval
             return source.address
         }

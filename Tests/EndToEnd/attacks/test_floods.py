@@ -128,7 +128,7 @@ def thread_seconds(node, name):
 
 
 @pytest.mark.alone
-def test_address_that_floods_with_expensive_handshakes_is_held_back(stage):
+def test_address_that_floods_with_expensive_handshakes_is_throttled(stage):
     """One address sends hellos with the slowest key. Another address gets in at once."""
     node = start_node(stage)
     identity = node.cluster.client_identity("modest")
@@ -149,7 +149,7 @@ def test_address_that_floods_with_expensive_handshakes_is_held_back(stage):
     for thread in threads:
         thread.start()
     try:
-        wait_for(lambda: "connections_held_back 127.0.9.3 " in node.said(), 30, "a log line that names the address")
+        wait_for(lambda: "connections_throttled 127.0.9.3 " in node.said(), 30, "a log line that names the address")
         for _ in range(20):
             began = boot_time()
             assert refusal(node.client_address, tls=identity) is None, "refusal during a flood of handshakes"

@@ -146,7 +146,7 @@ def machines(boot, deb, operator):
 def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, operator):
     assert [node["protection"] for node in operator.json("status")["nodes"]] == ["tls"] * 3
     metrics = operator.shell(block(PAGE, "/metrics"))
-    assert "leasehold_leases_held" in metrics and "process_resident_memory_bytes" in metrics
+    assert "leasehold_claims_holding" in metrics and "process_resident_memory_bytes" in metrics
     for machine in machines:
         assert not re.search("certificate_|key_readable|few_descriptors", machine.journal("--priority=warning"))
 

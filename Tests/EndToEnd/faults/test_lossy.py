@@ -38,7 +38,7 @@ def test_client_replaces_a_connection_that_is_stalled_in_one_direction(namespace
     address, _ = start_gateway(stage, cluster)
     watcher, caller = Caller(address), Caller(address)
     watcher.send("GET", f"{API}watch?prefix=quiet/")
-    wait_for(lambda: metrics_of(Caller(node.http_address))["leasehold_watchers"], 5, "the watch")
+    wait_for(lambda: metrics_of(Caller(node.http_address))["leasehold_watches"], 5, "the watch")
     caller.get(f"{API}leases/a")
     port = node.client_address.split(":")[1]
     connections = processes.run(["ss", "-Htn", "state", "established", "dport", f":{port}"], 10)[1].splitlines()

@@ -15,7 +15,7 @@ from harness.timing import boot_time, in_time, milliseconds, say, wait_for
 
 
 def watching_nodes(cluster):
-    return [node for node in cluster.running if metrics_of(Caller(node.http_address))["leasehold_watchers"]]
+    return [node for node in cluster.running if metrics_of(Caller(node.http_address))["leasehold_watches"]]
 
 
 def watched_lock(cluster, address, key, ttl):

@@ -25,9 +25,9 @@ def start_watching(kubectl, address, *words):
     kubectl reads the Lease before that, and `get -w` drops the first event, so it would miss a change in between.
     """
     reader = Caller(address)
-    wait_for(lambda: metrics_of(reader)["leasehold_watchers"] == 0, 20, "the end of earlier watches")
+    wait_for(lambda: metrics_of(reader)["leasehold_watches"] == 0, 20, "the end of earlier watches")
     process = kubectl.start(*words)
-    wait_for(lambda: metrics_of(reader)["leasehold_watchers"], 30, "the watch of kubectl")
+    wait_for(lambda: metrics_of(reader)["leasehold_watches"], 30, "the watch of kubectl")
     assert process.poll() is None, "kubectl has ended before the change"
     return process
 

@@ -288,7 +288,9 @@ def test_block_ends_all_connections_of_a_client_until_it_is_unblocked(cluster, a
     watching = watch(wanted, "shared/kept", "--count", "2")
     connections = [Connection(address, tls=identity, timeout=10) for address in cluster.addresses]
     block = check_documented(admin, "rule block", "client/wanted")
-    assert (block["applied"], block["missing"]) == ([1, 2, 3], []), "nodes that have ended the connections, and others"
+    assert (block["confirmed_nodes"], block["unconfirmed_nodes"]) == ([1, 2, 3], []), (
+        "nodes that have ended the connections, and others"
+    )
     error = watching.communicate(timeout=20)[1]
     assert watching.returncode == 77 and "is blocked" in error, f"the end of a watch: {watching.returncode} {error!r}"
     for connection in connections:

@@ -60,10 +60,10 @@ struct HandshakeSchedulerTests {
     @Test func burstRunsAtFullSpeedAndAFloodAtAQuarter() {
         var model = Model()
         #expect(model.run(3_000, of: honest) == .seconds(3))
-        #expect(model.scheduler.heldBack == nil)
+        #expect(model.scheduler.throttled == nil)
         model.run(500, of: honest)
         #expect(abs((model.run(1_000, of: honest) - .seconds(4)).rawValue) < 10_000_000)
-        #expect(model.scheduler.heldBack == honest)
+        #expect(model.scheduler.throttled == honest)
     }
 
     @Test(arguments: [(0, 75), (30, 45), (60, 25)] as [(Int64, Int64)])
@@ -83,7 +83,7 @@ struct HandshakeSchedulerTests {
     @Test func failingSourceGoesLastAndLeavesTheSavedTime() {
         var model = Model()
         #expect(model.run(2_000, of: hostile, fails: true) > .seconds(7))
-        #expect(model.scheduler.heldBack == hostile)
+        #expect(model.scheduler.throttled == hostile)
         model.add(hostile)
         // The honest source soon has more usage than the other one.
         for _ in 0..<2_000 { model.add(honest) }

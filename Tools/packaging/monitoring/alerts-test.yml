@@ -156,9 +156,9 @@ tests:
   - interval: 1m
     input_series:
       # Five years, and one day.
-      - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold", folder="tls"}', values: 2593200x40}
+      - {series: 'leasehold_certificate_expiration_timestamp_seconds{job="leasehold", folder="tls"}', values: 2593200x40}
       - {series: 'leasehold_certificate_lifetime_seconds{job="leasehold", folder="tls"}', values: 157680000x40}
-      - {series: 'leasehold_certificate_expiry_timestamp_seconds{job="leasehold", folder="http-tls"}', values: 22800x40}
+      - {series: 'leasehold_certificate_expiration_timestamp_seconds{job="leasehold", folder="http-tls"}', values: 22800x40}
       - {series: 'leasehold_certificate_lifetime_seconds{job="leasehold", folder="http-tls"}', values: 86400x40}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdCertificateExpires, exp_alerts: []}]
     promql_expr_test:

@@ -89,7 +89,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests are refused with {{ $labels.code }}."
-          description: "See leasehold_held_back_total for the identity. Compare the load with leasehold settings and leasehold quota show."
+          description: "See leasehold_throttled_total for the identity. Compare the load with leasehold settings and leasehold quota show."
       - alert: LeaseholdStateNearlyFull
         expr: max by (job) (leasehold_state_bytes / leasehold_state_limit_bytes) > 0.8
         for: 5m
@@ -142,7 +142,7 @@ groups:
           description: "Find the group on the live page, run leasehold partitions, and read the logs of the workers."
       - alert: LeaseholdCertificateExpires
         expr: >-
-          leasehold_certificate_expiry_timestamp_seconds - time()
+          leasehold_certificate_expiration_timestamp_seconds - time()
           < clamp_max(leasehold_certificate_lifetime_seconds / 4, 30 * 86400)
         for: 5m
         labels: {severity: warning}

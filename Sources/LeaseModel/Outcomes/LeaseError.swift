@@ -85,7 +85,7 @@ package enum LeaseError: Error, Hashable, Sendable {
             _ holder: String, of lease: String, token: UInt64, remaining: Nanoseconds
         ) -> String {
             "\(lease) is held by \(holder) under token \(token) for another \(formatRemaining(remaining)) unless it is "
-                + "renewed, including any lock-delay"
+                + "renewed"
         }
 
         package init(name: String, holder: String, token: FencingToken, remaining: Nanoseconds) {

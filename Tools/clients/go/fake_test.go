@@ -32,6 +32,7 @@ type fakeRequest struct {
 	claimJSON
 	Claims    []claimJSON `json:"claims"`
 	Succeeded bool        `json:"succeeded"`
+	LockDelay string      `json:"lock_delay"`
 }
 
 // A fakeReply with the status 0 is never sent.

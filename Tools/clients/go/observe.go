@@ -49,7 +49,7 @@ func (c *Client) observe(ctx context.Context, name string, deliver func([]Holder
 	return err
 }
 
-func (c *Client) getThroughOutages(ctx context.Context, name string) (LeaseInfo, error) {
+func (c *Client) getThroughOutages(ctx context.Context, name string) (LeaseStatus, error) {
 	for failures := 1; ; failures++ {
 		info, err := c.Get(ctx, name)
 		if !classOf(err).canPass() {

@@ -25,10 +25,10 @@ const (
 )
 
 const (
-	defaultTTL         = 15 * time.Second
-	defaultGrace       = 10 * time.Second
-	defaultLossDelay   = 10 * time.Second
-	defaultMemberDelay = 10 * time.Minute
+	defaultTTL                = 15 * time.Second
+	defaultGrace              = 10 * time.Second
+	defaultLossDelay          = 10 * time.Second
+	defaultReplacementTimeout = 10 * time.Minute
 )
 
 // Options describe a claim on a lease, and its work. A zero field has its default. A call fails with [ErrUsage] if a
@@ -47,6 +47,9 @@ type Options struct {
 	Value []byte
 	// LockDelay is how long the lease stays blocked for others after it has expired. It is at most 24 h.
 	LockDelay time.Duration
+	// ReplacementTimeout is how long a disruption budget counts a lost member of a service as unavailable. It applies
+	// only to [Client.Register]. The default is 10 minutes.
+	ReplacementTimeout time.Duration
 	// Grace is how long work may run after it was asked to stop. Then it hangs. The default is 10 s.
 	Grace time.Duration
 	// ProgressTimeout is how long work may run without calling Check or Save on its lease. Then it hangs. By default,
@@ -97,7 +100,7 @@ func (o Options) withDefaults(names ...string) (Options, error) {
 	if o.Wait == NoWait {
 		o.Wait = 0
 	}
-	if min(o.TTL, o.Wait, o.LockDelay, o.Grace, o.ProgressTimeout, o.OnLoss.After) < 0 || o.Capacity < Unlimited {
+	if min(o.TTL, o.Wait, o.LockDelay, o.ReplacementTimeout, o.Grace, o.ProgressTimeout, o.OnLoss.After) < 0 || o.Capacity < Unlimited {
 		return o, newError(ErrUsage, "the durations and the capacity in the options must not be negative")
 	}
 	if o.OnError != RetryOnError && o.OnError != StopOnError {
@@ -109,6 +112,7 @@ func (o Options) withDefaults(names ...string) (Options, error) {
 		checkUnit("TTL", o.TTL, ErrTTLOutOfRange),
 		checkUnit("Wait", o.Wait, ErrUsage),
 		checkUnit("LockDelay", o.LockDelay, ErrUsage),
+		checkUnit("ReplacementTimeout", o.ReplacementTimeout, ErrUsage),
 		checkUnit("Grace", o.Grace, ErrUsage),
 		checkUnit("ProgressTimeout", o.ProgressTimeout, ErrUsage),
 		checkUnit("OnLoss.After", o.OnLoss.After, ErrUsage),

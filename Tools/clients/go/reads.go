@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// LeaseInfo is the state of a lease at the time of a read.
-type LeaseInfo struct {
+// LeaseStatus is the state of a lease at the time of a read.
+type LeaseStatus struct {
 	Name string
 	// Holders is empty if the lease is free.
 	Holders     []Holder
@@ -34,11 +34,11 @@ type Holder struct {
 }
 
 // Get reads a lease with all its holders, in the order of their tokens. An unused name is a free lease, and no error.
-func (c *Client) Get(ctx context.Context, name string) (LeaseInfo, error) {
+func (c *Client) Get(ctx context.Context, name string) (LeaseStatus, error) {
 	if err := checkName(name); err != nil {
-		return LeaseInfo{}, err
+		return LeaseStatus{}, err
 	}
-	var info LeaseInfo
+	var info LeaseStatus
 	err := c.readPages(ctx, "leases", []string{"name", name}, func(page *pageJSON) {
 		if info.Name == "" {
 			info = page.toInfo()
@@ -47,7 +47,7 @@ func (c *Client) Get(ctx context.Context, name string) (LeaseInfo, error) {
 		}
 	})
 	if err != nil {
-		return LeaseInfo{}, err
+		return LeaseStatus{}, err
 	}
 	slices.SortFunc(info.Holders, func(a, b Holder) int { return cmp.Compare(a.Token, b.Token) })
 	return info, nil
@@ -55,8 +55,8 @@ func (c *Client) Get(ctx context.Context, name string) (LeaseInfo, error) {
 
 // List reads the held leases whose names begin with prefix, in the order of their names. Each page of 1,000 is a
 // request of its own, so a long list is no snapshot. Of a lease with very many holders, it has only the first ones.
-func (c *Client) List(ctx context.Context, prefix string) ([]LeaseInfo, error) {
-	var leases []LeaseInfo
+func (c *Client) List(ctx context.Context, prefix string) ([]LeaseStatus, error) {
+	var leases []LeaseStatus
 	err := c.readPages(ctx, "leases", []string{"prefix", prefix}, func(page *pageJSON) {
 		for _, lease := range page.Leases {
 			leases = append(leases, lease.toInfo())
@@ -157,8 +157,8 @@ type leaseJSON struct {
 	Index         uint64       `json:"index"`
 }
 
-func (j *leaseJSON) toInfo() LeaseInfo {
-	info := LeaseInfo{
+func (j *leaseJSON) toInfo() LeaseStatus {
+	info := LeaseStatus{
 		Name: j.Name, WaiterCount: j.WaiterCount, RecordVersion: j.RecordVersion,
 		Position: Position(strconv.FormatUint(j.Index, 10)),
 	}

@@ -21,14 +21,13 @@ type Registration struct {
 }
 
 // Register makes this client a member of a service while work runs, and returns the error of work. Others find
-// options.Value with [Client.Members] or [Client.Observe]. Only options.TTL, Value and LockDelay apply. LockDelay is
-// how long a disruption budget counts a lost member as unavailable, 10 minutes by default.
+// options.Value with [Client.Members] or [Client.Observe]. Only options.TTL, Value and ReplacementTimeout apply.
 //
 // Work starts at once, and continues through outages. The client registers in the background, and again after each
 // loss. Only if the first registration fails in a way that no retry can change, work is cancelled, and Register
 // returns that error. When work has returned, Register waits at most 1 s for the cluster.
 func (c *Client) Register(ctx context.Context, service string, options Options, work func(context.Context, *Registration) error) (err error) {
-	if err := options.refuse("Register", "Wait", "Capacity", "Grace", "ProgressTimeout", "OnLoss", "OnError"); err != nil {
+	if err := options.refuse("Register", "Wait", "Capacity", "LockDelay", "Grace", "ProgressTimeout", "OnLoss", "OnError"); err != nil {
 		return err
 	}
 	if options, err = options.withDefaults(service); err != nil {
@@ -40,7 +39,7 @@ func (c *Client) Register(ctx context.Context, service string, options Options, 
 	}
 	defer end()
 
-	options.Capacity, options.LockDelay = Unlimited, cmp.Or(options.LockDelay, defaultMemberDelay)
+	options.Capacity, options.LockDelay = Unlimited, cmp.Or(options.ReplacementTimeout, defaultReplacementTimeout)
 	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: options.Value}
 	workCtx, cancelWork := context.WithCancelCause(ctx)
 	memberCtx, leave := untilDone(context.WithoutCancel(ctx), c.running)

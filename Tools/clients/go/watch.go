@@ -16,7 +16,7 @@ const streamSilence = 25 * time.Second
 const settingRetries = 5
 
 // Watch returns the events after a position, for the leases whose names begin with prefix. With the empty position,
-// the events begin when the loop has reached a node. To miss nothing after a read, pass [LeaseInfo.Position], or
+// the events begin when the loop has reached a node. To miss nothing after a read, pass [LeaseStatus.Position], or
 // call [Client.Position] before the read.
 //
 // Each event arrives once, and in order. After a failure, the watch continues at another node. It reads no faster than

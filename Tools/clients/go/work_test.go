@@ -33,10 +33,24 @@ func TestOptionsThatDoNotApplyAreRefused(t *testing.T) {
 			c.Lead(ctx, "x", Options{Wait: NoWait}, nil),
 			c.RunPartitions(ctx, "x", 1, Options{Capacity: Shared}, nil),
 			c.Register(ctx, "x", Options{Grace: time.Second}, nil),
+			c.Register(ctx, "x", Options{LockDelay: time.Second}, nil),
+			c.Lead(ctx, "x", Options{ReplacementTimeout: time.Second}, nil),
 		} {
 			expectError(t, err, ErrUsage)
 		}
 		expectError(t, c.WithLease(ctx, "x", Options{Capacity: Unlimited, Wait: NoWait}, noWork), nil)
+	})
+}
+
+func TestReplacementTimeoutIsTheLockDelayOfAMember(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		expectError(t, c.Register(t.Context(), "x", Options{ReplacementTimeout: time.Minute}, func(context.Context, *Registration) error {
+			time.Sleep(time.Second)
+			return nil
+		}), nil)
+		if sent := f.received("acquire")[0].LockDelay; sent != formatDuration(time.Minute) {
+			t.Errorf("the lock-delay is %q", sent)
+		}
 	})
 }
 

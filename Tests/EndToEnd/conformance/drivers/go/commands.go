@@ -147,7 +147,7 @@ func (d *driver) run(ctx context.Context, c *command) (object, error) {
 		return object{"holders": convert(lease.Holders, describeHolder), "waiter_count": lease.WaiterCount}, err
 	case "list":
 		leases, err := d.client.List(ctx, c.Prefix)
-		return object{"names": convert(leases, func(l leasehold.LeaseInfo) any { return l.Name })}, err
+		return object{"names": convert(leases, func(l leasehold.LeaseStatus) any { return l.Name })}, err
 	case "members":
 		members, err := d.client.Members(ctx, c.Name)
 		return object{"values": convert(members, func(h leasehold.Holder) any { return string(h.Value) })}, err

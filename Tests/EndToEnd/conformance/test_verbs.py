@@ -4,8 +4,11 @@ import time
 
 import pytest
 
+from harness.access import set_rules
 from harness.driver import TIMEOUT
+from harness.gateway import SecureCluster
 from harness.timing import wait_for
+from harness.tls import add
 
 
 @pytest.mark.short
@@ -77,6 +80,16 @@ def test_rule32_observer_of_a_service_begins_with_its_members_and_survives_an_ou
     time.sleep(3)
     proxy.heal()
     wait_for_values(observer, ["second", "third"])
+
+
+def test_rule32_observer_ends_when_it_loses_the_right_to_read(lab):
+    lab.cluster = secure = SecureCluster(lab.stage)
+    observer = lab.start(LEASEHOLD_TLS=add(lab.stage, secure.certificates, "client", "observer")).send("observe", name=lab.name)
+    wait_for_values(observer, [])
+    secure.admin.value(None, "acquire", lab.name, "--ttl", "10m", "--value", "first")
+    wait_for_values(observer, ["first"])
+    set_rules(lab.stage, secure.admin, "client/other hold\n")
+    observer.error("denied")
 
 
 def test_rule32_lease_is_unusable_before_its_transfer_is_sent(lab):

@@ -12,7 +12,7 @@ const { test, mock } = isJest ? globalThis : require("node:test");
 function testWithServer(name, body) {
   test(name, async () => {
     const warnings = [];
-    const server = await startServer({ path: process.env.LEASEHOLD, onWarning: ({ kind }) => warnings.push(kind) });
+    const server = await startServer({ program: process.env.LEASEHOLD, onWarning: ({ kind }) => warnings.push(kind) });
     await body(server, warnings).finally(server.close);
   });
 }

@@ -240,7 +240,8 @@ export class ClusterClient {
 
   /**
    * Follows a leader or the members of a service. It yields the present holders, and then the holders after each change,
-   * in the order of their tokens. It waits through outages. The iteration ends at a cancellation or `close`.
+   * in the order of their tokens. It waits through outages, and throws if access is refused. The iteration ends at a
+   * cancellation or `close`.
    */
   observe(name: string, options: CallOptions = {}): AsyncGenerator<ObservedHolder[], void, undefined> {
     return this.#follow(options, (signal) => observe(this.#session, checkName(name), signal));

@@ -52,7 +52,7 @@ function parseEvent(data: unknown): WatchEvent {
     name: asString(event.name),
     claimID: optional(event.claim, asBigInt),
     token: optional(event.token, asBigInt),
-    label: optional(event.holder, asString),
+    holder: optional(event.holder, asString),
     value,
     valueText: decodeText(value),
   });

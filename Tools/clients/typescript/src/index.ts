@@ -3,7 +3,36 @@ import type { ClientOptions } from "./types.js";
 
 export type { ErrorClass, ErrorCode, LossReason } from "./codes.js";
 export { type FailedAttempt, HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
-export type * from "./types.js";
+export type {
+  AcquiredLease,
+  AcquireOptions,
+  CallOptions,
+  ClientOptions,
+  Data,
+  DeleteRecordOptions,
+  JobOptions,
+  JobPeriod,
+  JobResult,
+  JobRun,
+  LeadOptions,
+  Lease,
+  LeaseChange,
+  LeaseHolder,
+  LeaseOptions,
+  LeaseRecord,
+  LeaseStatus,
+  ObservedHolder,
+  Partition,
+  PartitionOptions,
+  PutRecordOptions,
+  RegisterOptions,
+  Registration,
+  ResyncRequired,
+  TokenStatus,
+  Warning,
+  WatchEvent,
+  WatchOptions,
+} from "./types.js";
 
 /**
  * A client of one Leasehold cluster. Create one, and share it. It keeps the process alive only while a call runs or a

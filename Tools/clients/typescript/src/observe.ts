@@ -8,7 +8,7 @@ import { serializable } from "./wire.js";
 
 /** Returns whether the event has changed the holders. */
 function applyChange(holders: Map<bigint, ObservedHolder>, event: LeaseChange): boolean {
-  const { kind, claimID, token, label = "", value, valueText } = event;
+  const { kind, claimID, token, holder: label = "", value, valueText } = event;
   if (claimID === undefined) return false;
   if (kind !== "granted" && kind !== "updated") return holders.delete(claimID);
   const holder = kind === "granted" && token !== undefined ? { label, token, claimID } : holders.get(claimID);
@@ -18,7 +18,6 @@ function applyChange(holders: Map<bigint, ObservedHolder>, event: LeaseChange): 
 
 /** Yields the holders of a lease: first as read, and then after each change. It waits through outages (rule 32). */
 export async function* observe(session: Session, name: string, signal: AbortSignal): AsyncGenerator<ObservedHolder[]> {
-  let wasAccepted = false;
   for (let failures = 1; ; failures++) {
     try {
       const status = await getLease(session.requests, name, signal);
@@ -26,7 +25,6 @@ export async function* observe(session: Session, name: string, signal: AbortSign
       const inOrder = () => [...holders.values()].sort((a, b) => (a.token < b.token ? -1 : 1));
       yield inOrder();
       for await (const { event } of follow(session, { name }, status.position, signal)) {
-        wasAccepted = true;
         if (event?.kind === "resync_required") break;
         if (!event || !applyChange(holders, event)) continue;
         failures = 1;
@@ -34,7 +32,7 @@ export async function* observe(session: Session, name: string, signal: AbortSign
       }
     } catch (error) {
       signal.throwIfAborted();
-      if (endsStandby(error, wasAccepted)) throw error;
+      if (endsStandby(error, false)) throw error;
       session.warn("request_failed", name, `cannot observe ${name}`, error);
     }
     await pause(session.clock, backoff(failures, 100, 2000), signal);

@@ -318,7 +318,7 @@ export interface LeaseChange {
   /** The fencing token, if the claim has had the lease. */
   readonly token: bigint | undefined;
   /** The label of the claim's holder. */
-  readonly label: string | undefined;
+  readonly holder: string | undefined;
   /** The claim's value. It is empty if the event has none. */
   readonly value: Uint8Array;
   /** The value, decoded as UTF-8. */

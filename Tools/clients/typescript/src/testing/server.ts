@@ -21,7 +21,7 @@ const MAX_OUTPUT_LENGTH = 8192;
 /** The options of `startServer`, and those of its client. */
 export interface TestServerOptions extends Pick<ClientOptions, "timeoutMs" | "holder" | "onWarning"> {
   /** The program. Default: `leasehold` from the `PATH`. */
-  path?: string | undefined;
+  program?: string | undefined;
 }
 
 /** A real server with temporary data. It ends with this process at the latest. */
@@ -43,10 +43,10 @@ export interface TestServer {
 
 /** Starts `leasehold dev --temporary` at a free port, and waits until it is ready. */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
-  checkOptions(options, ["path", "timeoutMs", "holder", "onWarning"]);
-  const { path = "leasehold", ...clientOptions } = options;
+  checkOptions(options, ["program", "timeoutMs", "holder", "onWarning"]);
+  const { program = "leasehold", ...clientOptions } = options;
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("LEASEHOLD_")));
-  const child = spawn(path, ["dev", "--temporary", "--port", "0", "-o", "json"], { env });
+  const child = spawn(program, ["dev", "--temporary", "--port", "0", "-o", "json"], { env });
   try {
     const ready = asObject(JSON.parse(await readFirstLine(child)));
     const server = connect(child, asString(ready.http_endpoints), asArray(ready.pids).map(asInteger), clientOptions);
@@ -59,7 +59,7 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
       (error as NodeJS.ErrnoException).code === "ENOENT"
         ? "the program is missing; build or install it as Leasehold's README says, and add it to the PATH or pass its path"
         : messageOf(error);
-    throw new Error(`cannot start ${path}: ${problem}`, { cause: error });
+    throw new Error(`cannot start ${program}: ${problem}`, { cause: error });
   }
 }
 

@@ -43,7 +43,7 @@ WRONG_CLIENTS = [
         "rule03_returns_the_result_after_a_loss",
         "rule03_loss_is_signalled_to_work_that_never_checks",
         "did not fail with lost",
-        [("_blocks.py", "self.loss or self._activity.interruption", "self._activity.interruption")],
+        [("_blocks.py", "self._loss or self._activity.interruption", "self._activity.interruption")],
         is_short=True,
     ),
     WrongClient(
@@ -260,10 +260,10 @@ WRONG_CLIENTS = [
         [
             (
                 "_blocks.py",
-                "is_shutdown = self.was_cancelled",
+                "is_shutdown = self._was_cancelled",
                 "for claim in self._activity.claims if error else []:\n"
                 "            claim.id = None\n"
-                "        is_shutdown = self.was_cancelled",
+                "        is_shutdown = self._was_cancelled",
             )
         ],
     ),

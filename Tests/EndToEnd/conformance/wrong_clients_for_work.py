@@ -33,7 +33,7 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule27_fails_at_an_error_in_a_stop",
         "rule27_error_in_an_orderly_stop_is_a_warning_for_a_leader_and_the_result_of_a_block",
         "'code': 'work_failed'",
-        [("_work.py", "block.has_failed and options.work", "options.work")],
+        [("_work.py", "block._has_failed and options.work", "options.work")],
     ),
     WrongClient(
         "rule28_ends_at_the_first_error",

@@ -210,7 +210,7 @@ def application(environment, respond):
     """`/leads` tells whether the lease from the import is valid. `/order` holds a lease for longer than its TTL."""
     respond("200 OK", [])
     if environment["PATH_INFO"] == "/leads":
-        return [str(leading[0].is_valid).encode()]
+        return [str(leading[0].is_held).encode()]
     with server_client.lease(f"python/order/{os.getpid()}", ttl=SHORT_TTL):
         time.sleep(SHORT_TTL + 1)
     return [b"kept"]

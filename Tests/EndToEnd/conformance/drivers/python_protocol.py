@@ -234,7 +234,7 @@ class Work:
         """Follows `stopping` and the next order of the suite. Returns whether another step follows."""
         if self.lease.name in self.command.get("fail_names", []):
             raise WorkFailed
-        if self.stopping and not self.finish_at and self.stopping.is_set() and all(one.is_valid for one in self.leases):
+        if self.stopping and not self.finish_at and self.stopping.is_set() and all(one.is_held for one in self.leases):
             self.report("stopping")
             self.finish_at = time.monotonic() + seconds(self.command["finish_ms"])
         if self.finish_at and time.monotonic() >= self.finish_at:

@@ -33,16 +33,16 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     """Runs work that can be interrupted. A thread watches an event, and a task is cancelled."""
 
     #: Whether the work has begun.
-    has_begun = False
+    _has_begun = False
     #: The loss of a lease, after the block has ended.
-    loss: LeaseLostError | None = None
+    _loss: LeaseLostError | None = None
     #: Whether something else than this block has cancelled its task, after the block has ended.
-    was_cancelled = False
+    _was_cancelled = False
     #: The task that awaits the task of this block, and how often it was cancelled before.
     _parent: tuple[asyncio.Task[Any], int] | None = None
 
-    def run_as_child(self) -> None:
-        """Lets only the cancellation of the calling task count for `was_cancelled`.
+    def _run_as_child(self) -> None:
+        """Lets only the cancellation of the calling task count for `_was_cancelled`.
 
         Before Python 3.13, an error in a `TaskGroup` can leave the task of the work marked as cancelled.
         """
@@ -59,10 +59,10 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
         return cleanups.PATIENCE
 
     def _record_loss(self) -> None:
-        """Sets `loss`, after the cleanup."""
+        """Sets `_loss`, after the cleanup."""
 
     @property
-    def was_interrupted(self) -> bool:
+    def _was_interrupted(self) -> bool:
         """Whether the work was asked to end, apart from a loss."""
         return self._activity.interruption is not None or self._session.is_closed
 
@@ -70,7 +70,7 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
         self._start()
         try:
             value = self._for_thread()
-            self.has_begun = True
+            self._has_begun = True
             return value
         except BaseException as error:
             self._session.clean_up(self._leave_command(error))
@@ -85,33 +85,34 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
         self._canceller = cancel_when_signalled(self._session, self._activity)
         self._outer_tasks = enclosing_tasks.get()
         enclosing_tasks.set(self._outer_tasks | {current_task()})
-        self.has_begun = True
+        self._has_begun = True
         return self._for_task()
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self._activity.listeners.discard(self._canceller)
-        has_cancelled, self.was_cancelled = self._canceller.finish()
+        has_cancelled, self._was_cancelled = self._canceller.finish()
         if self._parent is not None:
-            self.was_cancelled = cancel_requests(self._parent[0]) > self._parent[1]
+            self._was_cancelled = cancel_requests(self._parent[0]) > self._parent[1]
         enclosing_tasks.set(self._outer_tasks)
         await self._end_async(self._finish(error), error)
         self._raise_outcome(
-            error, has_cancelled and not self.was_cancelled and isinstance(error, asyncio.CancelledError)
+            error, has_cancelled and not self._was_cancelled and isinstance(error, asyncio.CancelledError)
         )
 
     def _finish(self, error: BaseException | None) -> Command:
-        is_shutdown = self.was_cancelled or self.was_interrupted or not (error is None or isinstance(error, Exception))
+        is_exit = not (error is None or isinstance(error, Exception))
+        is_shutdown = self._was_cancelled or self._was_interrupted or is_exit
         return self._end_command(self._finish_work(error, is_shutdown))
 
     def _raise_outcome(self, error: BaseException | None, is_own_cancellation: bool) -> None:
         self._record_loss()
-        failure: LeaseholdError | None = self.loss or self._activity.interruption
+        failure: LeaseholdError | None = self._loss or self._activity.interruption
         if is_own_cancellation:
             raise failure or LeaseholdError("stopped", "the lease was transferred") from error
         # Work that has followed a request to end has not failed.
         if failure is None or failure.code == "stopped":
             return
-        if isinstance(error, LeaseLostError) and self.loss and error.name == self.loss.name:
+        if isinstance(error, LeaseLostError) and self._loss and error.name == self._loss.name:
             return
         if error is None or isinstance(error, Exception):
             raise failure from error
@@ -141,26 +142,26 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
     """Holds leases."""
 
     #: For how many seconds the work has run, after the block has ended.
-    duration = 0.0
+    _duration = 0.0
     _started_at: float | None = None
     _was_stopped = False
 
     @property
-    def was_interrupted(self) -> bool:
-        return super().was_interrupted or self._was_stopped
+    def _was_interrupted(self) -> bool:
+        return super()._was_interrupted or self._was_stopped
 
     @property
-    def is_transferred(self) -> bool:
+    def _is_transferred(self) -> bool:
         """Whether the work has begun to transfer a lease."""
         return self._activity.is_transferred
 
     @property
-    def has_failed(self) -> bool:
+    def _has_failed(self) -> bool:
         """Whether the work has failed or hung without a stop or an earlier loss."""
-        has_hung = self.loss is not None and self.loss.reason == "hung"
-        return self._activity.has_failed or (has_hung and not self.was_interrupted)
+        has_hung = self._loss is not None and self._loss.reason == "hung"
+        return self._activity.has_failed or (has_hung and not self._was_interrupted)
 
-    def stop_work(self) -> bool:
+    def _stop_work(self) -> bool:
         """Begins an orderly stop. Returns false if no work runs."""
         if self._started_at is None:
             return False
@@ -173,8 +174,8 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
     def _verify_start(self) -> None:
         # A signal handler or a busy event loop may have kept the caller from running since the grant.
         self._record_ending(lambda tenure: tenure.ending(_system.now()))
-        if self.loss is not None:
-            raise self.loss
+        if self._loss is not None:
+            raise self._loss
         if self._activity.interruption is not None:
             raise self._activity.interruption
         self._activity.claims[0].unused_acquire = None
@@ -183,27 +184,27 @@ class HoldBlock(Block[Held, ForThread, ForTask]):
     def _finish_work(self, error: BaseException | None, is_shutdown: bool) -> float:
         hold, now = self._activity, _system.now()
         # Work that was asked to end may have returned halfway.
-        is_undisturbed = not (self.was_interrupted or self.was_cancelled)
+        is_undisturbed = not (self._was_interrupted or self._was_cancelled)
         # The core can send the release as soon as the tenure has ended.
         hold.claims[0].is_job_complete = is_undisturbed and error is None and hold.options.job is not None
         self._record_ending(lambda tenure: tenure.finish(now))
         wake_listeners(hold)
-        self.duration, self._started_at = now - (self._started_at or now), None
-        if is_undisturbed and not (self.loss or hold.is_transferred):
+        self._duration, self._started_at = now - (self._started_at or now), None
+        if is_undisturbed and not (self._loss or hold.is_transferred):
             hold.has_returned, hold.has_failed = error is None, error is not None
         seconds = min(hold.options.timeout, min(tenure.valid_until for tenure in hold.tenures) - now)
-        return max(_MIN_RELEASE_SECONDS, min(seconds, cleanups.PATIENCE) if is_shutdown or self.loss else seconds)
+        return max(_MIN_RELEASE_SECONDS, min(seconds, cleanups.PATIENCE) if is_shutdown or self._loss else seconds)
 
     def _record_ending(self, ending_of: Callable[[Any], Any]) -> None:
         for tenure in self._activity.tenures:
             ending = ending_of(tenure) if self._session.runtime.is_current else FORKED
-            if ending is not None and ending.is_loss and self.loss is None:
-                self.loss = ending.error(tenure.name)
+            if ending is not None and ending.is_loss and self._loss is None:
+                self._loss = ending.error(tenure.name)
 
     def _record_loss(self) -> None:
         for claim in self._activity.claims:
-            if claim.revealed_loss is not None and self.loss is None:
-                self.loss = LeaseLostError(claim.options.name, claim.revealed_loss)
+            if claim.revealed_loss is not None and self._loss is None:
+                self._loss = LeaseLostError(claim.options.name, claim.revealed_loss)
 
 
 class LeaseBlock(HoldBlock[Hold, Lease, AsyncLease]):

@@ -148,7 +148,7 @@ class BaseLease:
         return None if ending is None else ending.reason
 
     @property
-    def is_valid(self) -> bool:
+    def is_held(self) -> bool:
         """Whether this process holds the lease now. Once false, it stays false."""
         return self.reason is None
 

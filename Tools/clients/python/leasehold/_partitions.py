@@ -70,7 +70,7 @@ class GroupRun(Scope[Group]):
                 while self._activity.grants:
                     hold = self._activity.grants.popleft()
                     block = self._block(hold)
-                    block.run_as_child()
+                    block._run_as_child()
                     task = start_child(work(block, hold), hold.options.name)
                     tasks.add(task)
                     task.add_done_callback(tasks.discard)

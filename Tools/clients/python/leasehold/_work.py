@@ -34,15 +34,15 @@ def _has_code(error: BaseException | None, *codes: str) -> bool:
 def ends_call(block: AnyBlock, options: Options, error: BaseException) -> bool:
     """Whether an error from a block ends `lead` or a partition worker. Otherwise, a failure of the work is logged."""
     is_cancellation = isinstance(error, asyncio.CancelledError)
-    if not block.has_begun:
+    if not block._has_begun:
         return not (is_cancellation or _has_code(error, "lost", "stopped"))
     if isinstance(error, WrongFunctionError) or not (is_cancellation or isinstance(error, Exception)):
         return True
     # Only the parent process waits for the lease again.
-    if (block.has_failed and options.work.stops_on_error) or (block.loss and block.loss.reason == "forked"):
+    if (block._has_failed and options.work.stops_on_error) or (block._loss and block._loss.reason == "forked"):
         return True
-    cause = error.__cause__ if error is block.loss else error
-    if block.has_failed and not block.loss:
+    cause = error.__cause__ if error is block._loss else error
+    if block._has_failed and not block._loss:
         current_runtime().log.add(
             logging.WARNING, f"the work of {options.name} failed, and runs again: {cause!r}", cause
         )
@@ -73,9 +73,9 @@ async def await_tasks(
 
 async def _run_in_child(block: AnyBlock, coroutine: Coroutine[Any, Any, Result], name: str) -> Result:
     """Runs a block in a task of its own, so that the cancellation of the caller becomes an orderly stop."""
-    block.run_as_child()
+    block._run_as_child()
     task = start_child(coroutine, name)
-    cancellation = await await_tasks([task], lambda: block.stop_work() or task.cancel())
+    cancellation = await await_tasks([task], lambda: block._stop_work() or task.cancel())
     if cancellation and (task.cancelled() or task.exception() is None or _has_code(task.exception(), "stopped")):
         raise cancellation
     return task.result()
@@ -130,10 +130,10 @@ class Campaign:
         return LeaseBlock(lambda: (session, hold), allows_blocking=True)
 
     def _plan_attempt(self, block: LeaseBlock) -> None:
-        self._is_over = self._session.is_closed or block.is_transferred or not (block.has_begun or block.loss)
+        self._is_over = self._session.is_closed or block._is_transferred or not (block._has_begun or block._loss)
         self._options = self._options._replace(was_accepted=True)
-        self._failures = (0 if block.duration >= STABLE_WORK else self._failures) + block.has_failed
-        self._pause = pause_after_failure(random.SystemRandom(), self._failures) if block.has_failed else 0.0
+        self._failures = (0 if block._duration >= STABLE_WORK else self._failures) + block._has_failed
+        self._pause = pause_after_failure(random.SystemRandom(), self._failures) if block._has_failed else 0.0
 
 
 class JobCall:

@@ -43,7 +43,7 @@ class AsyncTests(ClientTest):
         with self.assertRaises(LeaseLostError):
             async with self.client.lease("a") as lease:
                 self.advance(15)
-                self.assertFalse(lease.is_valid)
+                self.assertFalse(lease.is_held)
         await self.client.get("a")
 
     @in_loop

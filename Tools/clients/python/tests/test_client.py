@@ -284,7 +284,7 @@ class BlockTests(ClientTest):
             self.assertEqual((a.name, b.name, again), ("a", "b", b))
             self.cluster.live("a")[0].reason = "revoked"
             self.advance(6)
-            self.assertEqual((b.stopping.wait(), b.is_valid), (True, True))
+            self.assertEqual((b.stopping.wait(), b.is_held), (True, True))
         self.assertEqual(self.cluster.live(), [])
 
     def test_error_of_one_partition_can_end_the_worker_after_the_other_threads(self):

@@ -41,7 +41,7 @@ class _Fake(BaseLease):
     @property
     def valid_for(self) -> float:
         """The TTL while the lease is held, and otherwise 0."""
-        return self.ttl if self.is_valid else 0.0
+        return self.ttl if self.is_held else 0.0
 
     def stop(self) -> None:
         """Asks the work to finish, as a move or `close` does. `check` and `save` still succeed."""

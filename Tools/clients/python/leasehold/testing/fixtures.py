@@ -8,6 +8,8 @@ import pytest
 
 from ._server import Server
 
+__all__ = ["leasehold_server"]
+
 
 @pytest.fixture
 def leasehold_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:

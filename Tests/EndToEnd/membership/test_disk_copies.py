@@ -51,7 +51,10 @@ def test_rolled_back_node_stays_out_of_consensus_and_joins_a_majority_as_a_learn
     node, witness, absent = cluster.declared
     copy_directory(node)
     grant_without(cluster, absent)
+    earlier_log = witness.said()
     roll_back(node)
+    # A witness that still leads would add the node as a learner, and wait 30 s for that process after the restarts.
+    wait_for(lambda: " leader_lost " in witness.said().removeprefix(earlier_log), 30, "a witness without a leader")
     node.start()
     node.await_log("was rolled back, and the others have no leader")
     assert " disk_rolled_back " in node.said()

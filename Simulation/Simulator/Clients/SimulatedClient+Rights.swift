@@ -90,7 +90,7 @@ extension SimulatedClient {
 extension IdentityPlan {
     /// Names that rules can mention and that can be blocked.
     private var names: [String] {
-        let clients = (2...max(2, identities + 1)).map { identity(ofClient: $0).description }
+        let clients = (2...max(2, clientCount + 1)).map { identity(ofClient: $0).description }
         return clients.filter { !$0.isEmpty } + [Intruder.identity, "client/nobody"]
     }
 

@@ -78,7 +78,7 @@ struct ClusterStatusTests {
         let table = cluster.table(isWide: true)
         #expect(table.contains("normal") && table.contains("1/2") && table.contains("50/3000 ms"))
         #expect(table.contains("migration, 9 days, expires soon, new files rejected, 3 plaintext"))
-        #expect(table.contains("1.2.3 (abc)") && !table.contains("level raise"))
+        #expect(table.contains("1.2.3 (abc)") && !table.contains("node raise-level"))
         #expect(cluster.leader == NodeID(2))
         #expect(cluster.nodesFollowingLeader == 2)
         #expect(ClusterStatus([]) == nil)

@@ -10,7 +10,7 @@ x-node: &node
   security_opt: ["no-new-privileges:true"]
   restart: unless-stopped
   healthcheck:
-    test: [CMD, leasehold, health, --ready]
+    test: [CMD, leasehold, node, health, --ready]
     interval: 5s
     start_period: 60s
 

@@ -6,8 +6,8 @@ package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let levelRaise = Subcommand(
-        name: "level raise",
+    static let nodeRaiseLevel = Subcommand(
+        name: "node raise-level",
         flags: Flag.client,
         summary: "Enable the features of an upgrade, and end rollbacks.",
         details: """
@@ -19,7 +19,7 @@ extension Subcommand {
             command fails (level_unsupported, exit 64). It changes nothing if no node supports a higher level.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold level raise"
+        example: "leasehold node raise-level"
     ) { (arguments) throws(CommandError) -> Int32 in
         let status = try ClusterStatus.read(arguments, requiring: \.hasQuorum)
         let level = try status.levelToRequest()

@@ -4,8 +4,8 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 
 extension Subcommand {
-    static let quarantineEnd = Subcommand(
-        name: "quarantine end",
+    static let backupEndQuarantine = Subcommand(
+        name: "backup end-quarantine",
         flags: [.boolean("force", "confirm that no client of the old cluster still holds a lease")] + Flag.client,
         summary: "End the quarantine after a restore early, and grant leases.",
         details: """
@@ -18,13 +18,13 @@ extension Subcommand {
             fencing tokens are protected.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold quarantine end --force"
+        example: "leasehold backup end-quarantine --force"
     ) { (arguments) throws(CommandError) -> Int32 in
         guard arguments.has("force") else {
             throw CommandError(
                 .usage,
                 "clients of the old cluster may still hold leases; if none can, confirm with --force "
-                    + "(see leasehold quarantine end --help)")
+                    + "(see leasehold backup end-quarantine --help)")
         }
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold status"

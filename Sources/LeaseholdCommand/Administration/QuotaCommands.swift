@@ -5,8 +5,8 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let quotaShow = Subcommand(
-        name: "quota show",
+    static let quotaList = Subcommand(
+        name: "quota list",
         flags: Flag.client,
         summary: "Show the quotas of name prefixes, and their use.",
         details: """
@@ -14,7 +14,7 @@ extension Subcommand {
             whole cluster. Quotas for names that you may not read are left out.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold quota show"
+        example: "leasehold quota list"
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getSettings(now: now) }
@@ -64,7 +64,7 @@ package func parseQuotaLimit(_ text: String) throws(CommandError) -> UInt32? {
     return limit
 }
 
-/// Quotas as `quota show` writes them.
+/// Quotas as `quota list` writes them.
 package struct QuotaReport: Sendable {
     /// Sorted by prefix.
     package let quotas: [QuotaUsage]

@@ -5,12 +5,12 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let settingsShow = Subcommand(
-        name: "settings show",
+    static let settingsList = Subcommand(
+        name: "settings list",
         flags: Flag.client,
         summary: "Show the limits and durations of the whole cluster.",
         prerequisite: "while leasehold dev runs",
-        example: "leasehold settings show"
+        example: "leasehold settings list"
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getSettings(now: now) }
@@ -30,7 +30,7 @@ extension Subcommand {
         parameters: [.required("SETTING"), .required("VALUE")],
         flags: Flag.client,
         summary: "Change a setting of the whole cluster.",
-        details: "No restart is needed. leasehold settings show lists all settings.",
+        details: "No restart is needed. leasehold settings list lists all settings.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold settings set tenures-per-lease 32"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -61,7 +61,7 @@ extension Subcommand {
 extension SettingKey {
     fileprivate var meaning: String {
         switch self {
-        case .level: "command level; see leasehold level raise"
+        case .level: "command level; see leasehold node raise-level"
         case .expirationsPerEntry: "expirations recorded at once"
         case .ttlMinimum: "shortest TTL that clients can request"
         case .ttlMaximum: "longest TTL that clients can request"
@@ -94,7 +94,7 @@ extension SettingKey {
         guard let key = Self.allCases.first(where: { $0.name == name }) else {
             let hint = closestMatch(to: name, among: Self.allCases.map(\.name)).map { "did you mean \($0)?" }
             throw CommandError(
-                .usage, "unknown setting '\(name)'; \(hint ?? "leasehold settings show lists them")")
+                .usage, "unknown setting '\(name)'; \(hint ?? "leasehold settings list lists them")")
         }
         self = key
     }

@@ -43,7 +43,7 @@ extension Subcommand {
             A backup does not contain the leases that were granted after it was saved. So the new cluster grants none
             until these must have expired: after 24h, the longest possible TTL, unless you give --quarantine. The
             command shows the longest TTL that clients had requested before the backup, which is enough if none has
-            requested a longer one since. leasehold quarantine end ends the quarantine early.
+            requested a longer one since. leasehold backup end-quarantine ends the quarantine early.
 
             The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
             lost: use --block for identities that were blocked since, and revoke credentials again. Without TLS, a

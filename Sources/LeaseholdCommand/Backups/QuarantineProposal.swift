@@ -38,7 +38,7 @@ package struct QuarantineProposal {
         requested was \(formatDuration(longest)), including lock-delays. If a client has requested a longer one since, or
         an operator has used a longer break --grace, two clients may hold the same lease.
         To use the proposal, restore with --quarantine \(formatDuration(duration)), or start the node, wait that long, and run:
-          leasehold quarantine end --force
+          leasehold backup end-quarantine --force
         """
     }
 }

@@ -5,22 +5,21 @@ extension CommandGroup {
     package static let all: [CommandGroup] = [
         CommandGroup("Get started", [.dev, .run, .status]),
         CommandGroup("Hold leases", [.acquire, .renew, .release, .update, .transfer, .cancel]),
-        CommandGroup("Read and watch leases", [.get, .list, .watch, .leadObserve, .history, .check, .partitions]),
-        CommandGroup("Manage scheduled jobs", [.jobs, .forgetJob]),
+        CommandGroup("Read and watch leases", [.get, .list, .watch, .history, .check, .partitions]),
+        CommandGroup("Manage scheduled jobs", [.jobList, .jobForget]),
         CommandGroup(
             "Use services and records",
-            [.serviceRegister, .serviceLookup, .recordGet, .recordList, .recordPut, .recordDelete]),
+            [.serviceRegister, .serviceMembers, .recordGet, .recordList, .recordPut, .recordDelete]),
         CommandGroup(
-            "End and limit leases", [.breakLease, .revoke, .quotaShow, .quotaSet, .settingsShow, .settingsSet]),
+            "End and limit leases", [.breakLease, .revoke, .quotaList, .quotaSet, .settingsList, .settingsSet]),
         CommandGroup(
             "Operate a cluster",
             [
-                .serve, .initialize, .gateway, .health, .nodeList, .nodePromote, .nodeRemove,
-                .nodeReplace,
-                .transferLeader, .levelRaise,
+                .serve, .initialize, .gateway, .nodeHealth, .nodeList, .nodePromote, .nodeRemove,
+                .nodeReplace, .nodeTransferLeader, .nodeRaiseLevel,
             ]),
         CommandGroup(
-            "Back up and recover", [.backupSave, .backupInspect, .backupRestore, .quarantineEnd, .journalInspect]),
+            "Back up and recover", [.backupSave, .backupInspect, .backupRestore, .backupEndQuarantine, .journalInspect]),
         CommandGroup(
             "Manage certificates",
             [.certCreate, .certNode, .certClient, .certAdmin, .certSecret, .certList, .certRenew, .certAuthority]),
@@ -28,8 +27,7 @@ extension CommandGroup {
             "Control access",
             [
                 .ruleAdd, .ruleList, .ruleSet, .ruleCheck, .ruleBlock, .ruleUnblock, .credentialCreate,
-                .credentialList,
-                .credentialRevoke,
+                .credentialList, .credentialRevoke,
             ]),
         CommandGroup("Other commands", [.bench, .completion, .version]),
     ]

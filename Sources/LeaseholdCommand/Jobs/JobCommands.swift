@@ -6,8 +6,8 @@ internal import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let jobs = Subcommand(
-        name: "jobs",
+    static let jobList = Subcommand(
+        name: "job list",
         parameters: [.optional("PREFIX")],
         flags: Flag.client,
         summary: "Show scheduled jobs with their last success and failure.",
@@ -18,7 +18,7 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: """
             leasehold run cron/report --once-per 24h -- true
-            leasehold jobs cron/
+            leasehold job list cron/
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let prefix = arguments.positionals.first ?? ""
@@ -44,8 +44,8 @@ extension Subcommand {
         return 0
     }
 
-    static let forgetJob = Subcommand(
-        name: "forget-job",
+    static let jobForget = Subcommand(
+        name: "job forget",
         parameters: [.required("NAME")],
         flags: Flag.client,
         summary: "Forget a retired job, so that it is no longer overdue.",
@@ -54,7 +54,7 @@ extension Subcommand {
             listed again. A run in progress is not affected.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold forget-job cron/report"
+        example: "leasehold job forget cron/report"
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]
         var session = try ClientSession(arguments)
@@ -66,7 +66,7 @@ extension Subcommand {
         }
         try arguments.output.write(.jobForgotten(name, wasKnown: wasKnown)) {
             wasKnown
-                ? "forgot the job \(printable(name))\n" : "there is no job \(printable(name)); see leasehold jobs\n"
+                ? "forgot the job \(printable(name))\n" : "there is no job \(printable(name)); see leasehold job list\n"
         }
         return 0
     }

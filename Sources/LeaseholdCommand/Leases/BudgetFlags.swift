@@ -8,7 +8,7 @@ extension Flag {
         .value("budget-of", "SERVICE", "grant only while another member of this service may be unavailable"),
         .value("max-unavailable", "COUNT|PERCENT", "with --budget-of: the most unavailable members, such as 1 or 25%"),
         .value("min-available", "COUNT|PERCENT", "with --budget-of: the fewest available members, such as 3 or 75%"),
-        .value("member", "CLAIM", "with --budget-of: the claim ID of the member to take down, from service lookup"),
+        .value("member", "CLAIM", "with --budget-of: the claim ID of the member to take down, from service members"),
     ]
 }
 
@@ -46,7 +46,7 @@ extension Arguments {
         guard let text = text("member") else { return nil }
         guard let number = UInt64(text), number > 0 else {
             throw CommandError(
-                .usage, "--member takes a claim ID as service lookup prints it, not '\(text)'")
+                .usage, "--member takes a claim ID as service members prints it, not '\(text)'")
         }
         return ClaimID(number)
     }

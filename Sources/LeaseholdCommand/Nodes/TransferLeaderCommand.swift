@@ -4,8 +4,8 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let transferLeader = Subcommand(
-        name: "transfer-leader",
+    static let nodeTransferLeader = Subcommand(
+        name: "node transfer-leader",
         parameters: [.optional("NODE")],
         flags: Flag.client,
         summary: "Transfer leadership, by default to the most current node.",
@@ -15,7 +15,7 @@ extension Subcommand {
             (transfer_failed, exit 76); the other node may still take over.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold transfer-leader"
+        example: "leasehold node transfer-leader"
     ) { (arguments) throws(CommandError) -> Int32 in
         let target = try arguments.positionals.first.map(parseNodeID)
         var session = try ClientSession(arguments)

@@ -128,7 +128,8 @@ struct BackupThread: Sendable {
         while shared.withLock({ $0.readyUntil }) <= SystemClocks.monotonic {
             guard SystemClocks.monotonic < deadline else {
                 throw CommandError(
-                    .unreachable, "this node is not ready, so its data may be old; leasehold health --ready says why")
+                    .unreachable,
+                    "this node is not ready, so its data may be old; leasehold node health --ready says why")
             }
             SystemClocks.sleep(.milliseconds(100))
         }

@@ -22,13 +22,13 @@ extension Subcommand {
             line with the claim ID for each registration. Use the claim ID to change the value with leasehold update,
             and to name the member that a budget takes down.
 
-            leasehold service lookup lists the members, and leasehold watch shows changes. With --budget-of, leasehold
+            leasehold service members lists the members, and leasehold watch shows changes. With --budget-of, leasehold
             acquire and leasehold run limit how many members are unavailable at the same time.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
             leasehold service register services/api --value 10.0.0.1:80 & sleep 1
-            leasehold service lookup services/api
+            leasehold service members services/api
             leasehold run drains/api-1 --budget-of services/api --max-unavailable 1 -- echo upgrading
             kill $!
             """

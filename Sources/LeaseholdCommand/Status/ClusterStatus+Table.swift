@@ -14,7 +14,7 @@ extension ClusterStatus {
         }
         if let availableLevel {
             lines.append(
-                "all nodes support level \(availableLevel): when you no longer need a rollback, run leasehold level raise"
+                "all nodes support level \(availableLevel): when you no longer need a rollback, run leasehold node raise-level"
             )
         }
         lines += problems.isEmpty ? ["no problems"] : [""] + problems.map(\.description)

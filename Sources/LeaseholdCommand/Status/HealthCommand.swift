@@ -4,8 +4,8 @@ internal import LeaseholdSystem
 package import LeaseholdWire
 
 extension Subcommand {
-    static let health = Subcommand(
-        name: "health",
+    static let nodeHealth = Subcommand(
+        name: "node health",
         parameters: [.optional("ADDRESS")],
         flags: [
             .boolean("ready", "also exit with 69 unless the node is ready, and say why it is not"),
@@ -26,7 +26,7 @@ extension Subcommand {
             to decide whether the node gets traffic and, in a rolling restart, whether the next node may be stopped.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold health 127.0.0.1:7401 --ready"
+        example: "leasehold node health 127.0.0.1:7401 --ready"
     ) { (arguments) throws(CommandError) -> Int32 in
         let text = arguments.positionals.first ?? "127.0.0.1:7401"
         guard let address = Endpoint(portOptional: text) else {

@@ -21,7 +21,7 @@ extension Subcommand {
             supports a higher level, that follows after a slash. Timing is the heartbeat interval and the election timeout.
 
             With --check the command fails with no_quorum if the cluster has no leader, and with unhealthy for any other
-            problem. To probe a single node, for example in a container, use leasehold health.
+            problem. To probe a single node, for example in a container, use leasehold node health.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold status --endpoints 127.0.0.1:7401"

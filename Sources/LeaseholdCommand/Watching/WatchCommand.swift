@@ -13,9 +13,11 @@ extension Subcommand {
         parameters: [.optional("PREFIX")],
         flags: [
             .boolean("exact", "watch only the lease with exactly this name"),
+            .boolean(
+                "holders", "show the holder of the lease with exactly this name, and each change of holder or value"),
             .boolean("records", "show changes of records instead of claims"),
             .boolean("content", "with --records: show the contents too"),
-            .value("from", "POSITION", "continue after the position of a line or the index of a read (default now)"),
+            .value("after", "POSITION", "continue after the position of a line or the index of a read (default now)"),
             .value("count", "N", "exit after N lines (default never)"),
         ] + Flag.client,
         summary: "Show events of the leases whose names start with PREFIX.",
@@ -25,21 +27,24 @@ extension Subcommand {
             line resync_required says so: run leasehold list for the current state. All events after that line's
             position follow.
 
+            --holders is for leases with one holder at a time. Its first line has the present state.
+
             --timeout limits only the start. Then the watch waits through outages without a message: leasehold status
             shows whether the cluster has a leader.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold acquire jobs/watched --ttl 1s\nleasehold watch jobs/watched --from 1 --count 2"
+        example: "leasehold acquire jobs/watched --ttl 1s\nleasehold watch jobs/watched --after 1 --count 2"
     ) { (arguments) throws(CommandError) -> Int32 in
         let text = arguments.positionals.first ?? ""
         let scope = WatchScope(text, isPrefix: !arguments.has("exact"), isOfRecords: arguments.has("records"))
         let showsContent = arguments.has("content")
         if showsContent, !scope.isOfRecords { throw CommandError(.usage, "--content needs --records") }
+        if arguments.has("holders") { return try watchHolders(arguments) }
         var position: EventPosition?
-        if let text = arguments.text("from") {
+        if let text = arguments.text("after") {
             position = EventPosition(text)
             guard position != nil else {
-                throw CommandError(.usage, "--from takes a position such as 1234.0 or a log index, not '\(text)'")
+                throw CommandError(.usage, "--after takes a position such as 1234.0 or a log index, not '\(text)'")
             }
         }
         var lines = LineStreamWriter(arguments.output.format, limit: try arguments.integer("count", in: 1...Int.max))

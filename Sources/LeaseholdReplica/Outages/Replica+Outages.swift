@@ -120,7 +120,7 @@ extension Replica {
             log(
                 .warning, "quarantine",
                 "this cluster was restored from a backup and grants no leases for \(remaining.inSeconds), because clients of "
-                    + "the old cluster may still hold some; leasehold quarantine end --force ends that sooner")
+                    + "the old cluster may still hold some; leasehold backup end-quarantine --force ends that sooner")
         case .ended: log(.info, "quarantine_ended", "leases are granted again")
         case nil: break
         }

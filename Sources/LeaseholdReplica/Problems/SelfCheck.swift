@@ -79,7 +79,7 @@ enum SelfCheck {
             let remaining = formatRemaining(replica.machine.quarantineRemaining)
             add(
                 .quarantine, "no leases are granted for another \(remaining): the cluster was restored from a backup",
-                next: "wait, or see leasehold quarantine end --help")
+                next: "wait, or see leasehold backup end-quarantine --help")
         }
         if replica.isLeader, let cause = replica.machine.fullnessWarning {
             add(.stateFull, cause, next: "find the leak with leasehold list, or raise the setting state-bytes")

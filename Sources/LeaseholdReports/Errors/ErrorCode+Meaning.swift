@@ -71,7 +71,7 @@ extension ErrorCode {
         case .keyReused: "The `Idempotency-Key` or the request ID was used for another request"
         case .levelUnsupported:
             """
-            A node's program is too old for this cluster or for `level raise`, or the node is not connected. Upgrade \
+            A node's program is too old for this cluster or for `node raise-level`, or the node is not connected. Upgrade \
             or start it
             """
         case .losesHolders: "The new rules take leases from live holders. Add rules for them, or use `--force`"

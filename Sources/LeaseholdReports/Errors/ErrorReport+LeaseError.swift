@@ -33,7 +33,7 @@ extension ErrorReport {
                 ])
         case .quarantined(let remaining):
             self.init(
-                .quarantined, "\(reason); if none can, run leasehold quarantine end --force",
+                .quarantined, "\(reason); if none can, run leasehold backup end-quarantine --force",
                 details: [("remaining_ms", .number(max(0, remaining.milliseconds)))])
         case .denied(_, .administer, _, _):
             self.init(.denied, "\(reason); use a certificate from leasehold cert admin")

@@ -123,7 +123,7 @@ extension ErrorReport {
         ErrorReport(
             .overloaded,
             "nothing was done: a limit of the cluster is reached, such as the claims of one lease or the number of "
-                + "quotas; see leasehold settings show, or try again later")
+                + "quotas; see leasehold settings list, or try again later")
     }
 
     /// The outcome of the request is unknown. `command` shows its effect.

@@ -2,7 +2,7 @@ package import LeaseModel
 package import LeaseholdBase
 
 extension JobView {
-    /// The job as `jobs` writes it.
+    /// The job as `job list` writes it.
     package var json: JSON {
         .object([
             ("name", .string(name)), ("period_ms", period == .zero ? .null : .number(period.milliseconds)),
@@ -33,7 +33,7 @@ extension Completion {
 }
 
 extension JSON {
-    /// The result of `forget-job`.
+    /// The result of `job forget`.
     package static func jobForgotten(_ name: String, wasKnown: Bool) -> JSON {
         .object([("name", .string(name)), ("forgotten", .bool(wasKnown))])
     }

@@ -47,13 +47,13 @@ def test_default_flags_serve_both_families(stage, lan, network):
 
     assert succeeds("init")
     for number, machine in machines.items():
-        wait_for(lambda: succeeds("health", f"n{number}.example", "--ready"), 30, "a ready node", 0.2)
-        wait_for(lambda: succeeds("health", machine=machine), 30, "the probe at 127.0.0.1", 0.2)
+        wait_for(lambda: succeeds("node", "health", f"n{number}.example", "--ready"), 30, "a ready node", 0.2)
+        wait_for(lambda: succeeds("node", "health", machine=machine), 30, "the probe at 127.0.0.1", 0.2)
     assert succeeds("acquire", "a")
     wait_for(lambda: succeeds("status", "--check"), 30, "a good status", 0.2)
 
 
-@pytest.mark.parametrize("words", ["get a --endpoints", "status --endpoints", "health"])
+@pytest.mark.parametrize("words", ["get a --endpoints", "status --endpoints", "node health"])
 def test_command_says_that_a_name_does_not_resolve(stage, namespace, words):
     command = [*Names(stage.directory).prefix, stage.binary, *words.split(), "node.example", "--timeout", "1s"]
     status, _, error = processes.run(command, 30)
@@ -83,5 +83,5 @@ def test_slow_first_address_wins_if_the_second_one_fails(stage, namespace, secon
     rules = f"ip6 daddr ::1 tcp flags == syn numgen inc mod 2 == 0 drop; ip daddr 127.0.0.1 tcp flags == syn {second}"
     configure("nft", f"table inet slow {{ chain input {{ type filter hook input priority 0; {rules}; }}; }}")
     address = cluster.endpoints.replace("127.0.0.1", "node.example")
-    status, _, error = processes.run([*names.prefix, stage.binary, "health", address, "--timeout", "10s"], 30)
+    status, _, error = processes.run([*names.prefix, stage.binary, "node", "health", address, "--timeout", "10s"], 30)
     assert status == 0, error

@@ -17,10 +17,10 @@ ARGUMENTS = {
     "update": "{name} --claim {claim} --value y",
     "get": "{name}",
     "list": "{name}",
-    "service lookup": "{name}",
+    "service members": "{name}",
     "check": "{name} --token {token}",
-    "lead observe": "{name} --count 1",
-    "watch": "{name} --from 1 --count 1",
+    "watch --holders": "{name} --count 1",
+    "watch": "{name} --after 1 --count 1",
     "break": "{name} --grace 30s",
     "revoke": "{name} --now",
     "release": "{name} --claim {claim}",
@@ -35,7 +35,7 @@ ARGUMENTS = {
 #: What the `sleep 1` of an example waits for. A busy machine can take longer than that second.
 AWAITED = {
     "transfer": """leasehold get jobs/passed -o json | grep -q '"waiter_count": 1'""",
-    "service register": "leasehold service lookup services/api | grep -q 10.0.0.1:80",
+    "service register": "leasehold service members services/api | grep -q 10.0.0.1:80",
 }
 
 
@@ -60,7 +60,7 @@ def test_history_writes_the_documented_keys(line):
 
 def test_quota_commands_write_the_documented_keys(line):
     check_documented(line, "quota set", "limited/", "5")
-    check_documented(line, "quota show")
+    check_documented(line, "quota list")
     check_documented(line, "quota set", "limited/", "unlimited")
 
 
@@ -76,7 +76,7 @@ def test_version_flag_prints_the_same_as_the_command(line):
 def test_example_in_the_help_of_every_command_works(stage, dev):
     """Some examples build on earlier ones, so they run in the order of the help."""
     line = dev.line
-    wait_for(lambda: line.run("health", dev.endpoints.split(",")[0], "--ready")[0] == 0, 30, "readiness of node 1")
+    wait_for(lambda: line.run("node", "health", dev.endpoints.split(",")[0], "--ready")[0] == 0, 30, "readiness of node 1")
     folder = f"{stage.directory}/bin"
     os.makedirs(folder)
     os.symlink(stage.binary, f"{folder}/leasehold")
@@ -84,7 +84,7 @@ def test_example_in_the_help_of_every_command_works(stage, dev):
     with open(f"{stage.directory}/rules", "w", encoding="utf-8") as file:
         file.write("client/worker hold jobs/\n")
     _, overview, _ = line.run("--help")
-    names = re.findall(r"^  ([a-z-]+(?: [a-z]+)?)  ", overview, re.MULTILINE)
+    names = re.findall(r"^  ([a-z-]+(?: [a-z-]+)?)  ", overview, re.MULTILINE)
     assert len(names) >= 11, f"too few commands in the help: {names}"
     for name in names:
         text = line.table(*name.split(), "--help")

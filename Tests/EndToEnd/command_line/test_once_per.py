@@ -189,18 +189,18 @@ os.killpg(0, signal.SIGTERM)
     assert job.wait(30) == 0
     os.close(near)
     os.close(far)
-    assert line.value(None, "jobs", f"terminal/{name}")[0]["done"] == (["monday"] if succeeds else [])
+    assert line.value(None, "job", "list", f"terminal/{name}")[0]["done"] == (["monday"] if succeeds else [])
 
 
 def test_jobs_shows_the_last_success_and_failure_until_the_job_is_forgotten(line):
     assert mail(start(line, "first", "listed/a", "exit 3"))[0] == 3
-    assert "failing" in line.table("jobs", "listed/")
+    assert "failing" in line.table("job", "list", "listed/")
     assert mail(start(line, "second", "listed/a", "true")) == (0, "")
-    (job,) = check_documented(line, "jobs", "listed/")
+    (job,) = check_documented(line, "job list", "listed/")
     assert (job["last_failure"]["holder"], job["last_failure"]["reason"]) == ("first", "failed")
     assert (job["last_success"]["holder"], job["failing"], job["period_ms"]) == ("second", False, None)
-    assert [check_documented(line, "forget-job", "listed/a")["forgotten"] for _ in range(2)] == [True, False]
-    assert line.value(None, "jobs", "listed/") == []
+    assert [check_documented(line, "job forget", "listed/a")["forgotten"] for _ in range(2)] == [True, False]
+    assert line.value(None, "job", "list", "listed/") == []
 
 
 def test_invalid_flags_are_explained(line):

@@ -49,11 +49,11 @@ def test_nodes_of_a_healthy_cluster_are_ready(cluster, line):
     node = cluster.leader()
 
     def ready_health():
-        status, output, _ = line.run("health", node.client_address, "--ready", "-o", "json")
+        status, output, _ = line.run("node", "health", node.client_address, "--ready", "-o", "json")
         return status == 0 and json.loads(output)
 
     health = wait_for(ready_health, 30, "readiness of the leader")
-    check_keys(health, HEALTH, ["health"])
+    check_keys(health, HEALTH, ["node health"])
     assert (health["node"], health["ready"], health["reason"]) == (node.id, True, None), "health of the leader"
     wait_for(lambda: all(readyz(other) == 200 for other in cluster.running), 30, "readiness of all nodes")
 
@@ -98,7 +98,7 @@ def test_probes_report_a_stopped_node_within_a_second(cluster, line):
     status = timed(1.0, "status with a stopped node", lambda: line.value(None, "status"))
     roles = {entry["id"]: entry["role"] for entry in status["nodes"]}
     assert roles[node.id] == "unreachable", "role of a stopped node"
-    status = timed(1.0, "the probe of a stopped node", lambda: line.run("health", node.client_address)[0])
+    status = timed(1.0, "the probe of a stopped node", lambda: line.run("node", "health", node.client_address)[0])
     assert status == 69, "exit status of health for a stopped node"
     node.process.send_signal(signal.SIGCONT)
 
@@ -107,9 +107,9 @@ def test_probes_report_a_stopped_node_within_a_second(cluster, line):
 def test_probes_report_within_a_second_that_a_node_without_a_quorum_is_alive_but_not_ready(cluster, line):
     node = kill_followers(cluster)
     wait_for(lambda: readyz(node) == 503, 30, "the end of readiness")
-    status = timed(1.0, "the liveness probe", lambda: line.run("health", node.client_address)[0])
+    status = timed(1.0, "the liveness probe", lambda: line.run("node", "health", node.client_address)[0])
     assert status == 0, "exit status of the liveness probe"
-    line.failure(69, "not_ready", "health", node.client_address, "--ready")
+    line.failure(69, "not_ready", "node", "health", node.client_address, "--ready")
 
 
 @pytest.mark.alone

@@ -63,8 +63,8 @@ def test_member_is_registered_and_found(stage, line):
     assert (tenure["holder"], tenure["ttl_ms"], claims(line, "services/found")) == ("one", 60_000, [tenure["claim"]]), (
         "registration"
     )
-    row = line.table("service", "lookup", "services/found").splitlines()[1]
-    assert row.split()[:3] == ["v", "one", tenure["claim"]], "row of service lookup"
+    row = line.table("service", "members", "services/found").splitlines()[1]
+    assert row.split()[:3] == ["v", "one", tenure["claim"]], "row of service members"
 
 
 def test_sigterm_releases_the_registration(stage, line):

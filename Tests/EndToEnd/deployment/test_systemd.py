@@ -117,7 +117,7 @@ def wait_until_as_declared(operator):
 
 
 def wait_until_ready(machine):
-    wait_for(lambda: machine.run("leasehold health --ready --tls /etc/leasehold/tls")[0] == 0, 60, "readiness", 0.2)
+    wait_for(lambda: machine.run("leasehold node health --ready --tls /etc/leasehold/tls")[0] == 0, 60, "readiness", 0.2)
 
 
 @pytest.fixture
@@ -206,7 +206,7 @@ def test_guide_restores_a_cluster_that_has_lost_two_disks(machines, operator):
     survivor.shell(block(RESTORE_PAGE, "--running") + block(RESTORE_PAGE, "runuser"))
     assert wait_until_as_declared(operator)["cluster"] != old
     assert survivor.service("MainPID") == pid and survivor.path("/var/lib/leasehold/previous/identity").exists()
-    operator.shell(block(RESTORE_PAGE, "quarantine end"))
+    operator.shell(block(RESTORE_PAGE, "backup end-quarantine"))
     assert int(operator.json("acquire after")["token"]) > token
 
 

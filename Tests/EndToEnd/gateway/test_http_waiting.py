@@ -201,7 +201,7 @@ def test_node_and_gateway_without_a_leader_are_not_ready_and_end_blocking_acquir
 
     def is_ready(expected):
         statuses = [Caller(address).ask("GET", "/readyz")[0] for address in addresses]
-        statuses.append(200 if line.run("health", node.client_address, "--ready")[0] == 0 else 503)
+        statuses.append(200 if line.run("node", "health", node.client_address, "--ready")[0] == 0 else 503)
         return statuses == [200 if expected else 503] * 3
 
     wait_for(lambda: is_ready(True), 20, "the readiness of a node and a gateway", 0.1)

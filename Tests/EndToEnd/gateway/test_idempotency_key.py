@@ -30,7 +30,7 @@ def test_waiter_learns_of_its_grant_before_its_next_renewal(cluster, line, leade
     waiter.send("POST", API + "acquire", {"name": "prompt", "ttl": "90s", "wait": "forever"}, Idempotency_Key="prompt")
     wait_for(lambda: queue_length(caller, "prompt") == 1, 10, "a waiter")
     if leader == "new_leader":
-        assert line.run("transfer-leader")[0] == 0, "exit status of transfer-leader"
+        assert line.run("node", "transfer-leader")[0] == 0, "exit status of transfer-leader"
         # Clients renew their waiting claims within two seconds after a change of the leader.
         time.sleep(2.5)
     released_at = time.monotonic()

@@ -142,7 +142,7 @@ def test_long_list_comes_in_pages(stage, cluster, caller):
     first = caller.get(f"{API}jobs?prefix=paged/")
     second = caller.get(f"{API}jobs?prefix=paged/&after={first['next']}")
     assert [job["name"] for job in first["jobs"] + second["jobs"]] == names and second["next"] is None
-    assert [job["name"] for job in CommandLine(stage.binary, cluster.endpoints).value(None, "jobs", "paged/")] == names
+    assert [job["name"] for job in CommandLine(stage.binary, cluster.endpoints).value(None, "job", "list", "paged/")] == names
 
 
 def test_reading_needs_the_right_to_the_prefix_and_forgetting_needs_manage(stage):

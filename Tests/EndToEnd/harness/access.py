@@ -27,7 +27,7 @@ def set_rules(stage, admin, text, *flags):
 def watch(line, name, *words):
     """Starts a watch in the background, and waits for its first event."""
     watching = processes.start(
-        [line.binary, "watch", name, "--from", "1", "-o", "jsonl", *words],
+        [line.binary, "watch", name, "--after", "1", "-o", "jsonl", *words],
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
         text=True,

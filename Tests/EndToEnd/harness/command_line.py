@@ -223,6 +223,6 @@ def check_documented(line, name, *words):
 
     status, output, error = line.run(*name.split(), *words, "-o", "json")
     assert status == 0, f"exit status of {name} {words} ({error.strip()})"
-    value = json.loads(output.splitlines()[0] if name in ("watch", "lead observe") else output)
+    value = json.loads(output.splitlines()[0] if name in ("watch", "watch --holders") else output)
     assert sorted(found(value)) == sorted(documented_keys()[name]), f"keys of {name} and in the documentation"
     return value

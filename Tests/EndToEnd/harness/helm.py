@@ -200,7 +200,7 @@ class Holders:
 
     def _tokens(self):
         return sorted(
-            int(member["token"]) for member in json.loads(self.run("service lookup services/worker -o json")[1] or "[]")
+            int(member["token"]) for member in json.loads(self.run("service members services/worker -o json")[1] or "[]")
         )
 
     def wait_for_tokens(self, above=0):

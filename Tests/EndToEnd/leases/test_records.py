@@ -109,7 +109,7 @@ def test_command_that_ends_normally_after_sigterm_saves_its_record(line):
 
 def test_watch_of_records_has_each_version_and_no_claims(line):
     append_three_times(line, "watched")
-    words = ["watch", "watched", "--records", "--content", "--from", "1", "--count", "3", "-o", "jsonl"]
+    words = ["watch", "watched", "--records", "--content", "--after", "1", "--count", "3", "-o", "jsonl"]
     events = [parsed(text, words) for text in line.run(*words)[1].splitlines()]
     expected = [("record_created", "x"), ("record_written", "xx"), ("record_written", "xxx")]
     assert [(event["event"], event["record"]["content"]) for event in events] == expected, "events"

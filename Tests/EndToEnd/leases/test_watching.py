@@ -28,7 +28,7 @@ class Watch:
         self.path = f"{cluster.directory}/watch-{number}"
         # Each watcher starts at another node.
         addresses = cluster.addresses[number % 3 :] + cluster.addresses[: number % 3]
-        words = f"watch {name} --exact --from {position} -o jsonl --endpoints {','.join(addresses)}".split()
+        words = f"watch {name} --exact --after {position} -o jsonl --endpoints {','.join(addresses)}".split()
         with open(self.path, "wb") as output, open(f"{self.path}.log", "wb") as log:
             self.process = processes.start([cluster.binary, *words], stdout=output, stderr=log)
 

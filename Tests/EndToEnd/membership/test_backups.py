@@ -130,8 +130,8 @@ def test_quarantined_cluster_grants_no_lease(quarantined):
 
 def test_forced_end_of_the_quarantine_frees_only_leases_that_were_not_held(quarantined):
     line = quarantined
-    line.failure(64, "usage", "quarantine", "end")
-    assert line.value(["remaining_ms"], "quarantine", "end", "--force")["remaining_ms"] > 100_000, "no time was left"
+    line.failure(64, "usage", "backup", "end-quarantine")
+    assert line.value(["remaining_ms"], "backup", "end-quarantine", "--force")["remaining_ms"] > 100_000, "no time was left"
     line.value(None, "acquire", "jobs/b", "--ttl", "5s")
     assert line.value(None, "status")["quarantine_ms"] == 0, "quarantine after its end"
     line.failure(75, "held", "acquire", "jobs/a", "--ttl", "5s", keys=["name", "holder", "token", "remaining_ms"])

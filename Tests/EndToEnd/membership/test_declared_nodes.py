@@ -80,7 +80,7 @@ def test_node_that_lost_its_disk_replaces_itself(declared):
         return report and [member["role"] for member in report["nodes"][2:]] == ["unreachable", "learner"] and report
 
     assert wait_for(has_learner, 20, "a learner beside the silent voter")["failures_tolerated"] == 0
-    declared.line.failure(69, "not_ready", "health", node.client_address, "--ready")
+    declared.line.failure(69, "not_ready", "node", "health", node.client_address, "--ready")
     assert ids(declared.settle()) == [1, 2, 4]
     assert boot_time() - lost_at >= 29, "the voter was replaced before 30 s of silence"
     assert holder.poll() is None, "the lease was lost"

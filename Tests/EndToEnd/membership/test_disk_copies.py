@@ -133,5 +133,5 @@ def test_one_command_restores_a_volume_snapshot_with_higher_tokens_and_a_quarant
     node.start()
     cluster.leader()
     assert '"quarantined"' in str(cluster.line.run("acquire", "db", "-o", "json"))
-    cluster.line.value(None, "quarantine", "end", "--force")
+    cluster.line.value(None, "backup", "end-quarantine", "--force")
     assert grant(cluster, "db") > highest

@@ -60,7 +60,7 @@ def test_follower_with_tls_saves_a_backup_that_restores_the_last_change(stage, b
     line = CommandLine(stage.binary, new.endpoints)
     line.value(None, "backup", "restore", str(file), "--data", new.nodes[1].data, "--nodes", new.endpoints)
     new.start()
-    assert line.value(None, "settings", "show")["tenures_per_lease"] == 7, "setting in the restored cluster"
+    assert line.value(None, "settings", "list")["tenures_per_lease"] == 7, "setting in the restored cluster"
 
 
 @pytest.mark.nightly

@@ -25,7 +25,7 @@ def raise_level(line, expected, words):
     """Runs the command until it has this exit status and output. It may take a busy node for a silent one."""
 
     def has_result():
-        status, output, error = line.run("level", "raise", "-o", "json")
+        status, output, error = line.run("node", "raise-level", "-o", "json")
         return status == expected and words in output + error
 
     wait_for(has_result, 30, f"exit status {expected} with {words!r}")
@@ -37,7 +37,7 @@ def test_upgrade_can_be_rolled_back_until_the_level_is_raised(stage):
     old, new = stage.binary, next_level_program(stage.binary, cluster.directory)
     line, last = CommandLine(new, cluster.endpoints), cluster.nodes[3]
     held = line.value(None, "acquire", "jobs/kept", "--ttl", "1h")
-    assert line.value(["level", "previous_level"], "level", "raise") == {"level": 1, "previous_level": 1}
+    assert line.value(["level", "previous_level"], "node", "raise-level") == {"level": 1, "previous_level": 1}
 
     for node in cluster.nodes.values():
         restart(cluster, node, new)
@@ -47,7 +47,7 @@ def test_upgrade_can_be_rolled_back_until_the_level_is_raised(stage):
     version = line.value(None, "version")["version"]
     described = {(node["version"], node["build_commit"], node["level"]) for node in status["nodes"]}
     assert described == {(version, "test+next-level", 1)}
-    wait_for(lambda: "run leasehold level raise" in line.table("status"), 30, "the reminder in the table")
+    wait_for(lambda: "run leasehold node raise-level" in line.table("status"), 30, "the reminder in the table")
 
     restart(cluster, last, old)
     raise_level(line, 64, "upgrade node 3 first")
@@ -56,9 +56,9 @@ def test_upgrade_can_be_rolled_back_until_the_level_is_raised(stage):
     raise_level(line, 64, "node 3 is not connected to the leader")
 
     restart(cluster, last, new)
-    assert line.value(None, "settings", "show")["level"] == 1
+    assert line.value(None, "settings", "list")["level"] == 1
     raise_level(line, 0, '"level": 2')
-    assert line.value(None, "settings", "show")["level"] == 2
+    assert line.value(None, "settings", "list")["level"] == 2
     line.value(None, "backup", "save", f"{cluster.directory}/backup")
 
     stop(last)

@@ -43,7 +43,7 @@ def check_service(cluster, folder):
     for node in cluster.running:
         own = CommandLine(cluster.binary, node.client_address, LEASEHOLD_TLS=folder(node))
         wait_for(
-            lambda own=own, node=node: own.run("health", node.client_address)[0] == 0,
+            lambda own=own, node=node: own.run("node", "health", node.client_address)[0] == 0,
             30,
             f"health of node {node.id} with its own identity",
         )

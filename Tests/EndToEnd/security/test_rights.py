@@ -115,7 +115,7 @@ def held_without_rules(without_rules):
         "settings set ttl-minimum 1s",
         "revoke services/a",
         "quota set services/ 1",
-        "transfer-leader",
+        "node transfer-leader",
         "node remove 1",
     ],
 )
@@ -192,7 +192,7 @@ def test_client_holds_and_reads_its_leases_through_each_node(cluster, number):
     worker.value(None, "renew", name, "--claim", claim)
     listed = [lease["name"] for lease in worker.value(None, "list", "jobs/")]
     assert [found for found in listed if not found.startswith("jobs/") or "through" in found] == [name], "listed leases"
-    worker.value(None, "watch", "jobs/", "--from", "1", "--count", "1")
+    worker.value(None, "watch", "jobs/", "--after", "1", "--count", "1")
     worker.value(None, "history", name)
     assert worker.value(None, "release", name, "--claim", claim)["released"] is True, "release"
 
@@ -218,8 +218,8 @@ def foreign(shared):
         "watch",
         "history services/a",
         "check services/a --token 1",
-        "lead observe services/a",
-        "service lookup services/a",
+        "watch services/a --holders",
+        "service members services/a",
         "revoke shared/web",
         "break shared/web",
         "quota set jobs/ 1",

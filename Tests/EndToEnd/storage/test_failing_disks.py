@@ -152,7 +152,7 @@ def test_node_with_slow_syncs_does_not_stay_the_leader(cluster, line):
     injected(slow, "delay_enter=900000")
     wait_for(lambda: (slow.status() or {}).get("role"), 30, "an answer of the node with the slow disk")
     # It can become the leader, but must give up leadership.
-    line.run("transfer-leader", str(slow.id), "--timeout", "5s")
+    line.run("node", "transfer-leader", str(slow.id), "--timeout", "5s")
     longest, operations, end = 0.0, 0, boot_time() + 6
     while boot_time() < end:
         began = boot_time()

@@ -52,7 +52,7 @@ def test_hung_data_disk_lowers_the_tolerance(stage, cluster, line, is_idle):
         node.await_log(" disk_hung ")
         await_metric(node, "disk_hung")
         check_alive(node)
-        line.table("health", node.client_address)
+        line.table("node", "health", node.client_address)
     node.await_log(" disk_resumed ")
 
 

@@ -89,7 +89,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Requests are refused with {{ $labels.code }}."
-          description: "See leasehold_throttled_total for the identity. Compare the load with leasehold settings and leasehold quota show."
+          description: "See leasehold_throttled_total for the identity. Compare the load with leasehold settings and leasehold quota list."
       - alert: LeaseholdStateNearlyFull
         expr: max by (job) (leasehold_state_bytes / leasehold_state_limit_bytes) > 0.8
         for: 5m
@@ -122,14 +122,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A scheduled job found no room in the cluster, and may run on every machine."
-          description: "Run leasehold jobs. Remove retired jobs with leasehold forget-job, or raise the setting jobs."
+          description: "Run leasehold job list. Remove retired jobs with leasehold job forget, or raise the setting jobs."
       - alert: LeaseholdJobsOverdue
         expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: "Scheduled jobs without a success for a period and a quarter: {{ $value }}."
-          description: "Run leasehold jobs. Repair the job and run it with --force, or retire it with leasehold forget-job."
+          description: "Run leasehold job list. Repair the job and run it with --force, or retire it with leasehold job forget."
       - alert: LeaseholdPartitionsFailing
         # A decline ends for a few seconds when its worker tries again.
         expr: >-

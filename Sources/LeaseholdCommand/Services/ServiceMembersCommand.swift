@@ -5,8 +5,8 @@ package import LeaseholdReports
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let serviceLookup = Subcommand(
-        name: "service lookup",
+    static let serviceMembers = Subcommand(
+        name: "service members",
         parameters: [.required("NAME")],
         flags: [.stale] + Flag.client,
         summary: "Show the members of a service, the oldest first.",
@@ -17,7 +17,7 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: """
             leasehold acquire services/web --capacity unlimited --value 10.0.0.7:80
-            leasehold service lookup services/web
+            leasehold service members services/web
             """
     ) { (arguments) throws(CommandError) -> Int32 in
         let isStale = arguments.has("stale")
@@ -29,7 +29,7 @@ extension Subcommand {
     }
 }
 
-/// The members of a service as `service lookup` writes them.
+/// The members of a service as `service members` writes them.
 package struct ServiceMembersReport: Sendable {
     private let report: LeaseReport
 

@@ -4,21 +4,16 @@ internal import LeaseholdClientCore
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let leadObserve = Subcommand(
-        name: "lead observe",
-        parameters: [.required("NAME")],
-        flags: [.value("count", "N", "exit after N lines (default never)")] + Flag.client,
-        summary: "Show who holds a lease, and every change of holder or value.",
-        details: "For leases with one holder at a time. Continues after failovers and restarts of nodes.",
-        prerequisite: "while leasehold dev runs",
-        example: "leasehold lead observe services/scheduler --count 1"
-    ) { (arguments) throws(CommandError) -> Int32 in
-        let name = arguments.positionals.first ?? ""
+    /// Runs `watch --holders`.
+    static func watchHolders(_ arguments: Arguments) throws(CommandError) -> Int32 {
+        guard let name = arguments.positionals.first, !arguments.has("records"), arguments.text("after") == nil else {
+            throw CommandError(.usage, "--holders needs the name of a lease, and excludes --records and --after")
+        }
         var lines = LineStreamWriter(arguments.output.format, limit: try arguments.integer("count", in: 1...Int.max))
         var session = try ClientSession(arguments)
         while true {
             var observed = ObservedHolders(try session.read(name))
-            lines.append(LeaderReport(name: name, observed: observed))
+            lines.append(CurrentHolderReport(name: name, observed: observed))
             guard try lines.flush() else { return 0 }
             var mustReadAgain = false
             try session.watch(.name(name), after: observed.position) {
@@ -26,7 +21,7 @@ extension Subcommand {
                 switch update {
                 case .events(let range):
                     for event in events[range] where !lines.isFull && observed.apply(event) {
-                        lines.append(LeaderReport(name: name, observed: observed))
+                        lines.append(CurrentHolderReport(name: name, observed: observed))
                     }
                 case .begins(_, let isResync): mustReadAgain = isResync
                 case .refused(let error): throw CommandError(error)
@@ -48,8 +43,8 @@ extension ClientSession {
     }
 }
 
-/// The holder of a lease as `lead observe` writes it.
-package struct LeaderReport: LineReport, Sendable {
+/// The holder of a lease as `watch --holders` writes it.
+package struct CurrentHolderReport: LineReport, Sendable {
     let name: String
     let observed: ObservedHolders
 

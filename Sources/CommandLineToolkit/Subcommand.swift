@@ -79,12 +79,14 @@ package struct Subcommand: Sendable {
     package let prerequisite: String
     /// An example that works as printed, including the commands that it depends on.
     package let example: String
+    /// Words that people try instead of the name. They only lead to a suggestion.
+    package let synonyms: [String]
     /// Runs the command and returns its exit status.
     package let action: @Sendable (Arguments) throws(CommandError) -> Int32
 
     package init(
         name: String, parameters: [Parameter] = [], flags: [Flag] = [], takesCommandLine: Bool = false,
-        summary: String, details: String = "", prerequisite: String = "", example: String,
+        summary: String, details: String = "", prerequisite: String = "", example: String, synonyms: [String] = [],
         action: @escaping @Sendable (Arguments) throws(CommandError) -> Int32
     ) {
         self.name = name
@@ -95,6 +97,7 @@ package struct Subcommand: Sendable {
         self.details = details
         self.prerequisite = prerequisite
         self.example = example
+        self.synonyms = synonyms
         self.action = action
     }
 

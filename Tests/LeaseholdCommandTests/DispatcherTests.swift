@@ -69,7 +69,7 @@ struct DispatcherTests {
     }
 
     @Test func helpContainsAnExample() throws {
-        let overview = try #require(try shown("--help"))
+        let overview = try #require(try shown("help"))
         for name in ["get", "list", "journal inspect", "serve"] { #expect(overview.contains("  \(name) ")) }
         let help = try #require(try shown("get --help"))
         #expect(help.hasPrefix("Usage: leasehold get NAME [flags]\n\nDoes get.\n"))
@@ -101,20 +101,44 @@ struct DispatcherTests {
         #expect(names.count == declaredCount && Set(names).count == names.count)
     }
 
+    private func help(_ line: String...) throws -> String {
+        guard case .show(let text) = try Dispatcher().parse(line) else { return "" }
+        return text
+    }
+
+    @Test func shortHelpFitsOneScreenAndListsRealCommands() throws {
+        let text = try help("--help")
+        #expect(try help() == text)
+        #expect(text.hasSuffix("leasehold help\n"))
+        let lines = text.components(separatedBy: "\n")
+        #expect(lines.count <= 24 && lines.allSatisfy { $0.count <= 80 })
+        let entries = text.matches(of: #/\n  (\S+)/#).map { String($0.1) }
+        #expect(entries.starts(with: ["dev", "run"]))
+        for word in entries { #expect(try help(word, "--help").contains(word)) }
+    }
+
+    @Test func groupAloneListsItsCommandsAndFails() {
+        let failure = #expect(throws: CommandError.self) { _ = try help("backup") }
+        #expect(failure?.explanation.contains("\n  backup save ") == true)
+    }
+
+    @Test(arguments: [("lock", "run"), ("mutex", "run"), ("unlock", "release"), ("health", "node health")])
+    func wordsOfOtherToolsGetASuggestion(word: String, command: String) {
+        let failure = #expect(throws: CommandError.self) { _ = try help(word, "-n", "jobs/a") }
+        #expect(failure?.message == "unknown command '\(word)'; did you mean \(command)?")
+    }
+
     @Test func overviewHasGroupsAndFitsEightyColumns() throws {
-        guard case .show(let overview) = try Dispatcher().parse(["--help"]) else {
-            Issue.record("the help is not shown")
-            return
-        }
+        let overview = try help("help")
         for group in CommandGroup.all { #expect(overview.contains("\n\(group.title):\n  \(group.commands[0].name) ")) }
         for line in overview.split(separator: "\n") { #expect(line.count <= 80, "\(line)") }
     }
 
     @Test func invalidCommandLinesAreExplained() {
-        #expect(message("") == "no command given; leasehold --help lists all commands")
+        #expect(message("-o json") == "no command given; leasehold help lists all commands")
         #expect(message("gte x") == "unknown command 'gte'; did you mean get?")
-        #expect(message("xyzzy") == "unknown command 'xyzzy'; leasehold --help lists all commands")
-        #expect(message("journal") == "journal needs a subcommand: journal inspect")
+        #expect(message("xyzzy") == "unknown command 'xyzzy'; leasehold help lists all commands")
+        #expect(message("journal") == "journal needs a subcommand")
         #expect(message("get") == "NAME is missing: leasehold get NAME [flags]")
         #expect(message("get a b") == "unexpected argument 'b': leasehold get NAME [flags]")
         #expect(message("serve --stale") == "unknown flag --stale")

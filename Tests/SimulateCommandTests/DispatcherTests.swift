@@ -14,7 +14,7 @@ struct DispatcherTests {
     }
 
     @Test(arguments: [
-        ("", "no command given; simulate --help lists all commands"),
+        ("--profile smoke", "no command given; simulate help lists all commands"),
         ("rnu 4", "unknown command 'rnu'; did you mean run?"),
         ("run", "SEED is missing: simulate run SEED [flags]"),
         ("run 1 2", "unexpected argument '2': simulate run SEED [flags]"),

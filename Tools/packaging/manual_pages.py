@@ -52,7 +52,7 @@ def convert(name, summary, help_text, release, see_also):
 @functools.cache
 def manual_pages(release):
     """The text of each page, by its name: `leasehold`, and one for each command, such as `leasehold-node-list`."""
-    overview = release.output("--help")
+    overview = release.output("help")
     see_also = r"Each command has a page, such as \fBleasehold\-serve\fR(1)."
     pages = {"leasehold": convert("leasehold", SUMMARY, overview, release, see_also)}
     for row in filter(None, map(ROW.fullmatch, overview.splitlines())):

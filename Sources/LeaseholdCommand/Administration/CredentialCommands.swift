@@ -14,7 +14,7 @@ extension Subcommand {
             .value("ttl", "DURATION", "how long the credential is valid, such as 90d (default: until it is revoked)"),
             .value("note", "TEXT", "what the credential is for; at most 255 bytes"),
         ] + Flag.client,
-        summary: "Create a secret that a client uses instead of a certificate.",
+        summary: "Create a secret for a client without a certificate.",
         details: """
             The secret is printed once, and cannot be shown again. Save it in a file that only the client can read. Anyone who
             has it can act as the client. Only administrators can create credentials.

@@ -7,7 +7,7 @@ extension Subcommand {
     static let backupEndQuarantine = Subcommand(
         name: "backup end-quarantine",
         flags: [.boolean("force", "confirm that no client of the old cluster still holds a lease")] + Flag.client,
-        summary: "End the quarantine after a restore early, and grant leases.",
+        summary: "End the quarantine after a restore early.",
         details: """
             A restored cluster does not know the leases that were granted after the backup, so it grants none until
             these must have expired: for 24h, or the time given with backup restore --quarantine. leasehold status

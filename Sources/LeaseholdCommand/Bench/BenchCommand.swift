@@ -18,7 +18,7 @@ extension Subcommand {
             .value("leases-per-renew", "N", "claims per renewal request (default 1)"),
             .value("changes", "N", "changes per second with --workload watch (default 1000)"),
         ] + Flag.client,
-        summary: "Measure the performance of a cluster.",
+        summary: "Measure the performance of a cluster (preview).",
         details: """
             acquire acquires leases with distinct names and keeps them. renew renews leases that were acquired before,
             and counts claims. cycle acquires and releases one lease per connection. read reads held leases. In the

@@ -35,4 +35,19 @@ extension CommandGroup {
 
 extension Subcommand {
     package static let all: [Subcommand] = CommandGroup.all.flatMap(\.commands)
+
+    /// The entries of the short help, which must fit on one screen.
+    static let everyday: [(word: String, summary: String)] =
+        [Subcommand.dev, .run, .acquire, .renew, .release, .get, .list, .watch, .revoke, .status, .serve]
+        .map { (word: $0.name, summary: $0.summary) } + everydayGroups
+
+    private static let everydayGroups: [(word: String, summary: String)] = [
+        ("job", "List and forget scheduled jobs."),
+        ("service", "Register and list the members of a service."),
+        ("record", "Read and write the data that a holder leaves to the next one."),
+        ("node", "List, probe and replace the nodes of a cluster."),
+        ("backup", "Save, inspect and restore backups."),
+        ("cert", "Create and renew the certificates for TLS."),
+        ("rule", "Give rights to clients, and block them."),
+    ]
 }

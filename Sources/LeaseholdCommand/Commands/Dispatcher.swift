@@ -13,7 +13,7 @@ package struct Dispatcher: Sendable {
     package init(groups: [CommandGroup] = CommandGroup.all) {
         program = Program(
             name: "leasehold", summary: "Leasehold: a replicated lease store with fencing tokens.",
-            example: "leasehold dev", commonFlags: Flag.common, groups: groups)
+            example: "leasehold dev", commonFlags: Flag.common, groups: groups, everyday: Subcommand.everyday)
     }
 
     /// Runs a command line.

@@ -40,7 +40,7 @@ package struct CompletionScript: Sendable {
 
     /// The subcommands and fixed arguments that can follow each command name.
     var subcommands: [Completions] {
-        var next = [Completions(words: "", candidates: [])]
+        var next = [Completions(words: "", candidates: [Candidate(word: "help", help: "List all commands.")])]
         for command in commands {
             let words = command.name.split(at: " ")
             if words.count == 1 {

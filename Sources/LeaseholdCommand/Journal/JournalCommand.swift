@@ -8,7 +8,7 @@ extension Subcommand {
     static let journalInspect = Subcommand(
         name: "journal inspect",
         parameters: [.required("DIR")],
-        summary: "Show the content of a data directory, and the first damage.",
+        summary: "Show the journal of a node, and any damage (preview).",
         details: """
             Changes nothing. Stop the node first, or the end of the log may look incomplete. An incomplete last write is
             normal after a crash: the next start removes it. Damage with valid data after it is reported as

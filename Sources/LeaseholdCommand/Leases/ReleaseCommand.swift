@@ -18,7 +18,8 @@ extension Subcommand {
         example: """
             claim=$(leasehold acquire jobs/daily -o json | sed 's/.*"claim": "//; s/".*//')
             leasehold release jobs/daily --claim $claim
-            """
+            """,
+        synonyms: ["unlock"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]
         let claim = try arguments.claimID()

@@ -9,7 +9,7 @@ extension Subcommand {
     static let nodeList = Subcommand(
         name: "node list",
         flags: Flag.client,
-        summary: "Show the nodes of the cluster, their votes and addresses.",
+        summary: "Show the nodes, their votes and addresses.",
         details: "The list comes from the leader and includes a change in progress.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold node list"
@@ -24,7 +24,7 @@ extension Subcommand {
         name: "node promote",
         parameters: [.required("NODE")],
         flags: Flag.client + [Flag.force],
-        summary: "Give a learner a vote once it has caught up with the log.",
+        summary: "Give a learner a vote once it has caught up.",
         prerequisite: "while leasehold dev runs, and node 4 is a learner",
         example: "leasehold node promote 4"
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -8,8 +8,10 @@ extension Subcommand {
         name: "node transfer-leader",
         parameters: [.optional("NODE")],
         flags: Flag.client,
-        summary: "Transfer leadership, by default to the most current node.",
+        summary: "Make another node the leader.",
         details: """
+            Without NODE, the most current node takes over.
+
             No lease is lost, and clients continue at the new leader. The command ends when the new leader is elected.
             If the node does not take over within an election timeout, or up to 4s on slow disks, the old leader continues
             (transfer_failed, exit 76); the other node may still take over.

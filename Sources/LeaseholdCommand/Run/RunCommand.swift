@@ -82,7 +82,8 @@ extension Subcommand {
             leasehold run exits with 78 before it acquires anything.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold run jobs/report --wait 30s -- sh -c 'echo under token $LEASE_TOKEN'"
+        example: "leasehold run jobs/report --wait 30s -- sh -c 'echo under token $LEASE_TOKEN'",
+        synonyms: ["lock", "flock", "mutex", "semaphore", "exec", "elect", "lead", "cron"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let plan = try RunOptions(arguments)
         if let count = plan.partitionCount {

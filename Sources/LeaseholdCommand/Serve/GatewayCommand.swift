@@ -14,7 +14,7 @@ extension Subcommand {
             .httpTLS,
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
         ] + Flag.client.filter { $0.name != Flag.credentialFile.name },
-        summary: "Serve the HTTP clients of a cluster, outside of its nodes.",
+        summary: "Serve HTTP clients outside of the nodes.",
         details: """
             Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
             cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.

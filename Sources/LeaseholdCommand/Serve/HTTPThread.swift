@@ -161,7 +161,8 @@ extension Flag {
         "http-host", "NAME,…", "host names that HTTP clients use, beside those in the other addresses")
     /// The operator's promise that a connection belongs to one client.
     static let httpDirect = Flag.boolean(
-        "http-direct", "no proxy is in front: a Kubernetes Lease is free at once when its holder releases it")
+        "http-direct",
+        "preview: no proxy is in front, so a Kubernetes Lease is free at once when its holder releases it")
     /// A certificate that only HTTP clients see.
     static let httpTLS = Flag.value(
         "http-tls", "DIR",

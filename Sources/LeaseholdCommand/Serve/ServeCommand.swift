@@ -32,7 +32,9 @@ extension Subcommand {
             .value("heartbeat", "TIME", "the leader's heartbeat interval: 10ms to 100ms (default 50ms)"),
             .value("max-clients", "N", "client connections (default: what memory and open files allow)"),
             .value("max-clients-per-identity", "N", "client connections of one identity (default: three quarters)"),
-            .value("snapshot-log", "BYTES", "log size between snapshots (default 268435456, less on a small volume)"),
+            .value(
+                "snapshot-log", "BYTES",
+                "preview: log size between snapshots (default 268435456, less on a small volume)"),
         ],
         summary: "Run one node of a cluster.",
         details: """

@@ -12,7 +12,7 @@ extension Subcommand {
             .value("timeout", "TIME", "give up after this long (default 800ms)"), .tls,
             .credentialFile,
         ],
-        summary: "Exit with 0 if a node is alive; with --ready, if it serves.",
+        summary: "Check that a node is alive, or that it is ready.",
         details: """
             Asks only the node whose clients connect at ADDRESS (default 127.0.0.1:7401) and ignores LEASEHOLD_ENDPOINTS. It
             answers within a second, whatever state the rest of the cluster is in.

@@ -83,9 +83,9 @@ def test_example_in_the_help_of_every_command_works(stage, dev):
     environment = dict(line.environment, PATH=f"{folder}:{os.environ['PATH']}")
     with open(f"{stage.directory}/rules", "w", encoding="utf-8") as file:
         file.write("client/worker hold jobs/\n")
-    _, overview, _ = line.run("--help")
+    _, overview, _ = line.run("help")
     names = re.findall(r"^  ([a-z-]+(?: [a-z-]+)?)  ", overview, re.MULTILINE)
-    assert len(names) >= 11, f"too few commands in the help: {names}"
+    assert len(names) >= 60, f"too few commands in the help: {names}"
     for name in names:
         text = line.table(*name.split(), "--help")
         heading = re.search(r"^Example(?:, (.*))?:$", text, re.MULTILINE)

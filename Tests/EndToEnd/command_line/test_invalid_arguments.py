@@ -28,7 +28,6 @@ CASES = [
     (64, "usage", ["acquire", "x", "--ttl"]),
     (64, "usage", ["acquire", "x", "--frobnicate", "1"]),
     (64, "usage", ["frobnicate"]),
-    (64, "usage", []),
     (64, "usage", ["renew", "x"]),
     (64, "usage", ["renew", "x", "--claim", "abc"]),
     (64, "usage", ["release", "x", "--claim", "-1"]),

@@ -68,13 +68,13 @@ struct BenchReportTests {
             let bench = Subcommand.all.first { $0.name == "bench" }
             return try BenchOptions(Arguments(line.split(separator: " ").map(String.init), flags: bench?.flags ?? []))
         }
-        #expect(try plan("--workload acquire").duration == .seconds(5))
-        #expect(try plan("--workload acquire --count 7").duration == nil)
-        #expect(try plan("--workload acquire --count 7 --seconds 2").duration == .seconds(2))
-        #expect(try plan("--workload read --connections 8 --depth 4").workerCount == 32)
-        #expect(try plan("--workload read --prefix x").prefix == "x")
-        #expect(try plan("--workload read").prefix != plan("--workload read").prefix)
-        for line in ["", "--workload aquire", "--workload read --depth 0", "--workload read --ttl 5"] {
+        #expect(try plan("acquire").duration == .seconds(5))
+        #expect(try plan("acquire --count 7").duration == nil)
+        #expect(try plan("acquire --count 7 --duration 2s").duration == .seconds(2))
+        #expect(try plan("read --connections 8 --depth 4").workerCount == 32)
+        #expect(try plan("read x").prefix == "x")
+        #expect(try plan("read").prefix != plan("read").prefix)
+        for line in ["", "aquire", "read --depth 0", "read --ttl 5"] {
             #expect(throws: CommandError.self) { try plan(line) }
         }
     }

@@ -19,7 +19,7 @@ struct DevClusterLayoutTests {
         #expect(
             plan.serveArguments(2).joined(separator: " ")
                 == "serve --nodes \(plan.endpoints) --node-name 127.0.0.1:7402 --data /data/2"
-                + " --http-direct --small-tokens")
+                + " --http-direct")
     }
 
     @Test func highestBasePortLeavesRoomForAllPorts() {

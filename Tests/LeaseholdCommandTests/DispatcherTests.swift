@@ -153,16 +153,11 @@ struct DispatcherTests {
         #expect(message("get a -o jsonn") == "-o takes table, json or jsonl, not 'jsonn'; did you mean json?")
     }
 
-    @Test func flagsTakeValuesInAllCommandsOrInNone() {
-        // Flags may precede the command, so the parser does not know the command yet.
-        var takesValue: [String: Bool] = [:]
-        for command in Subcommand.all {
-            for flag in command.flags {
-                #expect(
-                    takesValue[flag.name] ?? (flag.placeholder != nil) == (flag.placeholder != nil), "--\(flag.name)")
-                takesValue[flag.name] = flag.placeholder != nil
-            }
-        }
+    /// The parser needs this too: flags may precede the command, so it does not know the command yet.
+    @Test func flagsAreFewAndHaveOneTypeEach() {
+        let uses = Dictionary(grouping: Subcommand.all.flatMap(\.flags) + Flag.common, by: \.name)
+        #expect(uses.count <= 85)
+        for (name, flags) in uses { #expect(Set(flags.map(\.placeholder)).count == 1, "--\(name)") }
     }
 
     @Test(arguments: Subcommand.all.map(\.name))

@@ -7,13 +7,10 @@ import Raft
 import Testing
 
 struct ElectionTimingTests {
-    @Test func anyHeartbeatIntervalFitsAnyElectionTimeout() {
-        let (heartbeats, timeouts) = (ElectionTiming.heartbeatRange, ElectionTiming.electionTimeoutRange)
-        #expect(heartbeats.upperBound * 5 <= timeouts.lowerBound)
-        #expect(ElectionTiming(heartbeat: nil, electionTimeout: nil) == .standard)
-        #expect(ElectionTiming(heartbeat: nil, electionTimeout: .seconds(3))?.heartbeat == .milliseconds(50))
-        #expect(ElectionTiming(heartbeat: .milliseconds(200), electionTimeout: .seconds(3)) == nil)
-        #expect(ElectionTiming(heartbeat: nil, electionTimeout: .milliseconds(499)) == nil)
+    @Test func electionTimeoutCoversTenHeartbeats() {
+        let shortest = ElectionTiming.standard.heartbeat * 10
+        #expect(ElectionTiming(electionTimeout: shortest) == .standard)
+        #expect(ElectionTiming(electionTimeout: shortest - .milliseconds(1)) == nil)
     }
 
     @Test func leaderRaisesTheMinimumTTLOnce() throws {

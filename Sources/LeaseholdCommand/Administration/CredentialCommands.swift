@@ -11,7 +11,7 @@ extension Subcommand {
         name: "credential create",
         parameters: [.required("IDENTITY")],
         flags: [
-            .value("ttl", "DURATION", "how long the credential is valid, such as 90d (default: until it is revoked)"),
+            .value("ttl", "TIME", "how long the credential is valid, such as 90d (default: until it is revoked)"),
             .value("note", "TEXT", "what the credential is for; at most 255 bytes"),
         ] + Flag.client,
         summary: "Create a secret for a client without a certificate.",

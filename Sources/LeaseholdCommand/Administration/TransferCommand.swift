@@ -21,7 +21,7 @@ extension Subcommand {
         example: """
             claim=$(leasehold acquire jobs/passed --ttl 1m -o json | sed 's/.*"claim": "//; s/".*//')
             leasehold acquire jobs/passed --ttl 1m --wait 1m -o json >/tmp/successor & sleep 1
-            next=$(leasehold get jobs/passed --details -o json | sed 's/.*"queue": \\[{"claim": "//; s/".*//')
+            next=$(leasehold get jobs/passed --wide -o json | sed 's/.*"queue": \\[{"claim": "//; s/".*//')
             leasehold transfer jobs/passed --claim $claim --to $next
             """
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -20,10 +20,10 @@ extension Subcommand {
             .value(
                 "quarantine", "TIME",
                 "grant no leases for this long (default 24h; backup inspect proposes a shorter time)"),
-            .boolean("no-quarantine", "grant leases immediately; only fencing tokens protect against old clients"),
             .repeated("block", "WHO", "also block this identity, such as client/worker; can be given several times"),
-            .boolean("drop-rules", "leave out the rules of the backup; with TLS, clients then have no rights"),
-            .boolean("drop-credentials", "leave out the credentials of the backup"),
+            .repeated(
+                "drop", "PART",
+                "leave out rules or credentials; can be given twice. With TLS and no rules, clients have no rights"),
             .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_TLS; without one: no TLS)"),
         ],
         summary: "Start a new cluster from a backup or a volume snapshot.",
@@ -44,11 +44,12 @@ extension Subcommand {
             until these must have expired: after 24h, the longest possible TTL, unless you give --quarantine. The
             command shows the longest TTL that clients had requested before the backup, which is enough if none has
             requested a longer one since. leasehold backup end-quarantine ends the quarantine early.
+            With --quarantine 0s, only fencing tokens protect against old clients.
 
             The rules, blocks and credentials of the backup apply again, and the command lists them. Later changes are
             lost: use --block for identities that were blocked since, and revoke credentials again. Without TLS, a
             cluster has no administrators who could change the rules. So a backup with rules needs --tls or
-            --drop-rules.
+            --drop rules.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -57,14 +58,18 @@ extension Subcommand {
             --nodes 127.0.0.1:7801
             """
     ) { (arguments) throws(CommandError) -> Int32 in
+        let dropped = arguments.texts("drop")
+        for part in dropped where part != "rules" && part != "credentials" {
+            throw CommandError(.usage, "--drop takes rules or credentials, not '\(part)'")
+        }
         var arguments = arguments
         let declaration = try arguments.takeDeclaration()
         let node = declaration.own.listed(as: NodeID(1))
         if !arguments.has("force") { try requireNoLeader(among: declaration) }
         let directory = try DevClusterLayout.directory(try arguments.required("data"))
         var rights = RestoredRights(
-            usesTLS: DialCertificates.folder != nil, dropsRules: arguments.has("drop-rules"),
-            dropsCredentials: arguments.has("drop-credentials"))
+            usesTLS: DialCertificates.folder != nil, dropsRules: dropped.contains("rules"),
+            dropsCredentials: dropped.contains("credentials"))
         for identity in arguments.texts("block") { rights.blocked.append(try parseIdentity(identity)) }
         let restored = try RestoredNode(
             arguments.positionals[0], as: node, in: directory, at: SystemClocks.wall,
@@ -86,12 +91,8 @@ extension Subcommand {
     }
 
     private static func quarantine(_ arguments: Arguments) throws(CommandError) -> Nanoseconds {
-        guard let time = try arguments.duration("quarantine") else {
-            return arguments.has("no-quarantine") ? .zero : Limits.ttl.upperBound
-        }
-        guard !arguments.has("no-quarantine"), time > .zero, time <= Limits.ttl.upperBound else {
-            throw CommandError(.usage, "--quarantine takes a duration up to 24h, and excludes --no-quarantine")
-        }
+        let time = try arguments.duration("quarantine") ?? Limits.ttl.upperBound
+        guard time <= Limits.ttl.upperBound else { throw CommandError(.usage, "--quarantine takes 0s to 24h") }
         return time
     }
 }
@@ -145,7 +146,7 @@ package struct RestoredNode {
                 .tlsRequired,
                 "\(path) was not restored: its clients need rules, and without TLS nobody is an administrator who "
                     + "could change them; use --tls DIR with the certificate folder of the node, or leave out the rules "
-                    + "with --drop-rules")
+                    + "with --drop rules")
         }
         let itself = ExpectedNode(peerAddress: node.peerAddress)
         let blocked = (rights.blocked + backup.machine.rights.blocked).compactMap { Identity($0) }

@@ -12,7 +12,7 @@ extension Subcommand {
         flags: Flag.client + [
             .value("node", "NODE", "the ID of the node to download from (default: a follower)"),
             .value("data", "DIR", "back up the data directory of a stopped node instead"),
-            .boolean("running", "with --data: read the directory although its node runs, for lack of a majority"),
+            .boolean("force", "with --data: read the directory although its node runs, for lack of a majority"),
             .boolean("uncommitted", "with --data: include log entries that may not be committed"),
         ],
         summary:
@@ -27,7 +27,7 @@ extension Subcommand {
             If FILE is -, the backup goes to standard output and the report to standard error. Check the exit status: after
             a failure the output is incomplete, and inspect and restore refuse it.
 
-            With --data, the node must be stopped, unless you add --running. Its directory is not changed: keep it until a
+            With --data, the node must be stopped, unless you add --force. Its directory is not changed: keep it until a
             restore has worked, or for the return of the node. If several nodes are left, save a backup from each,
             and restore the one whose last entry has the highest term and, within that term, the highest index. Entries
             that the node did not know to be committed are counted and left out. The last acknowledged changes may be
@@ -54,10 +54,10 @@ extension Subcommand {
                     "--\(other) is for a running cluster and --data for a stopped node: give one of them")
             }
             let saved = try StoppedNodeBackup(
-                data, to: path, takesUncommitted: arguments.has("uncommitted"), isRunning: arguments.has("running"))
+                data, to: path, takesUncommitted: arguments.has("uncommitted"), isRunning: arguments.has("force"))
             try output.write(.object(saved.jsonFields), done: "\(path) is saved") { saved.table }
         } else {
-            for flag in ["uncommitted", "running"] where arguments.has(flag) {
+            for flag in ["uncommitted", "force"] where arguments.has(flag) {
                 throw CommandError(.usage, "--\(flag) needs --data DIR, the data directory of a stopped node")
             }
             if isStream {
@@ -121,7 +121,7 @@ package struct StoppedNodeBackup {
         }
         guard !isRunning else { return try read() }
         return try withDirectoryLock(
-            in: directory, ifLocked: "stop its node first, or add --running if its cluster has no majority",
+            in: directory, ifLocked: "stop its node first, or add --force if its cluster has no majority",
             ifFailed: "if the directory is read-only, save from a copy of it", read)
     }
 

@@ -5,21 +5,23 @@ internal import LeaseholdSystem
 extension Subcommand {
     static let bench = Subcommand(
         name: "bench",
+        parameters: [
+            .required("WORKLOAD", choices: BenchOptions.Workload.allCases.map(\.rawValue)), .optional("PREFIX"),
+        ],
         flags: [
-            .value(
-                "workload", "WORKLOAD", "acquire, renew, cycle, read, watch or fleet",
-                choices: BenchOptions.Workload.allCases.map(\.rawValue)),
             .value("connections", "N", "number of clients (default 64)"),
             .value("depth", "N", "requests in flight per connection (default 1)"),
-            .value("seconds", "N", "duration (default 5, or until --count)"),
+            .value("duration", "TIME", "how long to measure (default 5s, or until --count)"),
             .value("count", "N", "stop after this many operations"),
             .value("ttl", "TIME", "TTL of the leases (default 60s)"),
-            .value("prefix", "TEXT", "prefix of the lease names (default bench/ and six random digits)"),
             .value("leases-per-renew", "N", "claims per renewal request (default 1)"),
-            .value("changes", "N", "changes per second with --workload watch (default 1000)"),
+            .value("changes", "N", "changes per second of the workload watch (default 1000)"),
         ] + Flag.client,
         summary: "Measure the performance of a cluster (preview).",
         details: """
+            WORKLOAD is acquire, renew, cycle, read, watch or fleet. The names of the leases begin with PREFIX (default
+            bench/ and six random digits).
+
             acquire acquires leases with distinct names and keeps them. renew renews leases that were acquired before,
             and counts claims. cycle acquires and releases one lease per connection. read reads held leases. In the
             result, errors are operations that failed after all retries, unknown are those without an answer, and
@@ -39,7 +41,7 @@ extension Subcommand {
             The exit status is 1 if the result has errors or lost leases.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold bench --workload cycle --connections 8 --seconds 2"
+        example: "leasehold bench cycle --connections 8 --duration 2s"
     ) { (arguments) throws(CommandError) -> Int32 in
         let plan = try BenchOptions(arguments)
         let endpoints = try arguments.endpoints()

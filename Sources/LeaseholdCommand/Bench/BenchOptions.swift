@@ -53,18 +53,21 @@ package struct BenchOptions: Sendable {
     /// Reads the options from the command line.
     package init(_ arguments: Arguments) throws(CommandError) {
         let words = Workload.allCases.map(\.rawValue)
-        let text = try arguments.required("workload")
+        let text = arguments.positionals.first ?? ""
         guard let workload = Workload(rawValue: text) else {
             let hint = closestMatch(to: text, among: words).map { "; did you mean \($0)?" } ?? ""
             throw CommandError(
-                .usage, "--workload takes \(words.joined(separator: ", ")), not '\(text)'\(hint)")
+                .usage, "WORKLOAD is one of \(words.joined(separator: ", ")), not '\(text)'\(hint)")
         }
-        self.init(workload, prefix: arguments.text("prefix") ?? Self.freshPrefix())
+        self.init(workload, prefix: arguments.positionals.dropFirst().first ?? Self.freshPrefix())
         connections = try arguments.integer("connections", in: 1...100_000) ?? connections
         depth = try arguments.integer("depth", in: 1...1_024) ?? depth
         count = try arguments.integer("count", in: 1...1_000_000_000)
-        if let seconds = try arguments.integer("seconds", in: 1...86_400) {
-            duration = .seconds(Int64(seconds))
+        if let time = try arguments.duration("duration") {
+            guard time >= .seconds(1), time <= .seconds(86_400) else {
+                throw CommandError(.usage, "--duration takes 1s to 24h")
+            }
+            duration = time
         } else if count != nil {
             duration = nil
         }

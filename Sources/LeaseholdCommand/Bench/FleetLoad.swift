@@ -77,7 +77,7 @@ struct FleetLoad: ~Copyable {
         clearProgress()
         if SystemClocks.monotonic - start < plan.ttl {
             StandardStream.error.write(
-                "leasehold: the run was shorter than the TTL, so it cannot show lost leases; raise --seconds\n")
+                "leasehold: the run was shorter than the TTL, so it cannot show lost leases; raise --duration\n")
         }
         let dials = zip(dialCounts, dialsBefore).map(-)
         return statistics.report(dials: dials, since: start, now: SystemClocks.monotonic)

@@ -108,8 +108,8 @@ package struct AuthorityFolder: Sendable {
             guard end - SystemClocks.wall >= .seconds(1) else {
                 throw .invalidFile(
                     path: "\(path)/\(CertificateFolder.authoritiesName)",
-                    reason: "the CA has expired at \(calendarTime(end)) UTC; replace it with leasehold cert authority "
-                        + "--next, cert renew, and cert authority --drop-old")
+                    reason: "the CA has expired at \(calendarTime(end)) UTC; replace it with leasehold cert add-ca, "
+                        + "cert renew, and cert drop-old-ca")
             }
             let issued = try identity.request(
                 lifetime: lifetime, authorityEnds: end - SystemClocks.wall, position: position(of: identity)
@@ -181,7 +181,7 @@ package struct AuthorityFolder: Sendable {
             throw CommandError(
                 .certificateInvalid,
                 "\(path)/ca.crt contains \(certificates.count) CAs already; finish that rotation with leasehold cert renew "
-                    + "and leasehold cert authority --drop-old")
+                    + "and leasehold cert drop-old-ca")
         }
         let next = try Self.newAuthority()
         try replace(Self.nextKeyName, with: next.key)

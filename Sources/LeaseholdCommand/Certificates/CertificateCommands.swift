@@ -5,8 +5,8 @@ internal import LeaseholdSystem
 extension Flag {
     fileprivate static let host = Flag.value(
         "host", "A,B", "host names (also *.NAME) and addresses for HTTP clients; NODE=NAME adds one to that node only")
-    fileprivate static let days = Flag.value(
-        "days", "N", "lifetime of the certificates (default 5 years for nodes, 1 year for others)")
+    fileprivate static let lifetime = Flag.value(
+        "ttl", "TIME", "lifetime of the certificates, such as 90d (default 5 years for nodes, 1 year for others)")
 }
 
 /// Certificates for nodes, clients and administrators.
@@ -14,8 +14,8 @@ extension Subcommand {
     static let certCreate = Subcommand(
         name: "cert create", parameters: [.required("DIR")],
         flags: [
-            .value("nodes", "A,B|any", "the names of the nodes; any: one certificate for all"),
-            .value("admin", "NAME", "the name of the first administrator (default admin)"), .host, .days,
+            .value("nodes", "A,B,C", "the names of the nodes; any: one certificate for all"),
+            .value("admin", "NAME", "the name of the first administrator (default admin)"), .host, .lifetime,
         ],
         summary: "Create the certificates of a new cluster.",
         details: """
@@ -23,7 +23,7 @@ extension Subcommand {
             each folder to its machine. Anyone with ca.key can create administrators: keep it off the nodes.
 
             A name is the host of a node's peer address. With --nodes any, all nodes share one folder, as the pods of a
-            StatefulSet must. Removing a node then revokes nothing: replace the CA with leasehold cert authority.
+            StatefulSet must. Removing a node then revokes nothing: replace the CA with leasehold cert add-ca.
             """,
         example:
             "leasehold cert create certs --nodes a.example,b.example,c.example --admin ana --host leases.example.com"
@@ -39,7 +39,7 @@ extension Subcommand {
         let folders = nodes.count == 1 ? "\(first)/" : "\(first)/ … \(nodes[nodes.count - 1].folderName)/"
         let use =
             nodes[0].name == CertificateIdentity.anyNode
-            ? "for all nodes:  leasehold cert secret \(first) --name leasehold-tls | kubectl apply -f -"
+            ? "for all nodes:  leasehold cert secret \(first) leasehold-tls | kubectl apply -f -"
             : "one for each machine:  leasehold serve --tls \(first) …"
         try arguments.output.write(
             .object([
@@ -83,7 +83,8 @@ extension Subcommand {
         _ kind: CertificateIdentity.Kind, _ parameter: String, _ summary: String, details: String, example: String
     ) -> Subcommand {
         Subcommand(
-            name: "cert \(kind.rawValue)", parameters: [.required("DIR"), .required(parameter)], flags: [.host, .days],
+            name: "cert \(kind.rawValue)", parameters: [.required("DIR"), .required(parameter)],
+            flags: [.host, .lifetime],
             summary: summary, details: details, prerequisite: "after leasehold cert create certs", example: example
         ) { (arguments) throws(CommandError) -> Int32 in
             let name = arguments.positionals[1]
@@ -121,7 +122,7 @@ extension Subcommand {
             .value(
                 "host", "A,B",
                 "add host names and addresses to all nodes; NODE=NAME to one node, client/web=NAME to a client"),
-            .days,
+            .lifetime,
         ],
         summary: "Replace the certificates and keys of all identities.",
         details: "The names stay. Copy the folders to their machines: running nodes and programs notice the new files.",
@@ -136,23 +137,28 @@ extension Subcommand {
         return 0
     }
 
-    static let certAuthority = Subcommand(
-        name: "cert authority", parameters: [.required("DIR")],
-        flags: [
-            .boolean("next", "create the next CA, and trust it in addition"),
-            .boolean("drop-old", "stop trusting the CA that was replaced"),
-        ],
-        summary: "Replace the certificate authority without downtime.",
+    static let certAddCA = Subcommand(
+        name: "cert add-ca", parameters: [.required("DIR")],
+        summary: "Create the next certificate authority, and trust it too.",
         details: """
-            Copy the folders to their machines after each of these steps: cert authority --next, cert renew, cert authority
-            --drop-old. If the key of the old CA was stolen, restart the nodes one by one at the end: this closes connections
-            that were made with it.
+            Three steps replace the CA without downtime: cert add-ca, cert renew, cert drop-old-ca. Copy the folders to their
+            machines after each one.
             """,
-        prerequisite: "after leasehold cert create certs", example: "leasehold cert authority certs --next"
-    ) { (arguments) throws(CommandError) -> Int32 in
+        prerequisite: "after leasehold cert create certs", example: "leasehold cert add-ca certs"
+    ) { (arguments) throws(CommandError) -> Int32 in try changeAuthorities(arguments, adds: true) }
+
+    static let certDropOldCA = Subcommand(
+        name: "cert drop-old-ca", parameters: [.required("DIR")],
+        summary: "Stop trusting the certificate authority that was replaced.",
+        details: """
+            Copy the folders to their machines afterwards. If the key of the old CA was stolen, then restart the nodes one by
+            one: this closes connections that were made with it.
+            """,
+        prerequisite: "after leasehold cert add-ca and cert renew", example: "leasehold cert drop-old-ca certs"
+    ) { (arguments) throws(CommandError) -> Int32 in try changeAuthorities(arguments, adds: false) }
+
+    private static func changeAuthorities(_ arguments: Arguments, adds: Bool) throws(CommandError) -> Int32 {
         let folder = try AuthorityFolder(arguments.positionals[0])
-        let adds = arguments.has("next")
-        guard adds != arguments.has("drop-old") else { throw CommandError(.usage, "give either --next or --drop-old") }
         if adds { try folder.addNextAuthority() } else { try folder.dropOldAuthority() }
         let next = adds ? "copy the folders to their machines, then run leasehold cert renew" : "copy the folders again"
         try arguments.output.write(.object([("folder", .string(folder.path)), ("authorities", .number(adds ? 2 : 1))]))
@@ -231,7 +237,15 @@ extension Arguments {
         return hosts
     }
 
-    fileprivate func lifetime() throws(CommandError) -> Int? { try integer("days", in: 1...3_650) }
+    /// The days in `--ttl`.
+    fileprivate func lifetime() throws(CommandError) -> Int? {
+        guard let time = try duration("ttl") else { return nil }
+        let (days, rest) = time.milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
+        guard rest == 0, (1...3_650).contains(days) else {
+            throw CommandError(.usage, "--ttl of a certificate takes whole days, from 1d to 3650d")
+        }
+        return Int(days)
+    }
 }
 
 /// Formats two aligned columns.

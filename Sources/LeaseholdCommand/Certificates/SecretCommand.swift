@@ -4,26 +4,23 @@ internal import LeaseholdSystem
 
 extension Subcommand {
     static let certSecret = Subcommand(
-        name: "cert secret", parameters: [.required("FOLDER")],
-        flags: [
-            .value("name", "NAME", "the name of the Secret (required)"),
-            .value("namespace", "NAME", "its namespace (default: the one that kubectl uses)"),
-        ],
+        name: "cert secret", parameters: [.required("DIR"), .required("SECRET"), .optional("NAMESPACE")],
         summary: "Print the folder of one identity as a Kubernetes Secret.",
         details: """
+            SECRET is the name of the Secret. Without NAMESPACE, kubectl uses its current one.
+
             Pipe the output into kubectl apply -f -, and again after cert renew. The Secret contains ca.crt, tls.crt and
             tls.key of this identity, and never the key of the CA.
             """,
         example: """
             leasehold cert create pod-certs --nodes any
-            leasehold cert secret pod-certs/node-any --name leasehold-tls
+            leasehold cert secret pod-certs/node-any leasehold-tls
             """
     ) { (arguments) throws(CommandError) -> Int32 in
-        var metadata = [("name", try arguments.required("name"))]
-        if let namespace = arguments.text("namespace") { metadata.append(("namespace", namespace)) }
-        for (flag, name) in metadata where !isKubernetesName(name) {
+        let metadata = Array(zip(["name", "namespace"], arguments.positionals.dropFirst()))
+        for (key, name) in metadata where !isKubernetesName(name) {
             throw CommandError(
-                .usage, "--\(flag) takes up to 253 lower-case letters, digits, - and ., unlike '\(name)'")
+                .usage, "the \(key) of a Secret has up to 253 lower-case letters, digits, - and ., unlike '\(name)'")
         }
         // This refuses the folder of a CA, also one in which another tool has stored its key as tls.key.
         let files = try SignedIdentity(at: arguments.positionals[0]).files

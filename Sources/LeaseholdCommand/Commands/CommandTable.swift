@@ -22,7 +22,10 @@ extension CommandGroup {
             "Back up and recover", [.backupSave, .backupInspect, .backupRestore, .backupEndQuarantine, .journalInspect]),
         CommandGroup(
             "Manage certificates",
-            [.certCreate, .certNode, .certClient, .certAdmin, .certSecret, .certList, .certRenew, .certAuthority]),
+            [
+                .certCreate, .certNode, .certClient, .certAdmin, .certSecret, .certList, .certAddCA, .certRenew,
+                .certDropOldCA,
+            ]),
         CommandGroup(
             "Control access",
             [

@@ -74,7 +74,7 @@ package struct ConfiguredFlags: Sendable {
             let origin = "\(path), line \(index + 1)"
             let sides = line.split(at: "=", maxSplits: 1, omittingEmptySubsequences: false).map(trimmed)
             guard sides.count == 2 else {
-                throw CommandError(.usage, "\(origin): write a setting as name = value, such as heartbeat = 50ms")
+                throw CommandError(.usage, "\(origin): write a setting as name = value, such as backup-every = 6h")
             }
             guard let flag = flags.first(where: { $0.name == sides[0] }) else {
                 // The search takes quadratic time, and no name is that long.

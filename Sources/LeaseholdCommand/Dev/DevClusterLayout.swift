@@ -11,10 +11,9 @@ package struct DevClusterLayout: Hashable, Sendable {
     package let directory: String
     /// The folder of `leasehold cert create` with the certificates of the nodes. Nil: without TLS.
     package var certificates: String?
-    /// Whether each node writes an audit log.
-    package var hasAuditLogs = false
-    /// Whether the cluster serves a test: its files are small, its tokens are as large as in production, and it ends
-    /// with the process that has started it.
+    /// The path of the audit logs, to which each node adds its number. Nil: no audit logs.
+    package var auditPath: String?
+    /// Whether the cluster serves a test: its files are small, and it ends with the process that has started it.
     package var isTemporary = false
 
     /// The host of all nodes, which therefore share one certificate.
@@ -58,9 +57,9 @@ package struct DevClusterLayout: Hashable, Sendable {
         [
             "serve", "--nodes", endpoints, "--node-name", clientEndpoint(id).description, "--data", dataDirectory(id),
             "--http-direct",
-        ] + (isTemporary ? ["--snapshot-log", "1048576"] : ["--small-tokens"])
+        ] + (isTemporary ? ["--snapshot-log", "1048576"] : [])
             + (certificates.map { ["--tls", "\($0)/node-\(Self.host)"] } ?? [])
-            + (hasAuditLogs ? ["--audit", "\(directory)/\(id).audit"] : [])
+            + (auditPath.map { ["--audit", "\($0).\(id)"] } ?? [])
     }
 
     /// The layout as it is saved with the data, so that the next start continues with the same cluster.

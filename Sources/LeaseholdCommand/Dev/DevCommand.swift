@@ -6,11 +6,12 @@ internal import LeaseholdSystem
 extension Subcommand {
     static let dev = Subcommand(
         name: "dev",
+        parameters: [.optional("SIZE")],
         flags: [
-            .value("nodes", "N", "number of nodes (default 3, or as in the existing data)"),
             .value("data", "DIR", "the data directory (default ~/.local/state/leasehold/dev)"),
             .value("tls", "DIR", "use TLS with the certificates in this folder; creates it if it does not exist"),
-            .boolean("audited", "let each node N write an audit log: N.audit in the data directory"),
+            .value(
+                "audit", "FILE", "append who got, lost or changed what to FILE.1, FILE.2 and so on, one for each node"),
             .value(
                 "port", "PORT",
                 "the first client port, or 0 for free ones; peers use PORT+100, HTTP PORT+200 (default 7401)"),
@@ -18,18 +19,21 @@ extension Subcommand {
         ],
         summary: "Start a cluster on this machine, and show the next steps.",
         details: """
+            SIZE is the number of nodes (default 3, or as in the existing data).
+
             Each node is a separate process with its own data directory and real sockets, as in production. All nodes
             stop with this command, and the next start continues with their data. If a node ends early, the command
             shows how to restart it. It refuses directories that another user owns or can write to.
             With --tls, the first start sets the rule "* hold", which lets every client hold all leases.
 
-            With --temporary, tokens are as large as in production, and the cluster also ends with the process that has
-            started it. With -o json, the only output is one line when the cluster is ready. It has the keys endpoints,
+            With --temporary, the cluster also ends with the process that has started it.
+            With -o json, the only output is one line when the cluster is ready. It has the keys endpoints,
             http_endpoints and pids.
             """,
-        example: "leasehold dev --nodes 5 --data leasehold-five --port 7801"
+        example: "leasehold dev 5 --data leasehold-five --port 7801"
     ) { (arguments) throws(CommandError) -> Int32 in
         let parent = CurrentProcess.parentID
+        let size = try arguments.positionals.first.map(DevClusterLayout.parseSize)
         let isTemporary = arguments.has("temporary")
         let directory = try DevClusterLayout.directory(
             isTemporary
@@ -51,7 +55,7 @@ extension Subcommand {
             throw CommandError(.usage, "--port 0 needs --temporary, because a cluster keeps its ports with its data")
         }
         var plan = try DevClusterLayout.choose(
-            nodes: arguments.integer("nodes", in: 1...DevClusterLayout.nodesMax) ?? (isTemporary ? 1 : nil),
+            nodes: size ?? (isTemporary ? 1 : nil),
             basePort: port.map { $0 - 1 }, directory: directory)
         plan.isTemporary = isTemporary
         var reservation: Listener?
@@ -61,7 +65,7 @@ extension Subcommand {
         CurrentProcess.setEnvironment(DialCertificates.variable, "")
         CurrentProcess.setEnvironment(Declaration.foundsAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
-        plan.hasAuditLogs = arguments.has("audited")
+        if let path = arguments.text("audit") { plan.auditPath = try DevClusterLayout.directory(path) }
         try plan.checkPorts()
         let output = arguments.output
         var cluster: DevCluster
@@ -76,6 +80,13 @@ extension Subcommand {
 }
 
 extension DevClusterLayout {
+    static func parseSize(_ text: String) throws(CommandError) -> Int {
+        guard let size = Int(text), (1...nodesMax).contains(size) else {
+            throw CommandError(.usage, "SIZE is a number of nodes from 1 to \(nodesMax), not '\(text)'")
+        }
+        return size
+    }
+
     static func directory(_ given: String?) throws(CommandError) -> String {
         var path: String
         if let given {
@@ -192,7 +203,7 @@ extension DevClusterLayout {
         throw CommandError(
             .usage,
             "\(found.directory) holds a cluster of \(found.nodes) nodes at port \(found.basePort + 1); "
-                + "leave out --nodes and --port to continue with it, or choose another --data")
+                + "leave out SIZE and --port to continue with it, or choose another --data")
     }
 
     /// Throws if a port is in use or a node is already running.

@@ -134,7 +134,7 @@ extension ClientSession {
             waitForCancellations()
             ? "it has been cancelled, and holds nothing"
             : "the cancellation was not answered either, so it may hold the lease until its TTL has passed"
-                + (request.map { "; once the cluster answers: leasehold cancel \(shellQuoted(name)) --request \($0)" }
+                + (request.map { "; once the cluster answers: leasehold cancel \(shellQuoted(name)) \($0)" }
                     ?? "")
         return CommandError(
             .outcomeUnknown, "an attempt of the acquire got no answer; \(advice)",

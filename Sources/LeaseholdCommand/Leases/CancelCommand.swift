@@ -7,22 +7,24 @@ internal import LeaseholdReports
 extension Subcommand {
     static let cancel = Subcommand(
         name: "cancel",
-        parameters: [.required("NAME")],
-        flags: [.value("request", "REQUEST", "the request ID from the error of the acquire")] + Flag.client,
+        parameters: [.required("NAME"), .required("REQUEST")],
+        flags: Flag.client,
         summary: "Cancel an acquire whose outcome is unknown.",
         details: """
+            REQUEST is the request ID from the error of the acquire.
+
             If the acquire holds the lease, the lease is released. If the acquire arrives later, it has no effect. In
             the result, cancelled is false if the claim had already ended or the acquire was refused.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold cancel jobs/nightly --request 00000000000000ff-1"
+        example: "leasehold cancel jobs/nightly 00000000000000ff-1"
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]
-        let text = try arguments.required("request")
+        let text = arguments.positionals[1]
         guard let target = parseRequestID(text) else {
             throw CommandError(
                 .usage,
-                "--request takes the request ID from the error of an acquire, such as 00000000000000ff-1, not "
+                "REQUEST is the request ID from the error of an acquire, such as 00000000000000ff-1, not "
                     + "'\(text)'")
         }
         var session = try ClientSession(arguments)

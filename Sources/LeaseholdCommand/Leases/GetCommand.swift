@@ -9,21 +9,21 @@ extension Subcommand {
     static let get = Subcommand(
         name: "get",
         parameters: [.required("NAME")],
-        flags: [.stale, .boolean("details", "show the queue too; not with --stale")] + Flag.client,
+        flags: [.stale, .boolean("wide", "show the queue too; not with --stale")] + Flag.client,
         summary: "Show who holds a lease.",
         details: "A lease that nobody holds is not an error: it has no holders. A record is shown by its version.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold get jobs/nightly"
     ) { (arguments) throws(CommandError) -> Int32 in
         let isStale = arguments.has("stale")
-        guard !isStale || !arguments.has("details") else {
-            throw CommandError(.usage, "only the leader knows the queue: leave out --details or --stale")
+        guard !isStale || !arguments.has("wide") else {
+            throw CommandError(.usage, "only the leader knows the queue: leave out --wide or --stale")
         }
         var session = try ClientSession(arguments)
         let answer = try session.get(arguments.positionals[0], stale: isStale)
         var report = LeaseReport(answer.lease, answer.metadata, stale: isStale)
         report.lastSuccess = .some(answer.completion)
-        if arguments.has("details") {
+        if arguments.has("wide") {
             report.queue = try session.queue(of: arguments.positionals[0])
         }
         try arguments.output.write(report.json) { report.table }

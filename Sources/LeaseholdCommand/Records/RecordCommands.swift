@@ -45,13 +45,13 @@ extension Subcommand {
     static let recordList = Subcommand(
         name: "record list",
         parameters: [.optional("PREFIX")],
-        flags: [.boolean("content", "show the contents too"), .stale] + Flag.client,
+        flags: [.boolean("wide", "show the contents too"), .stale] + Flag.client,
         summary: "Show the versions of records whose names start with PREFIX.",
         prerequisite: "while leasehold dev runs",
         example: "leasehold record list imports/"
     ) { (arguments) throws(CommandError) -> Int32 in
         var request = RecordsRequest(prefix: arguments.positionals.first ?? "")
-        (request.isStale, request.wantsContent) = (arguments.has("stale"), arguments.has("content"))
+        (request.isStale, request.wantsContent) = (arguments.has("stale"), arguments.has("wide"))
         var session = try ClientSession(arguments)
         var records: [StoredRecord] = []
         while true {
@@ -76,21 +76,22 @@ extension Subcommand {
 
     static let recordPut = Subcommand(
         name: "record put",
-        parameters: [.required("NAME")],
+        parameters: [.required("NAME"), .optional("TEXT")],
         flags: [
-            .value("text", "TEXT", "the new content; at most 16 KiB"),
             .value("file", "FILE", "read the new content from this file"),
             .value("ttl", "TIME", "delete the record after this long without a holder; 0s: never (default unchanged)"),
         ] + conditions + Flag.client,
         summary: "Write the record of a lease, for its next holder.",
         details: """
+            TEXT is the new content, at most 16 KiB. If it may begin with a dash, put it last, after --.
+
             While the lease is held, only its holder can write, with --claim. So a former holder never overwrites the
             progress of its successor. Holders with a capacity above 1 also need --if-version. If nobody
             holds the lease, --if-version is enough. Exit 75 if another client holds the lease, or if the version is
             not the current one.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold record put imports/orders --text 4711 --if-version 0"
+        example: "leasehold record put imports/orders 4711 --if-version 0"
     ) { (arguments) throws(CommandError) -> Int32 in
         let ttl = try arguments.duration("ttl")
         if let ttl, ttl != .zero, !Limits.recordTTL.contains(ttl) {
@@ -107,7 +108,7 @@ extension Subcommand {
         details: "The conditions are those of leasehold record put.",
         prerequisite: "while leasehold dev runs",
         example: """
-            version=$(leasehold record put imports/old --text done --if-version 0 -o json | sed 's/.*: "//; s/".*//')
+            version=$(leasehold record put imports/old done --if-version 0 -o json | sed 's/.*: "//; s/".*//')
             leasehold record delete imports/old --if-version $version
             """
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -115,10 +116,10 @@ extension Subcommand {
     }
 
     private static func content(_ arguments: Arguments) throws(CommandError) -> [UInt8] {
-        switch (arguments.bytes("text"), arguments.text("file")) {
-        case (let content?, nil): return content
+        switch (arguments.positionals.dropFirst().first, arguments.text("file")) {
+        case (let text?, nil): return Array(text.utf8)
         case (nil, let path?): return try RecordFile.read(path)
-        default: throw CommandError(.usage, "give either --text or --file")
+        default: throw CommandError(.usage, "give either TEXT or --file")
         }
     }
 

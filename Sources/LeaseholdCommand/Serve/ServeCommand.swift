@@ -18,7 +18,6 @@ extension Subcommand {
             .value("listen-http", "ADDRESS", "the address for HTTP clients, or off"),
             .httpHost, .httpCORS,
             .httpDirect, .httpTLS,
-            .boolean("small-tokens", "for tests: a new cluster counts from 1, and reuses the tokens of earlier ones"),
             .value("tls", "DIR", "the folder with the node's certificate (default LEASEHOLD_TLS; without one: no TLS)"),
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
             .value(
@@ -29,7 +28,6 @@ extension Subcommand {
             .value("backup-every", "TIME", "the time between backups: 1s to 30d (default 6h)"),
             .value("backup-keep", "N", "how many of its backups the node keeps (default 12)"),
             .value("election-timeout", "TIME", "500ms to 30s; six round trips, if these exceed 400 ms (default 500ms)"),
-            .value("heartbeat", "TIME", "the leader's heartbeat interval: 10ms to 100ms (default 50ms)"),
             .value("max-clients", "N", "client connections (default: what memory and open files allow)"),
             .value("max-clients-per-identity", "N", "client connections of one identity (default: three quarters)"),
             .value(
@@ -133,7 +131,6 @@ extension Subcommand {
             throw CommandError(.usage, "--listen-peer is missing")
         }
         var replica = ReplicaConfiguration(declaration)
-        replica.hasSmallTokens = arguments.has("small-tokens")
         replica.processID = CurrentProcess.id
         (replica.version, replica.knownLevel) = (Dispatcher.programVersion, Dispatcher.knownLevel)
         replica.setElectionTiming(try timing(arguments))
@@ -153,12 +150,9 @@ extension Subcommand {
 
     /// The heartbeat interval and election timeout.
     package static func timing(_ arguments: Arguments) throws(CommandError) -> ElectionTiming {
-        let (heartbeat, timeout) = (try arguments.duration("heartbeat"), try arguments.duration("election-timeout"))
-        guard let timing = ElectionTiming(heartbeat: heartbeat, electionTimeout: timeout) else {
-            throw CommandError(
-                .usage,
-                "--heartbeat takes 10ms to 100ms and --election-timeout 500ms to 30s; an election timeout must cover "
-                    + "several heartbeats of any node")
+        guard let timeout = try arguments.duration("election-timeout") else { return .standard }
+        guard let timing = ElectionTiming(electionTimeout: timeout) else {
+            throw CommandError(.usage, "--election-timeout takes 500ms to 30s")
         }
         return timing
     }

@@ -16,7 +16,7 @@ extension Subcommand {
             .boolean(
                 "holders", "show the holder of the lease with exactly this name, and each change of holder or value"),
             .boolean("records", "show changes of records instead of claims"),
-            .boolean("content", "with --records: show the contents too"),
+            .boolean("wide", "with --records: show the contents too"),
             .value("after", "POSITION", "continue after the position of a line or the index of a read (default now)"),
             .value("count", "N", "exit after N lines (default never)"),
         ] + Flag.client,
@@ -37,8 +37,8 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let text = arguments.positionals.first ?? ""
         let scope = WatchScope(text, isPrefix: !arguments.has("exact"), isOfRecords: arguments.has("records"))
-        let showsContent = arguments.has("content")
-        if showsContent, !scope.isOfRecords { throw CommandError(.usage, "--content needs --records") }
+        let showsContent = arguments.has("wide")
+        if showsContent, !scope.isOfRecords { throw CommandError(.usage, "--wide needs --records") }
         if arguments.has("holders") { return try watchHolders(arguments) }
         var position: EventPosition?
         if let text = arguments.text("after") {

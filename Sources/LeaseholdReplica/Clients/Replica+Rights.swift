@@ -138,7 +138,7 @@ extension Replica {
         guard let blocked = Identity(identity), let node = member(identifiedBy: blocked) else { return nil }
         if blocked.kind == .anyNode {
             let message =
-                "every node may use the certificate for any node: replace the CA with leasehold cert authority"
+                "every node may use the certificate for any node: replace the CA with leasehold cert add-ca"
             return Refusal(.denied, message: message)
         }
         return Refusal(.denied, message: "node \(node) is in the cluster: remove it first")

@@ -7,7 +7,7 @@ internal import LeaseholdBase
 /// state is no older than that report. Until then it is as old as it was before.
 struct StalenessTracker: Sendable {
     /// A longer gap between two contacts may hide a change of leader, or a pause of this node. Several heartbeat
-    /// intervals of any leader are shorter (``ElectionTiming/heartbeatRange``).
+    /// intervals of any leader are shorter (``ElectionTiming/heartbeat``).
     static let maxContactGap: Nanoseconds = .milliseconds(500)
 
     /// The last contact with a leader, or the last time a quorum confirmed this node as one.

@@ -95,7 +95,7 @@ extension ErrorCode {
             credential: try again. For `init`: the message names the condition
             """
         case .notSupported: "A node runs an older version, or a newer version wrote the data. Upgrade the older one"
-        case .notWaiting: "The target of the transfer does not wait for the lease. See `leasehold get --details`"
+        case .notWaiting: "The target of the transfer does not wait for the lease. See `leasehold get --wide`"
         case .outcomeUnknown:
             """
             An attempt got no answer: it may have happened, or may still happen. Check with the command that the \

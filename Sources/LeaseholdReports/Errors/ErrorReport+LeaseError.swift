@@ -16,9 +16,9 @@ extension ErrorReport {
         case .overloaded: self = .limitReached
         case .capacityMismatch: self.init(.capacityMismatch, "\(reason); use another name")
         case .claimUnknown: self.init(.claimUnknown, "\(reason); leasehold get shows the current ones")
-        case .notWaiting: self.init(.notWaiting, "\(reason); leasehold get --details shows the queue")
+        case .notWaiting: self.init(.notWaiting, "\(reason); leasehold get --wide shows the queue")
         case .transferBlocked:
-            self.init(.transferBlocked, "\(reason); release the lease, or see leasehold get --details")
+            self.init(.transferBlocked, "\(reason); release the lease, or see leasehold get --wide")
         case .quotaExceeded(_, let limit):
             self.init(.quotaExceeded, limit == 0 ? reason : "\(reason); try again when some have ended")
         case .budgetExceeded(let service, let available, let expected):

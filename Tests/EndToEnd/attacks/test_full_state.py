@@ -107,7 +107,7 @@ def forget_requests(cluster):
 
     def is_empty():
         # Each entry removes only a few requests.
-        cluster.admin.run("bench", "--workload", "cycle", "--count", "2000")
+        cluster.admin.run("bench", "cycle", "--count", "2000")
         return metrics(cluster.leader())["leasehold_state_bytes"] < 1 << 20
 
     wait_for(is_empty, 300, "the removal of remembered requests", 0.5)

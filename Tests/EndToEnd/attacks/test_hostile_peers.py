@@ -188,7 +188,7 @@ def test_client_sends_nothing_to_an_impostor_at_the_address_of_the_leader(stage,
     for certs in (foreign, cluster.certs):
         with Impostor(f"{certs}/node-{leader.host}", advertised[leader]) as server:
             # A benchmark dials the leader. A follower forwards its requests while that fails.
-            status, _, error = line.run("bench", "--workload", "cycle", "--connections", "1", "--seconds", "2")
+            status, _, error = line.run("bench", "cycle", "--connections", "1", "--duration", "2s")
         assert status == 0, f"exit status of bench without a direct path to the leader ({error.strip()})"
         assert server.connections > 0, "the client was not directed to the leader"
         assert bool(server.received) == (certs != foreign), f"whether a certificate in {certs} has passed for the leader"

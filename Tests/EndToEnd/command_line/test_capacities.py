@@ -57,7 +57,7 @@ def test_check_reports_the_capacity_of_a_current_token(line):
 def test_waiting_writer_holds_back_readers_and_gets_the_lease_after_the_last_one(line):
     first, second = (line.value(None, "acquire", "queued", "--ttl", "10m", "--shared")["claim"] for _ in range(2))
     writer = processes.start([line.binary, "acquire", "queued", "--ttl", "10m", "--wait", "forever"], env=line.environment)
-    [waiter] = wait_for(lambda: line.value(None, "get", "queued", "--details")["queue"], 30, "the waiting writer")
+    [waiter] = wait_for(lambda: line.value(None, "get", "queued", "--wide")["queue"], 30, "the waiting writer")
     assert waiter["capacity"] == 1
     error = line.failure(75, "held", "acquire", "queued", "--shared", keys=["name", "holder", "token", "remaining_ms"])
     assert error["message"].startswith(f"{waiter['holder']} waits for queued")

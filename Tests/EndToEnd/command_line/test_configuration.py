@@ -21,24 +21,21 @@ def write_file(stage, **settings):
 
 def test_nodes_share_a_file_and_get_the_rest_from_variables_and_flags(stage):
     cluster = Cluster(stage, "configured")
-    path = write_file(
-        stage, nodes=cluster.endpoints, node_name="x", heartbeat="70ms", election_timeout="900ms", small_tokens="true"
-    )
+    path = write_file(stage, nodes=cluster.endpoints, node_name="x", election_timeout="700ms")
     for node in cluster.nodes.values():
         variables = {
             "LEASEHOLD_SERVE_CONFIG": path,
             "LEASEHOLD_SERVE_NODE_NAME": node.client_address,
-            "LEASEHOLD_SERVE_HEARTBEAT": "80ms",
+            "LEASEHOLD_SERVE_ELECTION_TIMEOUT": "800ms",
         }
-        flags = ["--data", node.data, "--heartbeat", "90ms"]
+        flags = ["--data", node.data, "--election-timeout", "900ms"]
         with open(node.log, "wb") as log:
             node.process = processes.start([stage.binary, "serve", *flags], env=os.environ | variables, stderr=log)
     cluster.init()
     cluster.ready()
     line = CommandLine(stage.binary, cluster.endpoints)
-    shown = [(node["id"], node["heartbeat_ms"], node["election_timeout_ms"]) for node in line.value(None, "status")["nodes"]]
-    assert shown == [(number, 90, 900) for number in (1, 2, 3)]
-    assert int(line.value(None, "acquire", "a")["token"]) < 1000, "a token with small-tokens"
+    shown = [(node["id"], node["election_timeout_ms"]) for node in line.value(None, "status")["nodes"]]
+    assert shown == [(number, 900) for number in (1, 2, 3)]
 
 
 def test_gateway_reads_its_file(stage):

@@ -50,6 +50,15 @@ def test_restart_continues_with_the_same_ports_and_data(stage, dev):
     again.stop()
 
 
+def test_tokens_have_16_digits_and_are_in_the_audit_log(stage):
+    base, log = free_base(), pathlib.Path(stage.directory, "audit.1")
+    dev = Dev(stage.binary, 1, base, stage.directory, "1", "--port", str(base + 1), "--audit", f"{stage.directory}/audit")
+    token = CommandLine(stage.binary, dev.endpoints).value(None, "acquire", "a")["token"]
+    assert len(token) == 16
+    wait_for(lambda: log.exists() and token in log.read_text(), 30, "the grant in the audit log")
+    dev.stop()
+
+
 def test_directory_in_which_other_users_can_place_links_is_refused(stage):
     directory = f"{stage.directory}/shared"
     os.mkdir(directory)
@@ -81,7 +90,7 @@ def test_killed_node_is_reported_with_the_command_that_restarts_it(dev):
 
 def test_five_nodes_continue_after_two_are_killed(stage):
     base, home = free_base(), stage.directory
-    dev = Dev(stage.binary, 5, base, home, "--nodes", "5", "--port", str(base + 1), "--data", f"{home}/five")
+    dev = Dev(stage.binary, 5, base, home, "5", "--port", str(base + 1), "--data", f"{home}/five")
     line = CommandLine(stage.binary, dev.endpoints)
     assert len(line.value(STATUS, "status")["nodes"]) == 5, "number of nodes"
     first = line.value(GRANT, "acquire", "five", "--ttl", "10m")
@@ -111,7 +120,7 @@ def test_nodes_do_not_inherit_the_settings_of_a_real_node(stage, monkeypatch):
     monkeypatch.setenv("LEASEHOLD_SERVE_CONFIG", "/nowhere")
     monkeypatch.setenv("LEASEHOLD_SERVE_LISTEN_PEER", "127.0.0.1:1")
     base = free_base()
-    Dev(stage.binary, 1, base, stage.directory, "--nodes", "1", "--port", str(base + 1)).stop()
+    Dev(stage.binary, 1, base, stage.directory, "1", "--port", str(base + 1)).stop()
 
 
 def test_cluster_is_founded_again_after_all_its_directories_were_deleted(stage, dev):

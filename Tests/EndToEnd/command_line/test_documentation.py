@@ -24,13 +24,13 @@ ARGUMENTS = {
     "break": "{name} --grace 30s",
     "revoke": "{name} --now",
     "release": "{name} --claim {claim}",
-    "cancel": "{name} --request 00000000000000aa-1",
+    "cancel": "{name} 00000000000000aa-1",
     "rule check": "admin/ana hold {name}",
     "version": "",
     "init": "",
     "status": "",
     "node list": "",
-    "bench": "--workload read --seconds 1",
+    "bench": "read --duration 1s",
 }
 #: What the `sleep 1` of an example waits for. A busy machine can take longer than that second.
 AWAITED = {

@@ -87,7 +87,7 @@ def test_acquire_with_an_unknown_outcome_can_be_cancelled(stage):
     assert (unknown[0], unknown[1]) == (76, ""), f"acquire without a quorum ({unknown[2]})"
     request = re.search(r'"request": "([0-9a-f]{16}-\d+)"', unknown[2].splitlines()[-1])
     assert request, f"the error has no request ID: {unknown[2]}"
-    cancelled = line.value(CANCEL, "cancel", "uncertain", "--request", request[1], "--timeout", "25s")
+    cancelled = line.value(CANCEL, "cancel", "uncertain", request[1], "--timeout", "25s")
     assert cancelled["cancelled"] is True, "whether the acquire was cancelled"
     cluster.agree()
     assert line.value(None, "get", "uncertain")["holders"] == [], "holders after the cancel"

@@ -128,6 +128,6 @@ def test_renew_and_release_report_that_a_claim_has_expired(line):
 
 @pytest.mark.parametrize("workload", ["acquire", "renew", "cycle", "read"])
 def test_bench_runs_without_errors(line, workload):
-    result = line.value(BENCH, "bench", "--workload", workload, "--count", "1000", "--prefix", f"bench-{workload}/")
+    result = line.value(BENCH, "bench", workload, f"bench-{workload}/", "--count", "1000")
     assert (result["workload"], result["errors"], result["unknown"]) == (workload, 0, 0), "bench"
     assert result["ops"] > 0, f"bench {workload} did nothing: {result}"

@@ -63,7 +63,7 @@ def test_status_with_the_file_of_a_node_names_a_mistake_in_that_file(secured):
     node = secured.nodes[3]
     path, own = pathlib.Path(node.config), CommandLine(secured.binary, "", LEASEHOLD_SERVE_CONFIG=node.config)
     good = path.read_text()
-    for mistake, words in (("backupdir = x", "backupdir"), ("heartbeat = 5h", "--heartbeat")):
+    for mistake, words in (("backupdir = x", "backupdir"), ("election-timeout = 5h", "--election-timeout")):
         path.write_text(f"{good}{mistake}\n")
         await_problem(node, "configuration_invalid", words, line=own)
     assert "(configuration_invalid)" in CommandLine(secured.binary, "127.0.0.1:1").table("status", "--config", node.config)
@@ -182,7 +182,7 @@ def test_one_forwarded_port_shows_health_and_followers_that_cannot_reach_each_ot
 def test_healthy_cluster_under_load_has_no_problem(cluster, line):
     await_health(cluster)
     line.value(None, "settings", "set", "state-bytes", str(8 << 30))
-    command = [cluster.binary, "bench", "--workload", "acquire", "--connections", "4", "--depth", "16", "--seconds", "15"]
+    command = [cluster.binary, "bench", "acquire", "--connections", "4", "--depth", "16", "--duration", "15s"]
     load = processes.start(command, env=line.environment, stdout=subprocess.DEVNULL)
     while load.poll() is None:
         assert line.value(None, "status")["problems"] == []

@@ -427,7 +427,7 @@ def test_example_of_the_manual_continues_at_its_saved_offset(stage, line):
     [example] = re.findall(r"```sh\nleasehold (run orders --partitions.*?)```", page, re.DOTALL)
     log = pathlib.Path(stage.directory) / "example.log"
     for _ in range(2):
-        records = line.value(None, "record", "list", "orders/", "--content")
+        records = line.value(None, "record", "list", "orders/", "--wide")
         offsets = {record["name"]: record["content"] for record in records}
         with open(log, "wb") as output:
             worker = processes.start(["sh", "-c", f'exec "$0" {example}', line.binary], stdout=output, env=line.environment)

@@ -187,7 +187,7 @@ def test_renewed_certificates_need_no_restart(release, holders):
 
     before = uids(release)
     assert renewed() == [False] * 3
-    release.follow("cert renew", {"renew certs": "renew certs --days 400"})
+    release.follow("cert renew", {"renew certs": "renew certs --ttl 400d"})
     wait_for(lambda: all(renewed()), TIMEOUT, "the new certificate in all nodes", 5)
     assert uids(release) == before
     # The connections of a new pod use the new certificates.

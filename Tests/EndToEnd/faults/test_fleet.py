@@ -86,7 +86,7 @@ def test_watch_benchmark_reports_why_it_cannot_begin(stage):
     cluster = Cluster(stage, "fleet")
     cluster.start()
     line = CommandLine(stage.binary, cluster.endpoints)
-    words = "bench --workload watch --connections 3 --seconds 1 --prefix same/ --timeout".split()
+    words = "bench watch same/ --connections 3 --duration 1s --timeout".split()
     assert line.run(*words, "30s")[0] == 0
     status, _, error = line.run(*words, "30s")
     assert status != 0 and "same/" in error and "held" in error, error

@@ -184,7 +184,7 @@ def test_search_finds_any_part_of_a_name_or_holder(page, client):
 @pytest.mark.timeout(240)
 def test_search_in_many_leases_reads_only_its_rows_again_and_can_load_the_rest(stage, browser):
     cluster = start_http(stage)
-    load = ["--workload", "acquire", "--count", "51000", "--ttl", "1h", "--prefix", "many/"]
+    load = ["acquire", "many/", "--count", "51000", "--ttl", "1h"]
     subprocess.run([cluster.binary, "bench", "--endpoints", cluster.endpoints, *load], check=True, timeout=150)
     page, client = new_page(browser), cluster.client()
     for number in range(150):

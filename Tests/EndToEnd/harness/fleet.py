@@ -27,7 +27,7 @@ class Fleet:
         for first in range(0, clients, CLIENTS_PER_PROCESS):
             flags = ["--connections", str(min(CLIENTS_PER_PROCESS, clients - first)), "--ttl", ttl, "--timeout", "60s"]
             bench = processes.start(
-                [line.binary, "bench", "--workload", "fleet", *flags, "--seconds", "86400", "-o", "json"],
+                [line.binary, "bench", "fleet", *flags, "--duration", "86400s", "-o", "json"],
                 env=line.environment,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,

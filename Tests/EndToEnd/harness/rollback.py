@@ -35,6 +35,6 @@ class SnapshottedNode:
         self.line.value(None, "backup", "save", file)
         self.node.lose_disk()
         self.line.value(
-            None, "backup", "restore", file, "--data", self.node.data, "--nodes", self.cluster.endpoints, "--no-quarantine"
+            None, "backup", "restore", file, "--data", self.node.data, "--nodes", self.cluster.endpoints, "--quarantine", "0s"
         )
         self.cluster.start()

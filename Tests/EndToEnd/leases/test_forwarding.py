@@ -91,7 +91,7 @@ def test_worker_gets_its_partitions_through_a_follower_with_a_stalled_disk(clust
         assert any("DELAYED" in row for row in trace)
     with delayed_syncs(follower, "90s"):
         # The follower applies entries until the leader stops sending, after 256 unacknowledged messages.
-        direct.value(None, "bench", "--workload", "acquire", "--connections", "1", "--count", "300")
+        direct.value(None, "bench", "acquire", "--connections", "1", "--count", "300")
         token = int(direct.value(GRANT, "acquire", "reach/stalled")["token"])
         processes.start([line.binary, "run", "orders", "--partitions", "2", "--", "sleep", "60"], env=line.environment)
         wait_for(

@@ -21,7 +21,7 @@ def test_node_answers_renewals_while_many_leases_expire(stage):
     cluster.start()
     client = cluster.client(timeout=10)
     claim = client.acquire("kept", 60)[0]
-    words = f"bench --workload acquire --connections 16 --depth 256 --count {COUNT} --ttl {TTL}s --prefix mass/".split()
+    words = f"bench acquire mass/ --connections 16 --depth 256 --count {COUNT} --ttl {TTL}s".split()
     line = CommandLine(cluster.binary, cluster.endpoints)
     line.value(None, "settings", "set", "state-bytes", str(1 << 30))
     result = line.value(BENCH, *words)

@@ -30,7 +30,7 @@ def caller(cluster):
 def written_by_holder(line, name):
     """Acquires a lease, writes its record and releases it. Returns the claim and the record's version."""
     claim = line.value(None, "acquire", name, "--ttl", "60s")["claim"]
-    version = line.value(WRITTEN, "record", "put", name, "--text", "é1", "--claim", claim)["version"]
+    version = line.value(WRITTEN, "record", "put", name, "é1", "--claim", claim)["version"]
     line.value(None, "release", name, "--claim", claim)
     return claim, version
 
@@ -38,9 +38,9 @@ def written_by_holder(line, name):
 def test_only_the_holder_writes_the_record_of_a_held_lease(line):
     assert line.value(None, "record", "get", "held") is None, "record of a new lease"
     line.value(None, "acquire", "held", "--ttl", "60s")
-    line.failure(64, "version_required", "record", "put", "held", "--text", "0")
+    line.failure(64, "version_required", "record", "put", "held", "0")
     keys = ["name", "holder", "token", "remaining_ms"]
-    line.failure(75, "held", "record", "put", "held", "--text", "0", "--if-version", "0", keys=keys)
+    line.failure(75, "held", "record", "put", "held", "0", "--if-version", "0", keys=keys)
 
 
 def test_next_holder_gets_the_record_and_the_former_holder_cannot_overwrite_it(line):
@@ -49,7 +49,7 @@ def test_next_holder_gets_the_record_and_the_former_holder_cannot_overwrite_it(l
     assert (second["record"]["content"], second["record"]["version"]) == ("é1", version), "record of the next grant"
     shown = [line.value(None, "get", "passed"), *line.value(None, "list", "passed")]
     assert [lease["record_version"] for lease in shown] == [version] * 2, "version in get and list"
-    line.failure(79, "ended", "record", "put", "passed", "--text", "stale", "--claim", former, keys=["reason"])
+    line.failure(79, "ended", "record", "put", "passed", "stale", "--claim", former, keys=["reason"])
 
 
 def test_record_outlives_its_holder(line):
@@ -62,7 +62,7 @@ def test_record_outlives_its_holder(line):
 
 
 def test_long_record_is_refused(line):
-    line.failure(64, "record_too_long", "record", "put", "long", "--text", "x" * 16_385, "--if-version", "0")
+    line.failure(64, "record_too_long", "record", "put", "long", "x" * 16_385, "--if-version", "0")
 
 
 def test_names_of_other_interfaces_are_reserved(line):
@@ -71,7 +71,7 @@ def test_names_of_other_interfaces_are_reserved(line):
 
 def test_record_expires_after_its_ttl(line):
     _, version = written_by_holder(line, "brief")
-    line.value(WRITTEN, "record", "put", "brief", "--text", "brief", "--ttl", "1s", "--if-version", version)
+    line.value(WRITTEN, "record", "put", "brief", "brief", "--ttl", "1s", "--if-version", version)
     wait_for(lambda: line.value(None, "record", "get", "brief") is None, 10, "the end of the record's TTL", 0.2)
 
 
@@ -109,7 +109,7 @@ def test_command_that_ends_normally_after_sigterm_saves_its_record(line):
 
 def test_watch_of_records_has_each_version_and_no_claims(line):
     append_three_times(line, "watched")
-    words = ["watch", "watched", "--records", "--content", "--after", "1", "--count", "3", "-o", "jsonl"]
+    words = ["watch", "watched", "--records", "--wide", "--after", "1", "--count", "3", "-o", "jsonl"]
     events = [parsed(text, words) for text in line.run(*words)[1].splitlines()]
     expected = [("record_created", "x"), ("record_written", "xx"), ("record_written", "xxx")]
     assert [(event["event"], event["record"]["content"]) for event in events] == expected, "events"

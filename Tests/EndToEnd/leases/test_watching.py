@@ -95,7 +95,7 @@ def test_many_watchers_get_each_event_once_and_do_not_delay_renewals(cluster, li
     """1,000 watchers receive 1,000 events a second each. bench counts a lost, repeated or misplaced event as an error."""
     renewals = Renewals(cluster, ttl=2)
     renewals.start()
-    words = f"bench --workload watch --connections {WATCHERS} --changes {CHANGES} --seconds {SECONDS} --prefix many/".split()
+    words = f"bench watch many/ --connections {WATCHERS} --changes {CHANGES} --duration {SECONDS}s".split()
     found = line.value(BENCH, *words, seconds=50)
     renewals.finish()
     say(f"the slowest renewal took {renewals.longest * 1000:.0f} ms")

@@ -138,7 +138,9 @@ def test_voter_keeps_serving_until_its_exit_is_safe(declared):
 
 
 def restore(declared, node, backup, *flags):
-    return declared.line.value(None, "backup", "restore", backup, "--config", node.config, "--no-quarantine", *flags, seconds=60)
+    return declared.line.value(
+        None, "backup", "restore", backup, "--config", node.config, "--quarantine", "0s", *flags, seconds=60
+    )
 
 
 def save_and_lose_two_disks(declared):
@@ -162,7 +164,7 @@ def save_and_lose_two_disks(declared):
 def test_restore_on_the_running_survivor(declared):
     _, token, old = save_and_lose_two_disks(declared)
     survivor, backup = declared.nodes[1], f"{declared.directory}/newest"
-    declared.line.value(None, "backup", "save", backup, "--data", survivor.data, "--running", "--uncommitted")
+    declared.line.value(None, "backup", "save", backup, "--data", survivor.data, "--force", "--uncommitted")
     del declared.line.environment["LEASEHOLD_TLS"]
     restored = restore(declared, survivor, backup, "--force")
     declared.declare(1, 2, 3)

@@ -58,7 +58,7 @@ def load_while_a_node_is_down(stage):
     line = CommandLine(stage.binary, cluster.endpoints)
     results = []
     for _ in range(ROUNDS):
-        results.append(line.value(BENCH, "bench", "--workload", "cycle", "--connections", "32", "--count", str(OPERATIONS)))
+        results.append(line.value(BENCH, "bench", "cycle", "--connections", "32", "--count", str(OPERATIONS)))
         wait_until_small(others)
     assert sum(result["errors"] for result in results) == 0, "errors under load"
     operations, gap = sum(result["ops"] for result in results), max(result["gap_ms_max"] for result in results)

@@ -174,7 +174,7 @@ def use_leases(admin, worker):
     claim = worker.value(None, "acquire", "jobs/moved", "--ttl", "1h")["claim"]
     command = [worker.binary, "acquire", "jobs/moved", "--ttl", "1h", "--wait", "60s"]
     waiting = processes.start(command, env=worker.environment, stdout=subprocess.DEVNULL)
-    queue = wait_for(lambda: worker.value(None, "get", "jobs/moved", "--details")["queue"], 20, "a client that waits")
+    queue = wait_for(lambda: worker.value(None, "get", "jobs/moved", "--wide")["queue"], 20, "a client that waits")
     worker.value(None, "transfer", "jobs/moved", "--claim", claim, "--to", queue[0]["claim"])
     assert waiting.wait(timeout=30) == 0, "exit status of the client that got the lease"
 

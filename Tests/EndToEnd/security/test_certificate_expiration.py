@@ -108,7 +108,7 @@ def test_expired_ca_signs_nothing_until_it_is_replaced(stage):
     before = (certs / "admin-ana/tls.crt").read_bytes()
     for words in (["renew", certs], ["client", certs, "worker"]):
         status, _, error = processes.run([stage.binary, "cert", *words], 10)
-        assert status == 78 and "the CA has expired" in error and "--next" in error, f"result of cert {words[0]}"
+        assert status == 78 and "the CA has expired" in error and "add-ca" in error, f"result of cert {words[0]}"
     assert (certs / "admin-ana/tls.crt").read_bytes() == before, "certificate after the refusal"
-    for words in (["authority", certs, "--next"], ["renew", certs], ["authority", certs, "--drop-old"], ["list", certs]):
+    for words in (["add-ca", certs], ["renew", certs], ["drop-old-ca", certs], ["list", certs]):
         assert processes.run([stage.binary, "cert", *words], 10)[0] == 0, f"exit status of cert {words}"

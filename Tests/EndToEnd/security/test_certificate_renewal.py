@@ -49,11 +49,11 @@ def test_ca_and_all_certificates_are_replaced_without_a_failed_request(stage):
     serials = {serial(address, identity) for address in cluster.addresses}
     assert len(serials) == 3, "number of different certificates"
     idle = leader.status(10)["commit"]
-    command = [stage.binary, "bench", "--workload", "cycle", "--seconds", "3", "-o", "json"]
+    command = [stage.binary, "bench", "cycle", "--duration", "3s", "-o", "json"]
     bench = processes.start(command, env=line.environment, stdout=subprocess.PIPE, text=True)
     # The files must not change while the benchmark reads them.
     wait_for(lambda: leader.status(10)["commit"] > idle + 100, 30, "the start of the load")
-    for words in (["authority", folder, "--next"], ["renew", folder], ["authority", folder, "--drop-old"]):
+    for words in (["add-ca", folder], ["renew", folder], ["drop-old-ca", folder]):
         status, _, error = processes.run([stage.binary, "cert", *words], 10)
         assert (status, error) == (0, ""), f"exit status and errors of cert {words[0]}"
         loaded = {node.id: len(log_lines(node, "certificate_loaded")) for node in cluster.running}
@@ -149,7 +149,7 @@ def test_renewal_refuses_a_host_for_an_unknown_node(stage):
 
 def test_list_accepts_new_certificates_with_a_short_lifetime(stage):
     certs, line = create(stage, "certs"), CommandLine(stage.binary, "")
-    line.table("cert", "renew", certs, "--days", "1")
+    line.table("cert", "renew", certs, "--ttl", "1d")
     assert line.run("cert", "list", certs)[0] == 0, "exit status of cert list for new certificates of one day"
 
 

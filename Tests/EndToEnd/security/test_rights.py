@@ -451,12 +451,12 @@ def copy(stage):
 def restore(backup, copy, *flags, has_tls=True):
     """The words of the command that restores the backup."""
     words = ["backup", "restore", backup.path, "--data", copy.nodes[1].data, "--nodes", copy.endpoints]
-    return [*words, "--no-quarantine", *flags, *(["--tls", f"{copy.certs}/node-127.0.0.1"] if has_tls else [])]
+    return [*words, "--quarantine", "0s", *flags, *(["--tls", f"{copy.certs}/node-127.0.0.1"] if has_tls else [])]
 
 
 def test_restore_of_rules_without_tls_says_what_to_do(backup, copy):
     error = copy.line("").failure(78, "tls_required", *restore(backup, copy, has_tls=False))
-    assert "--drop-rules" in error["message"], f"the message does not say what to do: {error['message']}"
+    assert "--drop rules" in error["message"], f"the message does not say what to do: {error['message']}"
 
 
 def test_restore_lists_rules_blocks_and_credentials(backup, copy):
@@ -466,8 +466,8 @@ def test_restore_lists_rules_blocks_and_credentials(backup, copy):
 
 
 def test_restore_can_drop_the_rules(backup, copy):
-    value = copy.line("").value(None, *restore(backup, copy, "--drop-rules", has_tls=False))
-    assert (value["rules"], value["credentials"]) == ([], [backup.credential["id"]]), "rules and credentials with --drop-rules"
+    value = copy.line("").value(None, *restore(backup, copy, "--drop", "rules", has_tls=False))
+    assert (value["rules"], value["credentials"]) == ([], [backup.credential["id"]]), "rules and credentials with --drop rules"
     copy.identity = copy.options["tls"] = None
     copy.declare(1)
     copy.start()
@@ -475,18 +475,18 @@ def test_restore_can_drop_the_rules(backup, copy):
 
 
 def test_restore_without_rights_opens_nothing(backup, copy):
-    copy.line("").value(None, *restore(backup, copy, "--drop-rules"))
+    copy.line("").value(None, *restore(backup, copy, "--drop", "rules"))
     copy.start(plaintext="accept")
     for line in (line_of(copy, "worker"), copy.line("")):
         line.failure(77, "denied", "acquire", "jobs/a")
 
 
 def test_restore_can_drop_the_credentials(backup, copy):
-    value = copy.line("").value(None, *restore(backup, copy, "--drop-credentials"))
-    assert (bool(value["rules"]), value["credentials"]) == (True, []), "rules and credentials with --drop-credentials"
+    value = copy.line("").value(None, *restore(backup, copy, "--drop", "credentials"))
+    assert (bool(value["rules"]), value["credentials"]) == (True, []), "rules and credentials with --drop credentials"
     copy.start()
     assert copy.admin.value(None, "credential", "list") == [], (
-        "credentials of a cluster that was restored with --drop-credentials"
+        "credentials of a cluster that was restored with --drop credentials"
     )
 
 

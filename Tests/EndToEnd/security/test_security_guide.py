@@ -81,7 +81,7 @@ def test_guide_revokes_the_certificate_for_any_node(stage):
     certs = f"{stage.directory}/certs"
     node = Cluster(stage, "any", nodes=1, identity=f"{certs}/admin-ana", tls=f"{certs}/node-any").start()
     kept = shutil.copytree(f"{certs}/node-any", f"{stage.directory}/kept")
-    lines = block("--drop-old").splitlines()
+    lines = block("drop-old-ca").splitlines()
     for step in range(0, len(lines), 2):
         assert refusal_of_proxy(node, kept) is None, f"refusal of the old certificate before {lines[step]}"
         known = len(log_lines(node, "certificate_loaded"))

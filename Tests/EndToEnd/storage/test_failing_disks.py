@@ -64,7 +64,7 @@ def fill_disks(stage):
         began, granted, refused = boot_time(), 0, None
         while refused is None:
             assert boot_time() < began + 60, f"no acquire was refused on full disks, after {granted} grants"
-            words = ["--workload", "acquire", "--connections", "16", "--seconds", "1", "--ttl", "1h", "--timeout", "1s"]
+            words = ["acquire", "--connections", "16", "--duration", "1s", "--ttl", "1h", "--timeout", "1s"]
             status, output, _ = line.run("bench", *words, "-o", "json")
             result = json.loads(output)
             assert status == min(result["errors"], 1), "exit status of bench"

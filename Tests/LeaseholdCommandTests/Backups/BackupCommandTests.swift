@@ -188,7 +188,7 @@ struct BackupCommandTests {
         }
         // Nobody could change the rules.
         let refused = #expect(throws: CommandError.self) { try restore("plain", RestoredRights()) }
-        #expect(refused?.code == .tlsRequired && refused?.message.contains("--drop-rules") == true)
+        #expect(refused?.code == .tlsRequired && refused?.message.contains("--drop rules") == true)
         #expect(scratch.names == ["f"])
         let itself = RestoredRights(usesTLS: true, blocked: ["node/127.0.0.1"])
         #expect(throws: CommandError.self) { try restore("itself", itself) }

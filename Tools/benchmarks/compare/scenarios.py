@@ -68,7 +68,7 @@ def start_load(cluster, nodes=NODES, **flags):
 
 def bench(cluster, leader, *flags):
     line = CommandLine(cluster.program, cluster.native_endpoints([leader]))
-    return line.value(None, "bench", "--workload", "acquire", "--ttl", "24h", *map(str, flags), seconds=600)
+    return line.value(None, "bench", "acquire", "--ttl", "24h", *map(str, flags), seconds=600)
 
 
 def warm_up(clusters, options):

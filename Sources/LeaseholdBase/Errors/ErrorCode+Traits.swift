@@ -41,7 +41,7 @@ extension ErrorCode {
         case .methodNotAllowed: Traits(.final, http: 405)
         case .nameInvalid: Traits(.final, http: 400, exit: 64)
         case .nameReserved: Traits(.final, http: 400, exit: 64)
-        case .notFound: Traits(.final, http: 404)
+        case .notFound: Traits(.final, http: 404, exit: 66)
         case .notSupported: Traits(.final, http: 501, exit: 64)
         case .notWaiting: Traits(.final, http: 409, exit: 79)
         case .partitionCountMismatch: Traits(.final, http: 409, exit: 64)

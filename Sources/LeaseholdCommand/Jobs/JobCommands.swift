@@ -54,7 +54,10 @@ extension Subcommand {
             listed again. A run in progress is not affected.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold job forget cron/report"
+        example: """
+            leasehold run cron/retired --once-per 24h -- true
+            leasehold job forget cron/retired
+            """
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]
         var session = try ClientSession(arguments)
@@ -64,10 +67,8 @@ extension Subcommand {
         guard case .outcome(.jobForgotten(let wasKnown)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)
         }
-        try arguments.output.write(.jobForgotten(name, wasKnown: wasKnown)) {
-            wasKnown
-                ? "forgot the job \(printable(name))\n" : "there is no job \(printable(name)); see leasehold job list\n"
-        }
+        guard wasKnown else { throw CommandError(.notFound, "there is no job \(name); see leasehold job list") }
+        try arguments.output.write(.jobForgotten(name)) { "forgot the job \(printable(name))\n" }
         return 0
     }
 }

@@ -12,7 +12,7 @@ extension Subcommand {
         details: """
             Changes nothing. Stop the node first, or the end of the log may look incomplete. An incomplete last write is
             normal after a crash: the next start removes it. Damage with valid data after it is reported as
-            first_damage, and the node refuses to start with it. The command succeeds even if it finds damage.
+            first_damage, and the node refuses to start with it. The command then exits with 65 after its result.
             """,
         prerequisite: "after leasehold dev has run",
         example: "leasehold journal inspect ~/.local/state/leasehold/dev/1"
@@ -32,6 +32,9 @@ extension Subcommand {
             throw CommandError(.ioError, "\(path) holds no node's data; give the --data directory of leasehold serve")
         } catch { throw CommandError(.ioError, "\(path): \(error.description)") }
         try write(summary, &inspector, on: &disk, to: arguments.output)
+        guard summary.damage == nil else {
+            throw CommandError(.journalCorrupt, "the journal in \(path) is damaged; see its first damage in the result")
+        }
         return 0
     }
 

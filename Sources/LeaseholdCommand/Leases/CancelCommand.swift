@@ -14,7 +14,8 @@ extension Subcommand {
             REQUEST is the request ID from the error of the acquire.
 
             If the acquire holds the lease, the lease is released. If the acquire arrives later, it has no effect. In
-            the result, cancelled is false if the claim had already ended or the acquire was refused.
+            the result, cancelled is false if the claim had already ended or the acquire was refused. The command exits
+            with 0 in both cases, because the acquire holds nothing afterwards.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold cancel jobs/nightly 00000000000000ff-1"

@@ -11,9 +11,9 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: [.stale, .boolean("wide", "show the queue too; not with --stale")] + Flag.client,
         summary: "Show who holds a lease.",
-        details: "A lease that nobody holds is not an error: it has no holders. A record is shown by its version.",
+        details: "If nobody holds the lease, the command prints its result, and exits with 66.",
         prerequisite: "while leasehold dev runs",
-        example: "leasehold get jobs/nightly"
+        example: "leasehold acquire jobs/shown --ttl 1m\nleasehold get jobs/shown"
     ) { (arguments) throws(CommandError) -> Int32 in
         let isStale = arguments.has("stale")
         guard !isStale || !arguments.has("wide") else {
@@ -27,6 +27,9 @@ extension Subcommand {
             report.queue = try session.queue(of: arguments.positionals[0])
         }
         try arguments.output.write(report.json) { report.table }
+        guard !answer.lease.holders.isEmpty else {
+            throw CommandError(.notFound, "nobody holds \(arguments.positionals[0])")
+        }
         return 0
     }
 }

@@ -11,8 +11,8 @@ extension Subcommand {
         flags: [.claim] + Flag.client,
         summary: "Release a lease.",
         details: """
-            Releases the given claim and no other. If the claim had already ended, the command still succeeds and shows
-            the reason.
+            Releases the given claim and no other. A repeated release succeeds. If the lease was lost before, the command
+            shows the reason, and exits with 79: another client may have held it during your work.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -38,6 +38,7 @@ extension Subcommand {
                 ("name", name), ("claim", "\(claim)"), ("released", isReleased ? "yes" : "no, it had \(reason.code)"),
             ])
         }
+        guard isReleased else { throw CommandError.ended(reason) }
         return 0
     }
 }

@@ -8,7 +8,7 @@ package enum OutputFormat: String, CaseIterable, Sendable {
 }
 
 /// Writes results to standard output and errors to standard error. A result is written in one piece, so standard output
-/// stays empty if a command fails.
+/// stays empty if a command fails, unless the result explains the failure.
 package struct Output: Sendable {
     /// The requested format.
     package let format: OutputFormat

@@ -16,7 +16,11 @@ extension Subcommand {
             fails or hangs. Any node may answer, with a state that is at most one second old.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold partitions orders"
+        example: """
+            leasehold run orders --partitions 4 -- sleep 60 & sleep 1
+            leasehold partitions orders
+            kill $!
+            """
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]
         var session = try ClientSession(arguments)
@@ -26,6 +30,9 @@ extension Subcommand {
         guard case .assignment(let response) = answer, let report = GroupReport(name: name, response) else {
             throw ClientSession.unexpectedAnswerError(answer)
         }
+        guard !report.group.partitions.isEmpty else {
+            throw CommandError(.notFound, "\(name) has no workers; start one with leasehold run --partitions")
+        }
         try arguments.output.write(report.json) { report.table }
         return 0
     }
@@ -34,9 +41,6 @@ extension Subcommand {
 extension GroupReport {
     /// A summary, the workers with their partitions, and the partitions that their targets do not own.
     package var table: String {
-        guard !group.partitions.isEmpty else {
-            return "\(name) has no workers; start one with leasehold run --partitions\n"
-        }
         let states = group.partitions.map(Self.state)
         let counts =
             "\(states.count { $0 == .moving }) moving, \(states.count { $0 == .unowned }) without an owner, "

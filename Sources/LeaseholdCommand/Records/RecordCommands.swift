@@ -18,23 +18,27 @@ extension Subcommand {
         parameters: [.required("NAME")],
         flags: [.boolean("raw", "print only the content, byte for byte"), .stale] + Flag.client,
         summary: "Show the record of a lease.",
-        details: "A lease without a record is not an error: the result is null, and --raw prints nothing.",
+        details: "Exits with 66 if the lease has no record.",
         prerequisite: "while leasehold dev runs",
-        example: "leasehold record get imports/orders"
+        example: """
+            leasehold record put imports/invoices 4711 --if-version 0
+            leasehold record get imports/invoices
+            """
     ) { (arguments) throws(CommandError) -> Int32 in
         var request = RecordsRequest(name: arguments.positionals[0])
         request.isStale = arguments.has("stale")
         var session = try ClientSession(arguments)
-        let record = try session.read(request).records.first
+        guard let record = try session.read(request).records.first else {
+            throw CommandError(.notFound, "\(request.name) has no record; see leasehold record list")
+        }
         if arguments.has("raw") {
-            do throws(SystemError) { try StandardStream.output.writeAll(record?.content ?? []) } catch {
+            do throws(SystemError) { try StandardStream.output.writeAll(record.content) } catch {
                 throw CommandError(error)
             }
             return 0
         }
-        try arguments.output.write(.nullable(record.map { .record($0) })) {
-            guard let record else { return "\(printable(request.name)) has no record\n" }
-            return fieldTable([
+        try arguments.output.write(.record(record)) {
+            fieldTable([
                 ("name", record.name), ("version", "\(record.version)"), ("ttl", record.ttlText),
                 ("content", record.contentText),
             ])

@@ -14,7 +14,8 @@ extension Subcommand {
             .value(
                 "wait", "TIME", "how long to wait if the lease is held, or forever (default 0s)",
                 choices: ["forever"]),
-            .boolean("quiet", "print nothing if another client holds the lease; the exit status is still 75"),
+            .boolean("quiet", "print nothing if another client holds the lease; the exit status stays the same"),
+            .value("held-exit", "N", "the exit status if the lease is held or the budget is exhausted (default 75)"),
             .boolean("record", "give the command the record of the lease as a file, and save its changes"),
             .value("holder", "LABEL", "a label of the holder, for people (default HOST:PID)"),
             .value("value", "TEXT", "data that others can read, such as an address; at most 4 KiB"),
@@ -74,7 +75,8 @@ extension Subcommand {
               leasehold run drains/host-7 --wait forever --budget-of services/api --max-unavailable 1 -- ./upgrade.sh
 
             Exit 75 if the lease was not granted or the budget is exhausted, 79 if the lease was lost while the command
-            ran, 124 after --max-hold, 126 if the command cannot be executed, and 127 if it was not found.
+            ran, 124 after --max-hold, 126 if the command cannot be executed, and 127 if it was not found. An interrupted
+            job exits with 128 plus the signal's number even if its command exits with 0.
 
             leasehold run cannot end processes if the whole machine is stopped, nor a process that waits in the kernel,
             that runs as another user, or that a service started for the command. The fencing token protects against
@@ -86,6 +88,7 @@ extension Subcommand {
         synonyms: ["lock", "flock", "mutex", "semaphore", "exec", "elect", "lead", "cron"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let plan = try RunOptions(arguments)
+        let heldStatus = try arguments.integer("held-exit", in: 0...255)
         if let count = plan.partitionCount {
             var runner = try PartitionRunner.prepare(plan, count: count, arguments)
             try runner.run()
@@ -107,8 +110,12 @@ extension Subcommand {
             }
             return status
         } catch {
-            guard error.code == .held, arguments.has("quiet") else { throw error }
-            return error.exitStatus
+            var failure = error
+            if let heldStatus, [.held, .budgetExceeded].contains(failure.code) {
+                failure.exitStatus = Int32(heldStatus)
+            }
+            guard failure.code == .held, arguments.has("quiet") else { throw failure }
+            return failure.exitStatus
         }
     }
 

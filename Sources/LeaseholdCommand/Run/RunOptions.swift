@@ -80,7 +80,7 @@ struct RunOptions {
             throw CommandError(.usage, "--\(flag) applies to one lease, but \(names.count) names are given")
         }
         let singleCommandFlags = [
-            "wait", "once-per", "once-for", "capacity", "shared", "lock-delay", "max-hold", "budget-of",
+            "wait", "once-per", "once-for", "capacity", "shared", "lock-delay", "max-hold", "budget-of", "held-exit",
         ]
         if isGiven("partitions"), let flag = singleCommandFlags.first(where: isGiven) {
             throw CommandError(.usage, "--\(flag) cannot be combined with --partitions; leave it out")

@@ -20,7 +20,7 @@ extension Runner {
         defer { grants = [] }
         session.resetDeadline()
         let isManaged = grants.map { session.loop.cores[session.coreIndex].lease($0.handle) != nil }
-        let limit = hasTerminationSignal ? Self.shortReleaseTimeout : session.remaining
+        let limit = terminationSignal != nil ? Self.shortReleaseTimeout : session.remaining
         let timeout = min(limit, isManaged.contains(true) ? plan.acquire.ttl : .seconds(1))
         let answers = session.release(grants.map(\.lease.reference), hasSucceeded: recordsSuccess, timeout: timeout)
         for (index, answer) in answers.enumerated() {

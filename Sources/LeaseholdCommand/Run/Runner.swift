@@ -26,9 +26,9 @@ struct Runner: ~Copyable {
     /// How often everything was killed. The pause grows with each round.
     private var killRounds = 0
     private var resumeBackoff = ResumeBackoff()
-    /// Whether a signal has asked this run to end. Exit 0 of the command then does not mean that its work is done,
+    /// The signal that has asked this run to end. Exit 0 of the command then does not mean that its work is done,
     /// and supervisors kill this process after some seconds (`docker stop` after ten).
-    private(set) var hasTerminationSignal = false
+    private(set) var terminationSignal: Signal?
     /// Set if the command was not run because another client had completed the work.
     private(set) var completion: Completion?
 
@@ -96,13 +96,15 @@ struct Runner: ~Copyable {
             session.loop.stopWatching(signals)
             // A supervisor signals all processes of a service, and the command may have ended before the next turn.
             while let signal = try? signals.next() {
-                if [.interrupt, .terminate, .hangUp, .quit].contains(signal) { hasTerminationSignal = true }
+                if [.interrupt, .terminate, .hangUp, .quit].contains(signal) { terminationSignal = signal }
             }
             let lease = grants[run.firstLeaseToEnd].lease
             // After a signal or a stop, the command may have left a checkpoint without finishing its work.
-            let isDone = outcome == .ended(.exited(0)) && !hasTerminationSignal && plan.acquire.job != nil
+            let jobExitedWithZero = outcome == .ended(.exited(0)) && plan.acquire.job != nil
+            let isDone = jobExitedWithZero && terminationSignal == nil
             if outcome.savesRecord { try saveRecordAndRelease(recordsSuccess: isDone) }
             releaseAll(recordsSuccess: isDone)
+            if jobExitedWithZero, let terminationSignal { return 128 + terminationSignal.number }
             return try exitStatus(for: outcome, of: run, lease: lease)
         }
     }
@@ -185,7 +187,7 @@ struct Runner: ~Copyable {
             case .message(let bytes):
                 guard let event = GuardianMessage(bytes) else { continue }
                 run.handleMessage(event)
-                if event == .interrupted { hasTerminationSignal = true }
+                if event == .interrupted { terminationSignal = terminationSignal ?? .interrupt }
                 guard event == .stopped else { continue }
                 ProcessGroup.stopCurrent()
                 // A signal resumed this process. It is forwarded in this turn.
@@ -205,7 +207,7 @@ struct Runner: ~Copyable {
             case .child, .terminalOutput: break
             case .continue: resume(over: channel)
             case .interrupt, .terminate, .hangUp, .quit:
-                hasTerminationSignal = true
+                terminationSignal = signal
                 channel.send(RunnerMessage.signal(number: signal.number).bytes)
             default: channel.send(RunnerMessage.signal(number: signal.number).bytes)
             }

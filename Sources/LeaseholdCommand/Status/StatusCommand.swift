@@ -9,7 +9,7 @@ extension Subcommand {
     static let status = Subcommand(
         name: "status",
         flags: [
-            .boolean("check", "exit with 69 if there is a problem"),
+            .boolean("check", "exit with 69 for any problem, and not only without a quorum"),
             .boolean("wide", "show all columns, and do not wrap lines"), .nodeConfig,
         ] + Flag.client,
         summary: "Show the nodes, and the cause of each problem.",
@@ -20,7 +20,7 @@ extension Subcommand {
             demonstrably runs at another rate than those of a majority. Level is the command level in force. If a node
             supports a higher level, that follows after a slash. Timing is the heartbeat interval and the election timeout.
 
-            With --check the command fails with no_quorum if the cluster has no leader, and with unhealthy for any other
+            The command fails with no_quorum if the cluster has no leader. With --check, it fails with unhealthy for any other
             problem. To probe a single node, for example in a container, use leasehold node health.
             """,
         prerequisite: "while leasehold dev runs",
@@ -29,6 +29,9 @@ extension Subcommand {
         let status = try ClusterStatus.read(
             arguments, requiring: arguments.has("check") ? { $0.diagnosis.problems.isEmpty } : nil)
         try arguments.output.write(status.json) { status.table(isWide: arguments.has("wide")) }
+        guard status.hasQuorum else {
+            throw CommandError(.noQuorum, "the cluster has no quorum, so it grants and renews no leases")
+        }
         return 0
     }
 }

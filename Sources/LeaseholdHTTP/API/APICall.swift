@@ -140,7 +140,8 @@ struct APICall: HTTPCall {
             return HTTPResponse(
                 .object([("jobs", .array(found.page.jobs.map(\.json))), ("next", .nullable(last.map(JSON.string)))]))
         case (.forgetJob(let name), .outcome(.jobForgotten(let wasKnown))):
-            return HTTPResponse(.jobForgotten(name, wasKnown: wasKnown))
+            guard wasKnown else { throw HTTPError(.notFound, "there is no such job") }
+            return HTTPResponse(.jobForgotten(name))
         case (.history, .history(let history)):
             return HTTPResponse(.object([("tenures", HistoryReport(tenures: history.tenures).json)]))
         case (.forceEnd(let end), .lease(let found)): return try endOnlyHolder(end, found.lease, &core, now)

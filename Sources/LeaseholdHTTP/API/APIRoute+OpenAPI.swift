@@ -160,7 +160,7 @@ extension APIRoute {
     ]
     private static let booleans = [
         "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",
-        "failing", "forced", "forgotten", "registered",
+        "failing", "forced", "registered",
     ]
     private static let alwaysPresent = ["name", "claim", "message", "position", "event", "index", "capacity"]
 

@@ -187,7 +187,7 @@ package struct APIRoute: Sendable {
             ], result: "jobs next"),
         APIRoute(
             .post, prefix + "forget-job", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name],
-            result: "name forgotten"),
+            result: "name"),
         APIRoute(
             .get, prefix + "partitions/", .partitions, "Read the workers of a partition group, and who owns what",
             groupChange, result: "name workers partitions version index"),

@@ -34,7 +34,7 @@ extension Completion {
 
 extension JSON {
     /// The result of `job forget`.
-    package static func jobForgotten(_ name: String, wasKnown: Bool) -> JSON {
-        .object([("name", .string(name)), ("forgotten", .bool(wasKnown))])
+    package static func jobForgotten(_ name: String) -> JSON {
+        .object([("name", .string(name))])
     }
 }

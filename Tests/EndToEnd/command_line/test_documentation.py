@@ -34,6 +34,7 @@ ARGUMENTS = {
 }
 #: What the `sleep 1` of an example waits for. A busy machine can take longer than that second.
 AWAITED = {
+    "partitions": "(for node in ${LEASEHOLD_ENDPOINTS//,/ }; do leasehold partitions orders --endpoints $node || exit; done)",
     "transfer": """leasehold get jobs/passed -o json | grep -q '"waiter_count": 1'""",
     "service register": "leasehold service members services/api | grep -q 10.0.0.1:80",
 }

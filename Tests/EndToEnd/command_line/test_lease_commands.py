@@ -1,5 +1,6 @@
 """The commands that acquire, read, change and release leases: their results and exit statuses."""
 
+import json
 import re
 import time
 
@@ -122,7 +123,7 @@ def test_renew_and_release_report_that_a_claim_has_expired(line):
     time.sleep(2.1)
     gone = line.failure(79, "ended", "renew", "short", "--claim", short["claim"], keys=["reason"])
     assert gone["reason"] == "expired", "end reason of a lease after its TTL"
-    late = line.value(RELEASE, "release", "short", "--claim", short["claim"])
+    late = json.loads(line.run("release", "short", "--claim", short["claim"], "-o", "json")[1])
     assert (late["released"], late["reason"]) == (False, "expired"), "release after the deadline"
 
 

@@ -78,6 +78,8 @@ def test_outage_and_recovery_show_in_the_log_and_in_status_check(cluster, line):
     for event in ("peer_unreachable", "quorum_lost", "leader_lost"):
         wait_for(lambda: event in survivor.said(), 30, f"{event} in the log of the remaining node")
     line.failure(69, "no_quorum", "status", "--check", keys=["problems"])
+    status, output, _ = line.run("status", "-o", "json")
+    assert (status, json.loads(output)["quorum"]) == (69, False)
     lines = line.run("status", "--check")[2].splitlines()
     assert len(lines) > 1 and max(map(len, lines)) <= 100, lines
     for node in cluster.nodes.values():

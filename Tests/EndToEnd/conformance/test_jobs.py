@@ -93,9 +93,7 @@ def test_rule31_job_that_was_stopped_is_no_success(lab, keys):
     call.started()
     driver.terminate()
     check_runs(job(lab, lab.start()))
-    # `run` exits with the status of its command.
-    if lab.library.name != "run":
-        call.error("cancelled")
+    call.error("cancelled")
 
 
 def test_rule31_job_that_was_lost_is_no_success(lab):

@@ -108,7 +108,7 @@ def wait_until_as_declared(operator):
     """Returns the status, once the three nodes are ready voters and the only members."""
 
     def find():
-        status = operator.json("status")
+        status = json.loads(operator.shell("leasehold status -o json 2>/dev/null || [ $? = 69 ]"))
         return (
             len(status["nodes"]) == 3 and status["failures_tolerated"] == 1 and status["automation"]["state"] == "idle" and status
         )
@@ -234,7 +234,7 @@ def test_mistake_in_the_file_fails_reload_and_upgrade_and_the_node_keeps_running
     for command in ("systemctl reload leasehold", f"dpkg --install {deb.name}"):
         assert machine.run(command)[0] != 0
         assert (machine.service("MainPID"), machine.service("ActiveState")) == (pid, "active")
-    wait_for(lambda: "backupdir" in machine.shell(f"leasehold status --config {CONFIGURATION}"), 30, "the problem", 0.5)
+    wait_for(lambda: "backupdir" in machine.shell(f"leasehold status --config {CONFIGURATION} || true"), 30, "the problem", 0.5)
     machine.shell(f"sed -i /backupdir/d {CONFIGURATION}; dpkg --configure leasehold")
     assert machine.service("MainPID") not in ("0", pid)
     assert machine.path("/usr/share/doc/leasehold/manual/operate/backup-and-restore.md").exists()

@@ -84,7 +84,7 @@ def test_command_shows_owners_moves_and_partitions_without_an_owner(caller, admi
     register(caller, name, 2, count=8)
     caller.post("renew", name=f"{name}/workers", claim=claim)
     # The command may ask a follower, which applies an entry a moment later.
-    rows = wait_for(lambda: "3 moving" in (text := admin.table("partitions", name)) and text, 30, "the moves")
+    rows = wait_for(lambda: "3 moving" in (text := admin.run("partitions", name)[1]) and text, 30, "the moves")
     rows = [" ".join(row.split()) for row in rows.splitlines()]
     assert rows[0] == f"{name}: 8 partitions, 2 workers; 3 moving, 1 without an owner, 0 failing"
     assert rows[3:5] == ["host-1 1 active 0 7 0-6", "host-2 2 active 0 0 -"]
@@ -97,7 +97,7 @@ def test_declined_partition_goes_to_another_worker_and_is_reported(caller, admin
     register(caller, name, 2)
     caller.post("renew", name=first["name"], claim=first["claim"])
     caller.post("update", name=first["name"], claim=first["claim"], value="2")
-    rows = wait_for(lambda: "1 failing" in (text := admin.table("partitions", name)) and text, 30, "the decline")
+    rows = wait_for(lambda: "1 failing" in (text := admin.run("partitions", name)[1]) and text, 30, "the decline")
     assert "1 failing - host-2" in " ".join(rows.split())
     grant = own(caller, name, 2, 1)
     assert caller.get(f"{API}assignments/{name}?worker=2&min_index={grant['claim']}")["assigned"] == [1, 2, 3]

@@ -155,7 +155,8 @@ def test_reading_needs_the_right_to_the_prefix_and_forgetting_needs_manage(stage
     for prefix in ("", "other/"):
         assert caller.get(f"{API}jobs?prefix={prefix}", 403)["error"] == "denied"
     assert caller.post("forget-job", 403, name="own/new")["error"] == "denied"
-    assert caller.post("forget-job", name="own/old")["forgotten"]
+    assert caller.post("forget-job", name="own/old") == {"name": "own/old"}
+    assert caller.post("forget-job", 404, name="own/old")["error"] == "not_found"
     assert [job["name"] for job in jobs(caller, "own/")] == ["own/new"]
 
 

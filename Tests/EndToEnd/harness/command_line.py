@@ -76,6 +76,8 @@ BENCH = [
 DIGITS = {"claim", "token"}
 #: Keys whose values have decimal places.
 DECIMALS = {"seconds", "per_s"}
+#: The exit statuses with which these reads print a valid result: no holder, and no quorum.
+NEGATIVE_ANSWERS = {"get": 66, "status": 69}
 
 
 class CommandLine:
@@ -90,18 +92,18 @@ class CommandLine:
         return processes.run([self.binary, *words], seconds, env=self.environment)
 
     def value(self, keys, *words, seconds=30):
-        """Returns the JSON result of a command, which must succeed and have exactly these keys in this order."""
+        """Returns the JSON result of a command, which must have exactly these keys in this order."""
         status, output, error = self.run(*words, "-o", "json", seconds=seconds)
-        assert status == 0, f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}"
+        assert has_result(words, status, output), f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}"
         value = parsed(output, words)
         if keys is not None:
             check_keys(value, keys, words)
         return value
 
     def table(self, *words):
-        """Returns the text output of a command, which must succeed."""
+        """Returns the text output of a command, which must have a result."""
         status, output, error = self.run(*words)
-        assert status == 0, f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}"
+        assert has_result(words, status, output), f"{' '.join(words)!r} failed with exit status {status}: {error.strip()}"
         assert output.strip() != "" and not output.startswith("{"), f"{' '.join(words)!r} printed no table: {output!r}"
         return output
 
@@ -118,6 +120,10 @@ class CommandLine:
         assert (found, output) == (status, ""), f"exit status and output of {shown!r} as a table"
         assert f"({code})" in error, f"the text error of {shown!r} does not contain its code: {error!r}"
         return value
+
+
+def has_result(words, status, output):
+    return status == 0 or (status == NEGATIVE_ANSWERS.get(words[0]) and output != "")
 
 
 def parsed(text, words):

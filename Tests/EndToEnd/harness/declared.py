@@ -34,9 +34,9 @@ class DeclaredCluster(Cluster):
         return self.settle()
 
     def report(self):
-        """The result of `leasehold status`. None if it fails."""
-        status, output, _ = self.line.run("status", "--timeout", "3s", "-o", "json")
-        return json.loads(output) if status == 0 else None
+        """The result of `leasehold status`. None if no node answers."""
+        _, output, _ = self.line.run("status", "--timeout", "3s", "-o", "json")
+        return json.loads(output) if output else None
 
     def settle(self, seconds=120):
         """Waits until the declared nodes are the only members, and all are ready voters. Returns the status."""

@@ -36,7 +36,7 @@ def written_by_holder(line, name):
 
 
 def test_only_the_holder_writes_the_record_of_a_held_lease(line):
-    assert line.value(None, "record", "get", "held") is None, "record of a new lease"
+    line.failure(66, "not_found", "record", "get", "held")
     line.value(None, "acquire", "held", "--ttl", "60s")
     line.failure(64, "version_required", "record", "put", "held", "0")
     keys = ["name", "holder", "token", "remaining_ms"]
@@ -72,7 +72,7 @@ def test_names_of_other_interfaces_are_reserved(line):
 def test_record_expires_after_its_ttl(line):
     _, version = written_by_holder(line, "brief")
     line.value(WRITTEN, "record", "put", "brief", "brief", "--ttl", "1s", "--if-version", version)
-    wait_for(lambda: line.value(None, "record", "get", "brief") is None, 10, "the end of the record's TTL", 0.2)
+    wait_for(lambda: line.run("record", "get", "brief")[0] == 66, 10, "the end of the record's TTL", 0.2)
 
 
 APPEND = 'printf x >> "$LEASE_RECORD"; sleep 0.1'

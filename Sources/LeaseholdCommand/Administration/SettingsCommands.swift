@@ -30,7 +30,10 @@ extension Subcommand {
         parameters: [.required("SETTING"), .required("VALUE")],
         flags: Flag.client,
         summary: "Change a setting of the whole cluster.",
-        details: "No restart is needed. leasehold settings list lists all settings.",
+        details: """
+            No restart is needed. leasehold settings list shows all settings.
+            These tuning settings are previews: idempotency-keys, retention, tenures.
+            """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold settings set tenures-per-lease 32"
     ) { (arguments) throws(CommandError) -> Int32 in

@@ -39,6 +39,14 @@ struct LeaseReportTests {
         #expect(Self.report([Self.holder([0xFF, 0xFE])]).rows.first?.last == "base64://4=")
     }
 
+    @Test func exclusiveLeaseShowsItsClaimOnlyWithTheQueue() {
+        var report = Self.report([Self.holder(Array("a\nb".utf8))])
+        let labels = report.table.split(separator: "\n").map { String($0.prefix { $0 != " " }) }
+        #expect(labels == ["name", "held", "holder", "token", "remaining", "value"])
+        report.queue = []
+        #expect(report.table.contains("CLAIM") && report.table.contains("index"))
+    }
+
     @Test func remainingTimeIsNeverNegative() {
         let text = Self.report([Self.holder([], remaining: .milliseconds(-3))]).json.text
         #expect(text.contains(#""remaining_ms": 0"#))

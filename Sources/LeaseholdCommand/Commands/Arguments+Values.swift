@@ -26,7 +26,7 @@ extension Arguments {
 
     /// The claim ID in `--claim`.
     package func claimID() throws(CommandError) -> ClaimID {
-        let text = try required("claim", advice: "leasehold get NAME shows it")
+        let text = try required("claim", advice: "leasehold get NAME --wide shows it")
         guard let number = UInt64(text), !text.hasPrefix("+"), number > 0 else {
             throw CommandError(.usage, "--claim takes the claim ID that acquire printed, not '\(text)'")
         }

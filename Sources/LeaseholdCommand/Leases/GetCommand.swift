@@ -9,7 +9,7 @@ extension Subcommand {
     static let get = Subcommand(
         name: "get",
         parameters: [.required("NAME")],
-        flags: [.stale, .boolean("wide", "show the queue too; not with --stale")] + Flag.client,
+        flags: [.stale, .boolean("wide", "show claim IDs and the queue too; not with --stale")] + Flag.client,
         summary: "Show who holds a lease.",
         details: "If nobody holds the lease, the command prints its result, and exits with 66.",
         prerequisite: "while leasehold dev runs",

@@ -4,22 +4,30 @@ package import LeaseholdReports
 internal import LeaseholdWire
 
 extension LeaseReport {
-    /// The text form of a single lease.
+    /// The text form of a single lease. An exclusive lease shows its claim only together with the queue.
     package var table: String {
-        var members = [
-            ("name", lease.name), ("held", lease.holders.isEmpty ? "no" : "yes"), ("index", "\(index)"),
-        ]
-        if let staleness { members.append(("age", formatRemaining(staleness))) }
+        let isWide = queue != nil
+        var fields = [("name", lease.name), ("held", lease.holders.isEmpty ? "no" : "yes")]
+        if isWide { fields.append(("index", "\(index)")) }
+        if let staleness { fields.append(("staleness", formatRemaining(staleness))) }
         if lease.capacity != 1 {
-            members.append(("capacity", Self.text(capacity: lease.capacity)))
+            fields.append(("capacity", Self.text(capacity: lease.capacity)))
         }
-        if lease.waiterCount > 0 { members.append(("waiting", "\(lease.waiterCount)")) }
-        if lease.recordVersion > 0 { members.append(("record version", "\(lease.recordVersion)")) }
+        if lease.waiterCount > 0 { fields.append(("waiting", "\(lease.waiterCount)")) }
+        if lease.recordVersion > 0 { fields.append(("record version", "\(lease.recordVersion)")) }
         if let run = lastSuccess ?? nil {
-            members.append(
+            fields.append(
                 ("last success", "for \(run.occurrence) by \(run.holder) at \(calendarTime(run.endedAt)) UTC"))
         }
-        var text = fieldTable(members)
+        if let holder = lease.holders.first, lease.capacity == 1, lease.holders.count == 1, !isWide {
+            fields += [
+                ("holder", holder.label), ("token", "\(holder.token)"),
+                ("remaining", formatRemaining(holder.remaining)),
+            ]
+            if !holder.value.isEmpty { fields.append(("value", holder.valueText)) }
+            return fieldTable(fields)
+        }
+        var text = fieldTable(fields)
         if !lease.holders.isEmpty {
             var table = Table(Self.columns)
             for holder in lease.holders { table.append(Self.cells(of: holder)) }

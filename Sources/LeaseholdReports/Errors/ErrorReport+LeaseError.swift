@@ -15,7 +15,7 @@ extension ErrorReport {
         case .unrecognized(_, let errorClass): self.init(unrecognized: errorClass, reason)
         case .overloaded: self = .limitReached
         case .capacityMismatch: self.init(.capacityMismatch, "\(reason); use another name")
-        case .claimUnknown: self.init(.claimUnknown, "\(reason); leasehold get shows the current ones")
+        case .claimUnknown: self.init(.claimUnknown, "\(reason); leasehold get --wide shows the current ones")
         case .notWaiting: self.init(.notWaiting, "\(reason); leasehold get --wide shows the queue")
         case .transferBlocked:
             self.init(.transferBlocked, "\(reason); release the lease, or see leasehold get --wide")

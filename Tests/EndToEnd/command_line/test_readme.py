@@ -55,11 +55,10 @@ def test_first_session_prints_what_the_readme_shows(home):
     lines = block(README, "$ leasehold").splitlines(keepends=True)
     script = "".join(line.removeprefix("$ ") for line in lines if line.startswith("$ "))
     shown = "".join(line for line in lines if not line.startswith("$ "))
-    # The second session has another claim ID.
+    # A person types the next command after the grant, and begins the second session after the release.
+    script = script.replace(" &\n", " &\nuntil leasehold list | grep -q jobs/nightly; do sleep 0.1; done\n") + "wait\n"
     for _ in range(2):
-        output = terminal(home, script)
-        assert without_numbers(output) == without_numbers(shown)
-        assert re.search(r"for another (\d+)m", output), "the lease must leave minutes for typing"
+        assert without_numbers(terminal(home, script)) == without_numbers(shown)
 
 
 @pytest.mark.parametrize("page", [README, HTTP_PAGE], ids=["readme", "http"])

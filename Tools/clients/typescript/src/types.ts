@@ -169,7 +169,7 @@ export interface Lease {
   readonly name: string;
   /** The fencing token. Send it with every write, and let the resource refuse lower ones. */
   readonly token: bigint;
-  /** Identifies this hold on the lease, as in `leasehold get`. */
+  /** Identifies this hold on the lease, as in `leasehold get --wide`. */
   readonly claimID: bigint;
   /**
    * Interrupts the work: at a loss, with a `LeaseLostError` as its reason, and before each release or transfer. In an

@@ -38,7 +38,7 @@ struct CompletionTests {
 
     @Test func commandsFlagsAndValuesAreCompleted() throws {
         #expect(try Self.offers(["leasehold", "ren"]) == ["renew"])
-        #expect(try Self.offers(["leasehold", "--endpoints", "a:1", "ru"]) == ["run"])
+        #expect(try Self.offers(["leasehold", "--endpoints", "a:1", "acq"]) == ["acquire"])
         #expect(try Self.offers(["leasehold", "node", "re"]) == ["remove", "replace"])
         #expect(try Self.offers(["leasehold", "node", "remove", "--fo"]) == ["--force"])
         #expect(try Self.offers(["leasehold", "get", "jobs/a", "--st"]) == ["--stale"])

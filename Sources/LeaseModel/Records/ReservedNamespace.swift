@@ -30,6 +30,8 @@ package enum ReservedNamespace: String, Sendable, CaseIterable {
 
     /// The leases whose claims are Consul sessions. They are acquired and renewed like any other lease.
     package static let sessionPrefix = "consul-session/"
+    /// The name of the metric that counts these sessions.
+    package static let sessionMetric = "leasehold_consul_sessions"
 
     /// The namespace of a name, if it is in one.
     package init?(of name: RawSpan) {

@@ -109,7 +109,7 @@ internal import LeaseholdBase
         case denied(String)
         /// The nodes do not accept the identity of this client. Contains their reason.
         case unauthenticated(String)
-        /// The credential of an open connection has ended, for example a revoked credential. Its code is `unauthenticated`.
+        /// The credential or certificate of an open connection is no longer valid. Its code is `unauthenticated`.
         case credentialEnded(String)
         /// All nodes accept only TLS, or a credential would be sent without it. Contains the reason.
         case tlsRequired(String)

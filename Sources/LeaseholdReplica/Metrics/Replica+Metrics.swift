@@ -18,7 +18,7 @@ extension Replica {
         page.addCounter(
             "leasehold_job_runs_unrecorded_total", "Runs that may be repeated, because their job found no room.",
             machine.unrecordedRunCount)
-        page.addGauge("leasehold_consul_sessions", "Sessions, which lock keys.", machine.sessionCount)
+        page.addGauge(ReservedNamespace.sessionMetric, "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_partitions_unowned", "Partitions that no worker owns.", machine.unownedPartitionCount)
         page.addGauge(
             "leasehold_partitions_declined",

@@ -104,7 +104,7 @@ extension Peers {
         self[index].isDistanceLogged = true
         output.hit(.distanceWarned)
         output.log(
-            .warning, "distant_node",
+            .warning, "peer_distant",
             "the round trip to node \(self[index].id) takes \(roundTrip.milliseconds) ms, which is too long for the "
                 + "election timeout of \(timeout.milliseconds) ms; restart the nodes, one by one, with --election-timeout "
                 + "\(max(1, (roundTrip * 6).milliseconds / 1_000 + 1))s or more")

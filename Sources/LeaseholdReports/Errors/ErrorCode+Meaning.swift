@@ -48,7 +48,7 @@ extension ErrorCode {
             """
         case .denied:
             """
-            No rule allows it, or it needs an administrator. The message says who lacks which right, what the caller \
+            No rule allows it, or it needs an administrator. The message says who lacks which right, what the client \
             may read, and the command that gives the right
             """
         case .directoryLocked: "Another process uses the data directory"

@@ -62,7 +62,7 @@ extension Server {
         switch files.list.record(reading) {
         case .list(let list): replica.declare(list, now: now)
         case .invalid(let reason):
-            log.write(LogLine(.warning, "nodes_rejected", "\(reason); this node keeps its list of nodes"))
+            log.write(LogLine(.warning, "configuration_invalid", "\(reason); this node keeps its list of nodes"))
         case nil: break
         }
     }

@@ -35,7 +35,7 @@ package enum RequestOperation: UInt8, Hashable, Sendable, CaseIterable {
     case credentials = 16
     /// Asks a leader which entry it has applied. No body.
     case readIndex = 17
-    /// Asks whether the caller of a gateway may use the cluster: ``PresentedIdentity``.
+    /// Asks whether the client of a gateway may use the cluster: ``PresentedIdentity``.
     case checkIdentity = 18
     /// Reads records: ``RecordsRequest``.
     case records = 19

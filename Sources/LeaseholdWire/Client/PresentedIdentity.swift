@@ -8,14 +8,14 @@ package enum PresentedIdentity: Hashable, Sendable {
     case certificate(Identity)
 }
 
-/// Asks whether the caller of a gateway may use the cluster. The body of ``RequestOperation/checkIdentity``.
+/// Asks whether the client of a gateway may use the cluster. The body of ``RequestOperation/checkIdentity``.
 ///
 ///     | needs rights u8 | authentication method u8 | hash 32, or identity …
 ///
 /// The gateway asks over its own connection. So a wrong credential costs the nodes no TLS handshake.
 package struct IdentityCheckRequest: Hashable, Sendable {
     package var caller: PresentedIdentity
-    /// Whether the gateway denies the caller's request if the answer is ``IdentityStatus/withoutRights(_:)``.
+    /// Whether the gateway denies the client's request if the answer is ``IdentityStatus/withoutRights(_:)``.
     package var needsRights: Bool
 
     package init(_ caller: PresentedIdentity, needsRights: Bool) {
@@ -50,15 +50,15 @@ package struct IdentityCheckRequest: Hashable, Sendable {
     }
 }
 
-/// Whether a caller may use the cluster. The body of ``ResponseKind/identityStatus``.
+/// Whether a client may use the cluster. The body of ``ResponseKind/identityStatus``.
 ///
 ///     | 0 refused, 1 without rights, 2 accepted u8 | without rights: identity …
 package enum IdentityStatus: Hashable, Sendable {
     /// The credential is wrong, expired or revoked, or the identity is blocked.
     case refused
-    /// The caller may read only the status and the metrics. A gateway does not know the identity of a credential.
+    /// The client may read only the status and the metrics. A gateway does not know the identity of a credential.
     case withoutRights(Identity)
-    /// The caller has a right to some leases. Each request is still checked.
+    /// The client has a right to some leases. Each request is still checked.
     case accepted
 
     package func encode(into bytes: inout [UInt8]) {

@@ -154,10 +154,10 @@ def test_each_decision_is_counted_once(stage):
         'refusals_total{code="held"}': 1,
         'grant_wait_seconds_bucket{le="0.0001"}': 2,
         "grant_wait_seconds_count": 3,
-        'expiry_lag_seconds_bucket{le="1.0"}': 1,
+        'expiration_lag_seconds_bucket{le="1.0"}': 1,
         'renewal_margin_seconds_bucket{le="30.0"}': 0,
         "raft_is_leader": 1,
-        "leases_held": len(pages),
+        "claims_holding": len(pages),
         "claims_waiting": 0,
     }
     sums = {name: sum(page.get(f"leasehold_{name}", 0) for page in pages) for name in expected}

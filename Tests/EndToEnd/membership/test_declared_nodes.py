@@ -115,7 +115,7 @@ def test_invalid_list_in_the_file_changes_nothing(declared):
     node = declared.nodes[1]
     with open(node.config, "w", encoding="utf-8") as file:
         file.write("nodes = a,a\n")
-    node.await_log(" nodes_rejected ")
+    node.await_log(" configuration_invalid ")
     declared.settle()
 
 

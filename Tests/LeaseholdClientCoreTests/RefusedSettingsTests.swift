@@ -73,6 +73,25 @@ struct RefusedSettingsTests {
         #expect(harness.results.count == 1 && harness.takeRequests().count == 1)
     }
 
+    @Test(arguments: [
+        (SettingsRefusal.notListening, true, false, true), (.notListening, false, false, false),
+        (.notListening, true, true, false), (.wrongPort, false, false, true), (.wrongPort, false, true, false),
+    ])
+    func endpointsAreWrongOnlyBeforeTheFirstContact(
+        refusal: SettingsRefusal, areDefault: Bool, wasReached: Bool, fails: Bool
+    ) throws {
+        var harness = ClientHarness {
+            ($0.failsWhenRefused, $0.connectsEagerly, $0.hasDefaultEndpoints) = (true, true, areDefault)
+        }
+        if wasReached {
+            let connection = harness.lead()
+            harness.core.closed(connection, now: harness.now)
+        }
+        _ = try harness.acquire()
+        failDials(&harness, for: fails ? .milliseconds(300) : .seconds(9)) { _ in refusal }
+        #expect(harness.results.isEmpty != fails)
+    }
+
     @Test func settingsThatHaveWorkedGetTimeForAReplacement() throws {
         var harness = ClientHarness { ($0.failsWhenRefused, $0.connectsEagerly) = (true, true) }
         let connection = harness.lead()

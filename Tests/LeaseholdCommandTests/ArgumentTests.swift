@@ -103,19 +103,6 @@ struct ArgumentTests {
         #expect(parseDuration(text) == nil)
     }
 
-    @Test func endpointListsMayOmitRepeatedHosts() {
-        let expected: [Endpoint] = [
-            .internet(host: "127.0.0.1", port: 7401), .internet(host: "127.0.0.1", port: 7402),
-            .internet(host: "::1", port: 7403),
-        ]
-        #expect(parseEndpoints("127.0.0.1:7401,7402,[::1]:7403") == expected)
-        #expect(parseEndpoints("127.0.0.1:7401,127.0.0.1:7402,[::1]:7403") == expected)
-        #expect(parseEndpoints("a,7402,[::1]")?.map(\.description) == ["a:7401", "a:7402", "[::1]:7401"])
-        for text in ["", "7401", "a,70000", "::1", "a:1,", "a:1, b:2", "a:0", "a:1,+5", "unix:x,5"] {
-            #expect(parseEndpoints(text) == nil)
-        }
-    }
-
     @Test(arguments: [
         ("acquir", "acquire"), ("aquire", "acquire"), ("realease", "release"), ("stauts", "status"), ("sta", "status"),
         ("lst", "list"), ("journal", "journal inspect"), ("dve", "dev"),

@@ -81,13 +81,12 @@ struct ConfiguredFlagsTests {
                 + "--cluster is set in f, line 2")
     }
 
-    /// A node may be started by `leasehold run`, or in a shell with the variables of a client.
-    @Test func variablesOfServersHaveNoOtherMeaning() {
-        let others = ["NAME", "TOKEN", "CLAIM", "HOLDER", "RECORD", "TTL_MS", "OPENSSL", "CREDENTIAL_FILE"]
-        let servers = CommandGroup.all.flatMap(\.commands).filter { $0.flags.contains { $0.name == "config" } }
-        #expect(servers.count == 5)
-        for flag in servers.filter({ $0.name != "status" }).flatMap(\.flags) {
-            #expect(!others.contains { "LEASE_" + $0 == flag.variable })
+    /// Kubernetes sets such variables for each Service, which may be named `leasehold` or `leasehold-serve`.
+    @Test func variablesDifferFromThoseOfKubernetes() {
+        let servers = CommandGroup.all.flatMap(\.commands).filter { ["serve", "gateway"].contains($0.name) }
+        #expect(servers.count == 2)
+        for variable in servers.flatMap(\.flags).map(\.variable) {
+            #expect(!variable.contains("_PORT") && !variable.contains("_SERVICE_"))
         }
     }
 }

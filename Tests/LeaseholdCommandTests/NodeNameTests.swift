@@ -7,7 +7,7 @@ struct NodeNameTests {
     @Test(arguments: [
         ("A.example", "a.example:7501", "[::]:7601"), ("10.0.0.1:8000", "10.0.0.1:8100", "0.0.0.0:8200"),
         ("[fd00::1]", "[fd00::1]:7501", "[::]:7601"), ("127.0.0.2", "127.0.0.2:7501", "127.0.0.2:7601"),
-        ("127.example", "127.example:7501", "[::]:7601"),
+        ("127.example", "127.example:7501", "[::]:7601"), ("a:8000:443", "a:8100", "[::]:443"),
     ])
     func portsFollowFromTheName(text: String, peer: String, http: String) throws {
         let name = try NodeName(text, flag: "nodes")

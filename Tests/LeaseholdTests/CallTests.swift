@@ -167,8 +167,8 @@ struct CallTests {
             }
         }
         #expect(throws: LeaseClient.ConfigurationError.noEndpoint) { try LeaseClient(endpoints: []) }
-        #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("nowhere")) {
-            try LeaseClient(endpoints: ["127.0.0.1:7401", "nowhere"])
+        #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("no where")) {
+            try LeaseClient(endpoints: ["127.0.0.1:7401", "no where"])
         }
         #expect(throws: LeaseClient.ConfigurationError.tooManyEndpoints(32)) {
             try LeaseClient(endpoints: (1...33).map { "127.0.0.1:\($0)" })

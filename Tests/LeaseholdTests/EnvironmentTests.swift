@@ -1,3 +1,4 @@
+import Foundation
 import Leasehold
 import Testing
 
@@ -9,13 +10,28 @@ struct EnvironmentTests {
 
     @Test(arguments: [[:], ["LEASEHOLD_ENDPOINTS": "", "LEASEHOLD_TLS": "", "LEASEHOLD_CREDENTIAL_FILE": ""]])
     func missingVariablesMeanTheDevelopmentCluster(variables: [String: String]) throws {
-        let expected = LeaseClient.Configuration(endpoints: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"])
+        var expected = LeaseClient.Configuration(endpoints: ["127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"])
+        expected.hasDefaultEndpoints = true
         #expect(try configuration(variables) == expected)
+        expected.endpoints = ["a"]
+        #expect(!expected.hasDefaultEndpoints)
+    }
+
+    @Test func endpointsMatchTheVectorsOfAllLibraries() throws {
+        let file = URL(filePath: #filePath).appending(path: "../../../Tools/clients/endpoints.json").standardized
+        let vectors = try JSONDecoder().decode([[String: String?]].self, from: Data(contentsOf: file))
+        #expect(vectors.count > 20)
+        for vector in vectors.map({ $0.compactMapValues { $0 } }) {
+            let list = try #require(vector["list"])
+            let given = try? LeaseClient.Configuration(endpoints: list.components(separatedBy: ",")).nodeAddresses()
+            let found = try? configuration(["LEASEHOLD_ENDPOINTS": list]).endpoints
+            #expect(given?.joined(separator: ",") == vector["native"] && found == given, "\(list)")
+        }
     }
 
     @Test func variablesSetEndpointsAndCredentials() throws {
         let found = try configuration([
-            "LEASEHOLD_ENDPOINTS": "[::1]:1,2,unix:node", "LEASEHOLD_TLS": "certs",
+            "LEASEHOLD_ENDPOINTS": "[::1]:1,[::1]:2,unix:node", "LEASEHOLD_TLS": "certs",
             "LEASEHOLD_CREDENTIAL_FILE": "credential",
         ])
         #expect(found.endpoints == ["[::1]:1", "[::1]:2", "unix:node"])
@@ -29,7 +45,7 @@ struct EnvironmentTests {
     }
 
     @Test func invalidListIsReported() {
-        #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("a:1,b:")) {
+        #expect(throws: LeaseClient.ConfigurationError.endpointInvalid("b:")) {
             try configuration(["LEASEHOLD_ENDPOINTS": "a:1,b:"])
         }
     }

@@ -17,6 +17,8 @@ x-node: &node
 x-settings: &settings
   LEASEHOLD_SERVE_NODES: a,b,c
   LEASEHOLD_SERVE_DATA: /data/node
+  LEASEHOLD_SERVE_TLS: /tls
+  # For the health check, which is a client.
   LEASEHOLD_TLS: /tls
 
 services:

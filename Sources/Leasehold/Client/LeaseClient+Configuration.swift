@@ -5,8 +5,13 @@ internal import LeaseholdSystem
 extension LeaseClient {
     /// The configuration of a client. Only the endpoints are required.
     public struct Configuration: Hashable, Sendable {
-        /// The addresses of nodes: `host:port`, `[v6]:port` or `unix:path`. One is enough to find the others.
-        public var endpoints: [String]
+        /// The nodes, each as `HOST[:PORT[:HTTP_PORT]]` or `unix:PATH`. One is enough to find the others.
+        ///
+        /// `PORT` is the client port, 7401 by default. This client skips HTTP ports and URLs, which are for the
+        /// libraries in other languages.
+        public var endpoints: [String] { didSet { hasDefaultEndpoints = false } }
+        /// Whether neither the program nor its environment names endpoints.
+        package var hasDefaultEndpoints = false
         /// How the client proves who it is, and recognizes the nodes. Nil: it connects without TLS.
         public var tls: TLS?
         /// A secret that identifies the client instead of a certificate. It is sent only over TLS, or to a node on the same
@@ -40,7 +45,8 @@ extension LeaseClient {
         }
 
         var coreConfiguration: ClientConfiguration {
-            var core = ClientConfiguration(endpoints: endpoints)
+            var core = ClientConfiguration(endpoints: (try? nodeAddresses()) ?? [])
+            core.hasDefaultEndpoints = hasDefaultEndpoints
             core.clusterID = clusterID.flatMap(ClusterID.init(parsing:)) ?? .uninitialized
             core.requestTimeout = Nanoseconds(requestTimeout)
             core.maxConcurrentRequests = maxConcurrentRequests
@@ -51,10 +57,21 @@ extension LeaseClient {
             return core
         }
 
-        func validate() throws(ConfigurationError) {
+        /// The addresses that the client dials.
+        package func nodeAddresses() throws(ConfigurationError) -> [String] {
             guard !endpoints.isEmpty else { throw .noEndpoint }
-            guard endpoints.count <= ClientLimits.endpoints else { throw .tooManyEndpoints(ClientLimits.endpoints) }
-            for endpoint in endpoints where Endpoint(endpoint) == nil { throw .endpointInvalid(endpoint) }
+            do throws(EndpointListError) {
+                return try parseEndpoints(endpoints.joined(separator: ",")).map(\.description)
+            } catch {
+                guard case .invalid(let entry) = error else { throw .noEndpoint }
+                throw .endpointInvalid(entry)
+            }
+        }
+
+        func validate() throws(ConfigurationError) {
+            guard try nodeAddresses().count <= ClientLimits.endpoints else {
+                throw .tooManyEndpoints(ClientLimits.endpoints)
+            }
             if let tls {
                 do throws(TLSError) { _ = try DialCertificates(folder: tls.path) } catch {
                     throw .tlsInvalid("\(error)")
@@ -89,11 +106,11 @@ extension LeaseClient {
 
     /// Why a configuration is invalid.
     @nonexhaustive public enum ConfigurationError: Error, Hashable, Sendable, CustomStringConvertible {
-        /// There is no endpoint.
+        /// There is no endpoint, or there are only URLs.
         case noEndpoint
         /// There are more endpoints than the limit, which is the associated value.
         case tooManyEndpoints(Int)
-        /// An endpoint does not have the form `host:port`, `[v6]:port` or `unix:path`.
+        /// An endpoint does not have the form `HOST[:PORT[:HTTP_PORT]]` or `unix:PATH`.
         case endpointInvalid(String)
         /// A cluster ID does not consist of 32 hexadecimal digits, or is zero.
         case clusterIDInvalid(String)
@@ -113,9 +130,9 @@ extension LeaseClient {
         /// A sentence for people.
         public var description: String {
             switch self {
-            case .noEndpoint: "no endpoint: name at least one node"
+            case .noEndpoint: EndpointListError.noNode.description
             case .tooManyEndpoints(let limit): "too many endpoints: a client supports at most \(limit)"
-            case .endpointInvalid(let text): "invalid endpoint '\(text)': use host:port, [v6]:port or unix:path"
+            case .endpointInvalid(let text): EndpointListError.invalid(entry: text).description
             case .clusterIDInvalid(let text):
                 "invalid cluster ID '\(text)': use the 32 hexadecimal digits that `leasehold status` shows"
             case .tlsInvalid(let reason), .credentialInvalid(let reason): reason

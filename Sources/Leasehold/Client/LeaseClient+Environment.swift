@@ -1,3 +1,4 @@
+internal import LeaseholdBase
 internal import LeaseholdSystem
 
 extension LeaseClient {
@@ -27,20 +28,21 @@ extension LeaseClient.Configuration {
     ///
     /// | Variable | Sets | Without it |
     /// |---|---|---|
-    /// | `LEASEHOLD_ENDPOINTS` | ``endpoints``, separated by commas. A port alone has the host before it | `127.0.0.1:7401,7402,7403`, the cluster of `leasehold dev` |
+    /// | `LEASEHOLD_ENDPOINTS` | ``endpoints``, separated by commas | the cluster of `leasehold dev` |
     /// | `LEASEHOLD_TLS` | ``tls``: a folder | no TLS |
     /// | `LEASEHOLD_CREDENTIAL_FILE` | ``credential``: a file | no credential |
     ///
-    /// - Throws: ``LeaseClient/ConfigurationError/endpointInvalid(_:)`` with the whole list, if it is invalid.
+    /// - Throws: If an endpoint is invalid, or if there are only URLs.
     public static func fromEnvironment() throws(LeaseClient.ConfigurationError) -> Self {
         try Self(environment: CurrentProcess.environment)
     }
 
     /// Creates the configuration that these variables describe.
     package init(environment: (_ name: String) -> String?) throws(LeaseClient.ConfigurationError) {
-        let list = ClientVariable.endpoints.value(in: environment) ?? ClientVariable.defaultEndpoints
-        guard let endpoints = parseEndpoints(list) else { throw .endpointInvalid(list) }
-        self.init(endpoints: endpoints.map(\.description))
+        let list = ClientVariable.endpoints.value(in: environment)
+        self.init(endpoints: [list ?? ClientVariable.defaultEndpoints])
+        endpoints = try nodeAddresses()
+        hasDefaultEndpoints = list == nil
         tls = ClientVariable.tls.value(in: environment).map { .folder($0) }
         credential = ClientVariable.credentialFile.value(in: environment).map { .file($0) }
     }

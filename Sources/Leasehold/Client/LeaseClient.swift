@@ -30,7 +30,7 @@ public final class LeaseClient: Sendable {
     ///     eventHandlers: [LeaseLogger(logger: logger)])
     /// ```
     /// - Parameters:
-    ///   - endpoints: `host:port`, `[v6]:port` or `unix:path`. One is enough to find the others.
+    ///   - endpoints: `HOST[:PORT[:HTTP_PORT]]` or `unix:PATH`. One is enough to find the others.
     ///   - tls: How the client proves who it is, such as `.folder("certs/client-worker")`. Nil: it connects without TLS.
     ///   - credential: A secret that identifies the client instead of a certificate, such as `.file("worker.credential")`.
     ///   - holder: The label that other clients see. The default contains the host name and the process ID.

@@ -271,8 +271,11 @@ package struct ClientLoop: ~Copyable {
             tlsFailure = nil
             cores[owner.core].connected(owner.endpoint, connection, proof: proof, now: now)
         case .dialFailed(let connection, let failure):
-            var refusal: SettingsRefusal?
-            if case .tls(let reason) = failure { (tlsFailure, refusal) = (reason, SettingsRefusal(reason)) }
+            var refusal: SettingsRefusal? = failure.isRefused ? .notListening : nil
+            if case .tls(let reason) = failure {
+                refusal = SettingsRefusal(reason)
+                if reason != .wrongPort { tlsFailure = reason }
+            }
             guard let owner = owner(of: connection) else { return }
             owners[connection.slot] = nil
             cores[owner.core].dialFailed(owner.endpoint, refusal: refusal, error: "\(failure)", now: now)
@@ -315,6 +318,7 @@ extension SettingsRefusal {
     fileprivate init?(_ failure: TLSFailure) {
         switch failure {
         case .notSpoken: self = .tlsNotSpoken
+        case .wrongPort: self = .wrongPort
         case .untrusted(let reason): self = .untrustedNode(reason)
         case .required: self = .tlsRequired("\(failure)")
         case .refused, .violation: return nil

@@ -131,6 +131,8 @@ extension LeaseholdError.NotDoneReason {
     package init(unreachable code: ConnectionErrorCode?, message: String, _ failure: TLSFailure?) {
         if code == .authentication {
             self = .unauthenticated(message)
+        } else if code == .handshakeExpected {
+            self = .unreachable("a port is wrong; \(SettingsRefusal.wrongPortAdvice)")
         } else if code == .notReady {
             self = .notReady("the nodes know no leader or are behind, and cannot check this identity", retryAfter: nil)
         } else {
@@ -143,6 +145,8 @@ extension LeaseholdError.NotDoneReason {
         switch refusal {
         case .tlsRequired(let reason): self = .tlsRequired(reason)
         case .tlsNotSpoken: self = .tlsNotSpoken
+        case .wrongPort: self = .wrongPort
+        case .notListening: self = .unreachable(SettingsRefusal.notListeningAdvice)
         case .untrustedNode(let reason): self = .untrustedNode(reason)
         case .unauthenticated(let reason): self = .unauthenticated(reason)
         }

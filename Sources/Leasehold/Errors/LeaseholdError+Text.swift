@@ -139,6 +139,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .tlsRequired: .tlsRequired
         case .tlsNotSpoken: .tlsNotSpoken
         case .untrustedNode: .untrustedNode
+        case .wrongPort: .usage
         case .cancelled: .cancelled
         case .stopped: .stopped
         case .clientLimitReached: .clientLimitReached
@@ -171,6 +172,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .tlsRequired(let reason): "the client needs a certificate folder in its setting tls (\(reason))"
         case .tlsNotSpoken:
             "the nodes do not use TLS: remove the setting tls and LEASEHOLD_TLS, or start them with --tls DIR"
+        case .wrongPort: "every endpoint has the wrong port; \(SettingsRefusal.wrongPortAdvice)"
         case .untrustedNode(let reason): "no node is trusted, so check the endpoints and ca.crt: \(reason)"
         case .cancelled: "the task was cancelled"
         case .stopped: "the client was stopped"

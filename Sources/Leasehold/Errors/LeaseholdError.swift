@@ -113,6 +113,8 @@ internal import LeaseholdBase
         case credentialEnded(String)
         /// All nodes accept only TLS, or a credential would be sent without it. Contains the reason.
         case tlsRequired(String)
+        /// All endpoints are ports for HTTP or for other nodes. Its code is `usage`.
+        case wrongPort
         /// The client uses TLS, and no node does.
         case tlsNotSpoken
         /// The client accepts the certificate of no node. Contains the reason.

@@ -5,6 +5,8 @@ package import LeaseholdWire
 package struct ClientConfiguration: Sendable {
     /// The addresses of nodes: `host:port`, `[v6]:port` or `unix:path`. The client discovers others.
     package var endpoints: [String]
+    /// Whether nobody has chosen the endpoints. If nothing listens at them, there probably is no cluster to wait for.
+    package var hasDefaultEndpoints = false
     /// The only cluster to use. Without one, the client uses the first that answers, and may move to its replacement.
     package var clusterID: ClusterID = .uninitialized
     /// How long all endpoints must report another cluster before the client moves there. At least ``requestTimeout``
@@ -45,7 +47,7 @@ package struct ClientConfiguration: Sendable {
     /// then needs no new connection, which takes long with TLS.
     package var keepsSpareConnection = false
     /// Completes requests before their timeout if all endpoints refuse the client's settings. Only requests that cannot
-    /// have taken effect complete, and renewals and releases continue.
+    /// have taken effect complete, and renewals and releases continue. Wrong ports always have this effect.
     package var failsWhenRefused = false
     /// The shortest TTL to expect of claims that callers renew themselves. While the client has no claims of its own, it
     /// replaces a dead connection as quickly as for a managed lease with this TTL.

@@ -56,11 +56,24 @@ extension ClientCore {
         if let connection, loseAttempts(on: connection, at: time) {
             connections.recordFailure(of: index, at: time, &context)
         }
+        let refusal = refusal.flatMap { isMistake($0) ? $0 : nil }
+        if refusal == .wrongPort, connections.lastError == nil { connections.recordError(.handshakeExpected) }
         refusals.recordEnd(at: index, of: connections.endpoints.count, refusal, now: context.now)
         if !wasOpen { failPinnedRequests(to: index) }
         // The node may have been the one that sends the notices of grants.
         if wasOpen, requests.queuedCount > 0 { leases.confirmQueuedClaims(&context) }
-        if configuration.failsWhenRefused, refusals.unanimous != nil { failUnsentRequests() }
+        if let reason = refusals.unanimous, configuration.failsWhenRefused || reason == .wrongPort {
+            failUnsentRequests()
+        }
+    }
+
+    /// Whether a refusal shows a mistake in the settings. Endpoints that have once led to a node only have an outage.
+    private func isMistake(_ refusal: SettingsRefusal) -> Bool {
+        switch refusal {
+        case .wrongPort: !refusals.wasAccepted
+        case .notListening: !refusals.wasAccepted && configuration.hasDefaultEndpoints
+        case .tlsRequired, .tlsNotSpoken, .untrustedNode, .unauthenticated: true
+        }
     }
 
     /// Completes the requests that have had no effect. Claims are still renewed and released: their time is limited

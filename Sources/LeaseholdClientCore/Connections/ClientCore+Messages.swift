@@ -16,7 +16,7 @@ extension ClientCore {
             switch FrameParser.next(in: bytes.extracting(consumed..<bytes.byteCount)) {
             case .incomplete: return consumed
             case .invalid:
-                handleProtocolError(of: index)
+                handleProtocolError(of: index, refusal: FrameParser.isHTTPResponse(bytes) ? .wrongPort : nil)
                 return bytes.byteCount
             case .frame(let header, let body, let length):
                 let body = bytes.extracting(consumed + body.lowerBound..<consumed + body.upperBound)
@@ -33,10 +33,10 @@ extension ClientCore {
         return consumed
     }
 
-    private mutating func handleProtocolError(of index: Int) {
+    private mutating func handleProtocolError(of index: Int, refusal: SettingsRefusal? = nil) {
         context.marks.hit(.invalidFrameReceived)
         context.counts.protocolErrors += 1
-        disconnect(index, at: context.now)
+        disconnect(index, at: context.now, refusal: refusal)
     }
 
     private mutating func handleMessage(
@@ -60,9 +60,13 @@ extension ClientCore {
 
     private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from index: Int) {
         context.marks.hit(.connectionRefused)
-        connections.recordError(error.code, message: error.message)
-        recordFailure(.unconfirmed, at: index, error.message)
-        disconnect(index, at: context.now, refusal: SettingsRefusal(error))
+        let refusal = SettingsRefusal(error)
+        // One wrong entry must not hide what the nodes have said.
+        if refusal != .wrongPort {
+            connections.recordError(error.code, message: error.message)
+            recordFailure(.unconfirmed, at: index, error.message)
+        }
+        disconnect(index, at: context.now, refusal: refusal)
         if error.code == .wrongCluster, configuration.clusterID == .uninitialized { connections.askForCluster(index) }
     }
 

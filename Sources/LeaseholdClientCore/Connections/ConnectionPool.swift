@@ -142,7 +142,7 @@ struct ConnectionPool: Sendable {
         (endpoints[index].forwardingPausedUntil, endpoints[index].forwardingFailures) = (.zero, 0)
         endpoints[index].nextPingAt = now
         // A node has accepted the identity, so this error no longer explains a failure.
-        if lastError == .notReady { recordError(nil) }
+        if lastError == .notReady || lastError == .handshakeExpected { recordError(nil) }
     }
 
     /// Tells the driver to close the connection, or to cancel the dial. ``markDisconnected(_:at:shortestTTL:_:)``

@@ -1,7 +1,7 @@
 import LeaseholdBase
 import LeaseholdWire
 
-/// Why a connection has failed because of the client's settings for TLS or its identity.
+/// Why a connection has failed because of the client's endpoints, its settings for TLS, or its identity.
 package enum SettingsRefusal: Hashable, Sendable {
     /// The node accepts only TLS, or a credential would be sent without it. Contains the reason.
     case tlsRequired(String)
@@ -11,12 +11,29 @@ package enum SettingsRefusal: Hashable, Sendable {
     case untrustedNode(String)
     /// The node does not accept the client's identity. Contains its reason.
     case unauthenticated(String)
+    /// The port is for HTTP or for other nodes.
+    case wrongPort
+    /// Nothing listens at the port. That counts only at the default endpoints.
+    case notListening
+
+    /// What to do after ``wrongPort``.
+    package static var wrongPortAdvice: String {
+        "give the client port, 7401 by default, and not the HTTP or peer port: an endpoint is HOST[:PORT[:HTTP_PORT]]"
+    }
+
+    /// What to do after ``notListening``.
+    package static var notListeningAdvice: String {
+        "nothing listens at the default endpoint, 127.0.0.1:7401; start a cluster with leasehold dev, or name your nodes "
+            + "in LEASEHOLD_ENDPOINTS"
+    }
 
     /// Nil if the node has closed the connection for another reason.
     init?(_ error: ConnectionErrorMessage) {
         switch error.code {
         case .tlsRequired?: self = .tlsRequired(error.message)
         case .authentication?: self = .unauthenticated(error.message)
+        // A client always begins with its hello. Only the peer port expects another one.
+        case .handshakeExpected?: self = .wrongPort
         default: return nil
         }
     }

@@ -24,7 +24,7 @@ extension Subcommand {
             .repeated(
                 "drop", "PART",
                 "leave out rules or credentials; can be given twice. With TLS and no rules, clients have no rights"),
-            .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_TLS; without one: no TLS)"),
+            .value("tls", "DIR", "the certificate folder of the new node (default LEASEHOLD_SERVE_TLS, or no TLS)"),
         ],
         summary: "Start a new cluster from a backup or a volume snapshot.",
         details: """

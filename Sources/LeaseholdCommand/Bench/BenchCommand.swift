@@ -45,6 +45,7 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let plan = try BenchOptions(arguments)
         let endpoints = try arguments.endpoints()
+        try ClusterProbe.checkPorts(of: endpoints, areDefault: arguments.hasDefaultEndpoints)
         let report: BenchReport
         switch plan.workload {
         case .fleet:

@@ -43,9 +43,9 @@ package struct CertificateIdentity: Hashable, Sendable {
         self.hosts = ((found == .namedNode ? [name] : []) + hosts).reduce(local) { $0.contains($1) ? $0 : $0 + [$1] }
     }
 
-    /// Reads a node as the command line names it: `any`, `HOST` or `HOST:PORT`.
+    /// Reads a node as the command line names it: `any`, or an endpoint.
     package init(node text: String) throws(CommandError) {
-        let named = [text, "\(text):1", "[\(text)]:1"].lazy.filter { Endpoint($0) != nil }.first
+        let named = (NodeEndpoint(text) ?? NodeEndpoint("[\(text)]"))?.clientEndpoint.description
         let host = named.flatMap { Identity(nodeAt: $0)?.description.removingPrefix("node/") }
         try self.init(.node, text == "any" ? Self.anyNode : host ?? text)
     }

@@ -24,7 +24,8 @@ extension CommandError {
                 .tlsRequired,
                 "nothing was sent to \(list): others on the network could read the credential; use --tls DIR, with ca.crt in "
                     + "DIR")
-        case .refused, .violation: self.init(.unreachable, "no TLS connection with the nodes at \(list): \(failure)")
+        case .refused, .violation, .wrongPort:
+            self.init(.unreachable, "no TLS connection with the nodes at \(list): \(failure)")
         }
     }
 }

@@ -36,13 +36,13 @@ extension Arguments {
     /// The cluster's client endpoints: `--endpoints`, `LEASEHOLD_ENDPOINTS`, or those of `leasehold dev`.
     package func endpoints() throws(CommandError) -> [Endpoint] {
         let (list, source) = namedEndpoints ?? (ClientVariable.defaultEndpoints, "the default")
-        guard let endpoints = parseEndpoints(list) else {
-            throw CommandError(
-                .usage,
-                "\(source) takes comma-separated addresses such as a.example, 127.0.0.1:7401 or [::1], not '\(list)'")
+        do throws(EndpointListError) { return try parseEndpoints(list) } catch {
+            throw CommandError(.usage, "\(source): \(error)")
         }
-        return endpoints
     }
+
+    /// Whether neither a flag nor a variable names nodes.
+    var hasDefaultEndpoints: Bool { namedEndpoints == nil && text(Flag.nodes.name) == nil }
 
     /// The list of endpoints that the user gave, and where. Nil if the default applies.
     var namedEndpoints: (list: String, source: String)? {

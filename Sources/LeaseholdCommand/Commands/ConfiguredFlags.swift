@@ -113,7 +113,8 @@ extension ConfiguredFlags {
         // These commands read the settings of a declared node.
         let readsNode = [Subcommand.backupRestore.name, Subcommand.initialize.name].contains(command.name)
         try self.init(
-            readsNode ? Subcommand.serve.flags : command.flags, given: given, environment: CurrentProcess.environment,
+            readsNode ? Subcommand.serve.flags : command.flags, given: given,
+            environment: { command.isServerSide ? CurrentProcess.environment($0) : nil },
             readFile: Self.text(at:))
         guard readsNode else { return }
         let shared = [Flag.nodes.name, Flag.nodeName.name, "data", "tls"]
@@ -124,7 +125,7 @@ extension ConfiguredFlags {
     /// Takes the endpoints and the certificate from the settings of a node. Other lines of its file are skipped: a mistake
     /// there is one of the problems that the command must report.
     private init(forStatus given: Arguments) throws(CommandError) {
-        try self.init([.config, .nodes, .tls], given: given, environment: CurrentProcess.environment) {
+        try self.init([.config, .nodes, .tls], given: given, environment: { _ in nil }) {
             (path) throws(CommandError) in
             let names = [Flag.nodes.name, Flag.tls.name]
             return try Self.text(at: path).fileLines.map {
@@ -134,9 +135,7 @@ extension ConfiguredFlags {
         }
         guard let index = settings.firstIndex(where: { $0.flag.name == Flag.nodes.name }) else { return }
         let nodes = settings.remove(at: index)
-        guard given.text("endpoints") == nil, given.namedEndpoints == nil || given.text(Flag.config.name) != nil else {
-            return
-        }
+        guard given.text("endpoints") == nil else { return }
         let list = try NodeName.parseList(nodes.value).list.nodes.map(\.clientAddress).joined(separator: ",")
         settings += Flag.client.filter { $0.name == "endpoints" }.map {
             Setting(flag: $0, value: list, origin: nodes.origin)
@@ -160,14 +159,20 @@ extension ConfiguredFlags {
     }
 }
 
+extension Subcommand {
+    /// Whether the command runs or prepares a server. Then only the variables of servers apply, otherwise only those of
+    /// clients.
+    var isServerSide: Bool { [Self.serve, .gateway, .dev, .backupRestore].contains { $0.name == name } }
+}
+
 extension Flag {
-    /// A command with this flag also takes its other flags from the environment.
+    /// A server with this flag also takes its other flags from the environment.
     package static let config = Flag.value(
         "config", "FILE", "read flags from lines such as 'listen-http = 0.0.0.0:7601' (default LEASEHOLD_SERVE_CONFIG)")
 
     /// For commands that read the file of a node.
     static let nodeConfig = Flag.value(
-        "config", "FILE", "on a node: take nodes and tls from its file (default LEASEHOLD_SERVE_CONFIG)")
+        "config", "FILE", "on a node: take nodes and tls from its file")
     /// Only the command line can set it.
     static let check = Flag.boolean("check", "test the settings and the certificates, and exit")
 

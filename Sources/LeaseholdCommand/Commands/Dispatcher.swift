@@ -28,6 +28,7 @@ package struct Dispatcher: Sendable {
                 try output.write(text)
                 return 0
             case .run(let command, let given):
+                if command.isServerSide { Self.dropClientVariables() }
                 try Self.startWatchdog(for: command)
                 defer { EventLogWriter.flush() }
                 let configured = try ConfiguredFlags(of: command, given: given)
@@ -41,6 +42,13 @@ package struct Dispatcher: Sendable {
             output.write(error)
             return error.exitStatus
         }
+    }
+
+    /// A server shares code with clients, and may be started in the shell of one.
+    private static func dropClientVariables() {
+        for variable in ClientVariable.allCases { CurrentProcess.setEnvironment(variable.rawValue, "") }
+        guard let directory = CurrentProcess.environment("LEASEHOLD_SERVE_OPENSSL") else { return }
+        CurrentProcess.setEnvironment(ClientVariable.openSSL.rawValue, directory)
     }
 
     /// Before a server reads its first file.
@@ -67,7 +75,7 @@ package struct Dispatcher: Sendable {
     private static func perform(_ command: Subcommand, _ arguments: Arguments) throws(CommandError) -> Int32 {
         do throws(CommandError) { return try command.action(arguments) } catch {
             guard error.code == .unreachable, command.flags.contains(where: { $0.name == "endpoints" }),
-                arguments.namedEndpoints == nil, arguments.text(Flag.nodes.name) == nil
+                arguments.hasDefaultEndpoints, error.message != CommandError.notListening.message
             else { throw error }
             let advice = "if you do not use leasehold dev, name your nodes with --endpoints or LEASEHOLD_ENDPOINTS"
             throw CommandError(error.code, "\(error.message); \(advice)", details: error.details)

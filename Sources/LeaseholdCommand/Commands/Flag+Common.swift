@@ -23,7 +23,7 @@ extension Flag {
 
     /// Flags of commands that connect to a cluster.
     package static let client: [Flag] = [
-        .value("endpoints", "A,B,C", "client addresses of the nodes (default LEASEHOLD_ENDPOINTS, or those of dev)"),
+        .value("endpoints", "A,B,C", "the nodes, each HOST[:PORT] (default LEASEHOLD_ENDPOINTS, or those of dev)"),
         .value("timeout", "TIME", "give up after this long (default 10s)"), .tls, .credentialFile,
     ]
 }

@@ -155,10 +155,8 @@ struct DevCluster: ~Copyable {
 
     /// A temporary cluster throws at a closed pipe: its parent may have ended before this process could know it.
     private func reportReadiness(_ leader: NodeID) throws(CommandError) {
-        let scheme = plan.certificates == nil ? "http" : "https"
-        let urls = plan.ids.map { "\(scheme)://\(plan.httpEndpoint($0))" }
         let report = JSON.object([
-            ("endpoints", .string(plan.endpoints)), ("http_endpoints", .string(urls.joined(separator: ","))),
+            ("endpoints", .string(plan.endpoints)),
             ("pids", .array(nodes.map { .number($0.process.id) })),
         ])
         let done = plan.isTemporary ? "the cluster has started" : ""

@@ -27,8 +27,7 @@ extension Subcommand {
             With --tls, the first start sets the rule "* hold", which lets every client hold all leases.
 
             With --temporary, the cluster also ends with the process that has started it.
-            With -o json, the only output is one line when the cluster is ready. It has the keys endpoints,
-            http_endpoints and pids.
+            With -o json, the only output is one line when the cluster is ready. It has the keys endpoints and pids.
             """,
         example: "leasehold dev 5 --data leasehold-five --port 7801"
     ) { (arguments) throws(CommandError) -> Int32 in
@@ -60,9 +59,8 @@ extension Subcommand {
         plan.isTemporary = isTemporary
         var reservation: Listener?
         if port == 0 { reservation = try plan.reserveFreePorts() }
-        // The nodes must inherit neither the identity of the person who runs this, nor the settings of a real node.
+        // The nodes must not inherit the settings of a real node.
         for flag in Subcommand.serve.flags { CurrentProcess.setEnvironment(flag.variable, "") }
-        CurrentProcess.setEnvironment(DialCertificates.variable, "")
         CurrentProcess.setEnvironment(Declaration.foundsAtOnceVariable, "1")
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         if let path = arguments.text("audit") { plan.auditPath = try DevClusterLayout.directory(path) }

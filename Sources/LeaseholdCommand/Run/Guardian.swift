@@ -176,7 +176,7 @@ struct Guardian: ~Copyable {
     /// (trap 63).
     private borrowing func releaseClaims() {
         let list = plan.environment.first { $0.name == "LEASEHOLD_ENDPOINTS" }?.value ?? ""
-        guard let endpoints = parseEndpoints(list), var session = try? ClientSession(endpoints, .seconds(5))
+        guard let endpoints = try? parseEndpoints(list), var session = try? ClientSession(endpoints, .seconds(5))
         else { return }
         _ = session.release(plan.claims, timeout: session.remaining)
     }

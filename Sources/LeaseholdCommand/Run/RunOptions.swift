@@ -24,7 +24,8 @@ struct RunOptions {
     let sendsTerminateFirst: Bool
     /// Whether the list of processes shows all descendants. Otherwise an empty list proves nothing.
     let seesDescendants: Bool
-    let endpoints: [Endpoint]
+    /// The list as it was given. A library in the command may need its HTTP ports and URLs.
+    let endpoints: String
     let command: [[UInt8]]
 
     init(_ arguments: Arguments) throws(CommandError) {
@@ -51,7 +52,7 @@ struct RunOptions {
                 "--grace can be at most half of --ttl, here \(formatDuration(CommandDeadlines.maxGrace(ttl: ttl))): "
                     + "renewals need the rest")
         }
-        endpoints = try arguments.endpoints()
+        endpoints = arguments.namedEndpoints?.list ?? ClientVariable.defaultEndpoints
         command = arguments.commandLine
         seesDescendants = try Self.checkSupervision(arguments)
         acquire.wantsRecord = arguments.has("record")
@@ -122,7 +123,7 @@ struct RunOptions {
         list += [
             ("LEASE_COUNT", "\(leases.count)"), ("LEASE_HOLDER", acquire.holder),
             ("LEASE_TTL_MS", "\(acquire.ttl.milliseconds)"),
-            ("LEASEHOLD_ENDPOINTS", endpoints.map(\.description).joined(separator: ",")),
+            ("LEASEHOLD_ENDPOINTS", endpoints),
             (OuterLease.variable, OuterLease.text(of: outerLeases + held)),
         ]
         if let job = acquire.job { list.append(("LEASE_OCCURRENCE", job.occurrence)) }

@@ -13,17 +13,20 @@ extension Subcommand {
             .httpDirect,
             .httpTLS,
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
-        ] + Flag.client.filter { $0.name != Flag.credentialFile.name },
+            .value("endpoints", "A,B,C", "the nodes, each HOST[:PORT] (default: those of dev)"),
+            .value("tls", "DIR", "the folder with the gateway's certificate (default: no TLS)"),
+        ] + Flag.client.filter { $0.name == "timeout" },
         summary: "Serve HTTP clients outside of the nodes.",
         details: """
             Run it next to an application that cannot connect to the nodes, or to keep HTTP load away from them. SIGTERM
             cancels the acquires of waiting callers, and exits with 0. Probe it with GET /livez and GET /readyz.
             In a cluster with TLS, callers of the API need credentials: it accepts no client certificates.
 
-            Every flag can also come from the file in --config, or from the environment: --listen-http is LEASEHOLD_SERVE_LISTEN_HTTP.
+            Every flag can also come from the file in --config, or from the environment:
+            --listen-http is LEASEHOLD_SERVE_LISTEN_HTTP.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold gateway --endpoints 127.0.0.1:7401,7402,7403 --listen-http 127.0.0.1:7700"
+        example: "leasehold gateway --endpoints 127.0.0.1 --listen-http 127.0.0.1:7700"
     ) { (arguments) throws(CommandError) -> Int32 in
         // A gateway finds new certificates by itself.
         SignalPolicy.blockReloadSignal()
@@ -59,6 +62,8 @@ extension Subcommand {
             FileWatchdog.writeMetrics(to: &page)
         }
         try StartWait.awaitAddresses(of: [endpoint], arguments)
+        // A server waits for nodes that start later, also at the default endpoints.
+        try ClusterProbe.checkPorts(of: cluster, areDefault: false)
         var gateway: Gateway
         do throws(GatewayError) { gateway = try Gateway(configuration) } catch { throw CommandError(error) }
         do throws(SystemError) {

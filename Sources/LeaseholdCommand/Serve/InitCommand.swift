@@ -8,7 +8,7 @@ extension Subcommand {
     static let initialize = Subcommand(
         name: "init",
         flags: [
-            .value("endpoints", "A,B,C", "client addresses of the nodes (default: --nodes, or LEASEHOLD_ENDPOINTS)"),
+            .value("endpoints", "A,B,C", "the nodes, each HOST[:PORT] (default: --nodes, or LEASEHOLD_ENDPOINTS)"),
             .nodeConfig,
             .value("nodes", "A,B,C", "the names of the nodes, as for leasehold serve"),
             .value("timeout", "TIME", "give up after this long (default 30s)"), .tls,
@@ -34,6 +34,7 @@ extension Subcommand {
             if arguments.text("endpoints") == nil, let nodes = arguments.text("nodes") {
                 try NodeName.parseList(nodes).list.nodes.compactMap { Endpoint($0.clientAddress) }
             } else { try arguments.endpoints() }
+        if arguments.hasDefaultEndpoints { try ClusterProbe.checkPorts(of: endpoints, areDefault: true) }
         let certificates: DialCertificates?
         do throws(TLSError) { certificates = try .ofEnvironment() } catch { throw CommandError(error) }
         let result = try initializeCluster(
@@ -110,7 +111,7 @@ extension ClusterInitializer {
                     .initialize(request), at: endpoints.compactMap { Endpoint($0) },
                     within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), certificates: certificates)
                 if let outcome = record(probe.initializeResponses) { return outcome }
-                identityError = probe.identityError
+                identityError = probe.identityError ?? probe.endpointError(areDefault: false)
             } catch { throw CommandError(error) }
             if let identityError, outcomeAtTimeout != .unknown { throw identityError }
             SystemClocks.sleep(interval)

@@ -3,10 +3,11 @@ internal import LeaseholdBase
 package import LeaseholdReplica
 internal import LeaseholdSystem
 
-/// A name in `--nodes`: `HOST` or `HOST:PORT`, with the port for clients. The other ports follow from it.
+/// A name in `--nodes`: the endpoint of a node. The peer port follows from its client port.
 package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     package let host: String
     package let port: UInt16
+    private let httpPort: UInt16
 
     private static let defaultPort: UInt16 = Endpoint.defaultPort
     private static let peerOffset: UInt16 = 100
@@ -16,14 +17,14 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
 
     package init(_ text: String, flag: String) throws(CommandError) {
         let text = text.asciiLowercased
-        guard let endpoint = Endpoint(text) ?? Endpoint("\(text):\(Self.defaultPort)"), endpoint.isAdvertisable,
-            case .internet(let host, let port) = endpoint, port <= UInt16.max - Self.httpOffset,
-            host.utf8.count <= Self.maxHostBytes, host.isAlphanumeric(or: ".-_:"), UInt32(host) == nil
+        guard let name = NodeEndpoint(text), name.clientEndpoint.isAdvertisable,
+            name.port <= UInt16.max - Self.httpOffset, name.host.utf8.count <= Self.maxHostBytes,
+            !name.host.contains("%")
         else {
             throw CommandError(
                 .usage, "--\(flag) takes names such as a.example, 10.0.0.1 or [fd00::1]:7401, not '\(text)'")
         }
-        (self.host, self.port) = (host, port)
+        (host, port, httpPort) = (name.host, name.port, name.httpPort ?? name.port + Self.httpOffset)
     }
 
     package var description: String { port == Self.defaultPort && !host.contains(":") ? host : address(host) }
@@ -42,8 +43,8 @@ package struct NodeName: Hashable, Sendable, CustomStringConvertible {
     package var listenAddresses: [(flag: String, address: String)] {
         let isLoopback = ["localhost", "::1"].contains(host) || isNumeric && host.hasPrefix("127.")
         let listen = isLoopback ? host : isNumeric && !host.contains(":") ? "0.0.0.0" : "::"
-        return [("client", 0), ("peer", Self.peerOffset), ("http", Self.httpOffset)].map {
-            ("listen-\($0)", address(listen, offset: $1))
+        return [("client", port), ("peer", port + Self.peerOffset), ("http", httpPort)].map {
+            ("listen-\($0)", Endpoint.internet(host: listen, port: $1).description)
         }
     }
 
@@ -109,7 +110,12 @@ extension Arguments {
     }
 
     private func findOwnName(among names: [NodeName], waiting: Bool) throws(CommandError) -> NodeName {
-        if let name = text(Flag.nodeName.name) { return try NodeName(name, flag: Flag.nodeName.name) }
+        if let text = text(Flag.nodeName.name) {
+            let name = try NodeName(text, flag: Flag.nodeName.name)
+            // The list may have the HTTP port.
+            guard NodeEndpoint(text)?.httpPort == nil else { return name }
+            return names.first { $0.host == name.host && $0.port == name.port } ?? name
+        }
         var wait = StartWait(self)
         while true {
             let hostName = CurrentProcess.hostName

@@ -20,7 +20,7 @@ extension Subcommand {
             guard !arguments.has("insecure") else {
                 throw CommandError(
                     .usage,
-                    "--insecure is for nodes without --tls and LEASEHOLD_TLS; to accept both, use --plaintext accept")
+                    "--insecure is for nodes without --tls; to accept both, use --plaintext accept")
             }
         }
         let (id, http) = (configuration.replica.id, try arguments.endpoint("listen-http"))

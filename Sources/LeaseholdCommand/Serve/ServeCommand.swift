@@ -18,7 +18,7 @@ extension Subcommand {
             .value("listen-http", "ADDRESS", "the address for HTTP clients, or off"),
             .httpHost, .httpCORS,
             .httpDirect, .httpTLS,
-            .value("tls", "DIR", "the folder with the node's certificate (default LEASEHOLD_TLS; without one: no TLS)"),
+            .value("tls", "DIR", "the folder with the node's certificate (default: no TLS)"),
             .boolean("insecure", "listen without TLS at an address that other machines can reach"),
             .value(
                 "plaintext", "accept", "with --tls: also accept connections without TLS, during a migration",
@@ -37,14 +37,15 @@ extension Subcommand {
         summary: "Run one node of a cluster.",
         details: """
             Run the same line on every machine: leasehold serve --nodes a.example,b.example,c.example --tls DIR. A name is
-            HOST or HOST:PORT. Clients connect to that port (default 7401), other nodes to the port 100 higher, and HTTP
-            clients to the port 200 higher. When all nodes run, found the cluster once with leasehold init. From then on, it
+            HOST[:PORT[:HTTP_PORT]]. Clients connect to PORT (default 7401), other nodes to PORT+100, and HTTP clients to
+            HTTP_PORT (default PORT+200). When all nodes run, found the cluster once with leasehold init. From then on, it
             adds and removes nodes to match the list, and replaces a node that has lost its data. If the list is in the
             file of --config, a running node notices changes. leasehold status shows what the cluster does or waits for.
 
             SIGTERM transfers leadership, closes the journal and exits with 0; a second SIGTERM exits immediately.
 
-            Every flag can also come from the file in --config, or from the environment: --listen-peer is LEASEHOLD_SERVE_LISTEN_PEER.
+            Every flag can also come from the file in --config, or from the environment:
+            --listen-peer is LEASEHOLD_SERVE_LISTEN_PEER. The variables of clients have no effect.
             The command line takes precedence over the environment, and the environment over the file.
 
             At its start, a node waits until the machine has its name and its addresses, and its certificate is valid by the

@@ -38,7 +38,7 @@ package struct ClientSession: ~Copyable {
     package init(_ arguments: Arguments) throws(CommandError) {
         let endpoints = try arguments.endpoints()
         let timeout = try arguments.timeout()
-        try ClusterProbe.requireSingleCluster(at: endpoints, within: timeout)
+        try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: arguments.hasDefaultEndpoints, within: timeout)
         try self.init(endpoints, timeout)
     }
 
@@ -163,7 +163,7 @@ package struct ClientSession: ~Copyable {
 
     /// The error for a request that was not done.
     package func notDoneError(_ reason: NotDone) -> CommandError {
-        if case .unreachable = reason, let error = identityError ?? limitError { return error }
+        if case .unreachable = reason, let error = portError ?? identityError ?? limitError { return error }
         let error = CommandError(reason, endpoints: endpoints, timeout: timeout)
         guard case .unreachable = reason, let failure = loop.resolutionFailure else { return error }
         return CommandError(error.code, "\(error.message); \(failure)")
@@ -174,6 +174,9 @@ package struct ClientSession: ~Copyable {
         let message = "no node has served the watch within \(formatDuration(timeout)); see leasehold status"
         return identityError ?? limitError ?? CommandError(.unreachable, message)
     }
+
+    /// The error if all endpoints have the wrong port.
+    var portError: CommandError? { loop.cores[coreIndex].settingsRefusal == .wrongPort ? .wrongPort(endpoints) : nil }
 
     /// Why no node accepts this identity, or why none is trusted. Nil if there is no such reason.
     private var identityError: CommandError? {

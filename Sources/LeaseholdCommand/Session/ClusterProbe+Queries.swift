@@ -36,24 +36,27 @@ extension ClusterProbe {
     /// Returns the status of one node; nil if it reports none in time.
     /// - Parameters:
     ///   - refused: Called if the node is running but reports no status.
-    ///   - identityError: Receives the reason if the node does not accept this identity, or has no address.
+    ///   - identityError: Receives the reason if the node does not accept this identity, or the endpoint is wrong.
     package static func status(
         at endpoint: Endpoint, within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in },
         identityError: (CommandError) -> Void = { _ in }
     ) throws(SystemError) -> NodeStatus? {
         let probe = try ClusterProbe.ask(.status, at: [endpoint], within: timeout)
         for endpoint in probe.refusals + probe.closed { refused(endpoint) }
-        if let error = probe.identityError ?? probe.resolutionError { identityError(error) }
+        if let error = probe.identityError ?? probe.resolutionError ?? probe.endpointError(areDefault: false) {
+            identityError(error)
+        }
         return probe.nodes.first?.status
     }
 
     /// Returns the clusters of the nodes at these endpoints, as far as they answer in time.
-    /// - Parameter identityError: Receives the reason if a node does not accept this identity.
+    /// - Parameter identityError: Receives the reason if a node does not accept this identity, or the endpoints are wrong.
     package static func clusters(
-        at endpoints: [Endpoint], within timeout: Nanoseconds, identityError: (CommandError) -> Void = { _ in }
+        at endpoints: [Endpoint], areDefault: Bool = false, within timeout: Nanoseconds,
+        identityError: (CommandError) -> Void = { _ in }
     ) throws(SystemError) -> [(endpoint: Endpoint, cluster: ClusterID)] {
         let probe = try ClusterProbe.ask(.cluster, at: endpoints, within: timeout)
-        if let error = probe.identityError { identityError(error) }
+        if let error = probe.identityError ?? probe.endpointError(areDefault: areDefault) { identityError(error) }
         return probe.clusters
     }
 }
@@ -64,13 +67,23 @@ extension ClusterProbe {
     /// A running node answers at once.
     private static var firstClusterTimeout: Nanoseconds { .milliseconds(250) }
 
+    /// Throws the ``endpointError(areDefault:)``, as far as the endpoints answer soon.
+    static func checkPorts(of endpoints: [Endpoint], areDefault: Bool) throws(CommandError) {
+        let error = try? ask(.cluster, at: endpoints, within: firstClusterTimeout).endpointError(areDefault: areDefault)
+        if let error { throw error }
+    }
+
     /// Throws if the endpoints belong to different clusters, as far as they answer soon.
-    static func requireSingleCluster(at endpoints: [Endpoint], within timeout: Nanoseconds) throws(CommandError) {
+    static func requireSingleCluster(at endpoints: [Endpoint], areDefault: Bool, within timeout: Nanoseconds)
+        throws(CommandError)
+    {
         guard endpoints.count > 1 else { return }
         var identityError: CommandError?
         let found: [(endpoint: Endpoint, cluster: ClusterID)]
         do throws(SystemError) {
-            found = try clusters(at: endpoints, within: min(timeout, firstClusterTimeout)) { identityError = $0 }
+            found = try clusters(at: endpoints, areDefault: areDefault, within: min(timeout, firstClusterTimeout)) {
+                identityError = $0
+            }
         } catch { throw CommandError(error) }
         if found.isEmpty, let identityError { throw identityError }
         try requireSingleCluster(found)

@@ -57,6 +57,8 @@ package struct ClusterProbe: ~Copyable {
     private(set) var closed: [Endpoint] = []
     /// The endpoints to which no connection could be opened.
     private(set) var dialFailures: [(endpoint: Endpoint, failure: DialFailure)] = []
+    /// The endpoints that are ports for HTTP or for other nodes.
+    private(set) var wrongPorts: [Endpoint] = []
     /// Why a node does not accept this identity, or why it is not trusted. Nil if no node had such a reason.
     private(set) var identityError: CommandError?
     /// Which limit on clients a node has reached. Nil if no node has refused the connection for that.
@@ -122,6 +124,13 @@ package struct ClusterProbe: ~Copyable {
         return CommandError(.unreachable, "no node answers; \(error.message)")
     }
 
+    /// The error if waiting cannot help: all ports are wrong, or nothing listens at the default endpoints.
+    func endpointError(areDefault: Bool) -> CommandError? {
+        let absent = areDefault ? dialFailures.count(where: \.failure.isRefused) : 0
+        guard !targets.isEmpty, wrongPorts.count + absent == targets.count else { return nil }
+        return wrongPorts.isEmpty ? .notListening : .wrongPort(wrongPorts)
+    }
+
     /// When to stop waiting; nil if no answer is missing.
     private var waitEnd: MonotonicTime? {
         guard let last = targets.lazy.filter({ !$0.isDone }).map(\.answerDeadline).max() else { return nil }
@@ -163,6 +172,8 @@ package struct ClusterProbe: ~Copyable {
             ClientHello(instance: instance, proof: secret.map { .credential($0) }).encodeFrame(into: &hello)
             loop.send(hello, to: connection)
         case .received(let connection): receive(from: connection)
+        case .dialFailed(let connection, .tls(.wrongPort)):
+            if let index = index(of: connection) { recordWrongPort(index) }
         case .dialFailed(let connection, .tls(let failure)):
             if let index = index(of: connection) {
                 identityError = CommandError(failure, endpoints: [targets[index].endpoint])
@@ -178,6 +189,13 @@ package struct ClusterProbe: ~Copyable {
     private mutating func finish(_ index: Int) {
         targets[index].isDone = true
         loop.abort(targets[index].connection)
+    }
+
+    private mutating func recordWrongPort(_ index: Int) {
+        wrongPorts.append(targets[index].endpoint)
+        // No node has closed this connection.
+        targets[index].isConnected = false
+        finish(index)
     }
 
     private mutating func handleClosed(_ connection: ConnectionID) {
@@ -197,12 +215,13 @@ extension ClusterProbe {
         case initialization(InitializeResponse)
         case refusal(Refusal)
         case connectionError(ConnectionErrorMessage)
+        case http
         case invalid
 
         init(_ input: RawSpan) {
             switch FrameParser.next(in: input) {
             case .incomplete: self = .incomplete
-            case .invalid: self = .invalid
+            case .invalid: self = FrameParser.isHTTPResponse(input) ? .http : .invalid
             case .frame(let header, let body, let byteCount):
                 do throws(ByteDecodingError) {
                     self = try Message(header.kind, input.extracting(body), byteCount)
@@ -246,6 +265,8 @@ extension ClusterProbe {
                 if refusal.code == .denied { identityError = CommandError(.denied, refusal.message) }
                 refusals.append(targets[index].endpoint)
                 finish(index)
+            case .http: recordWrongPort(index)
+            case .connectionError(let error) where error.code == .handshakeExpected: recordWrongPort(index)
             case .connectionError(let error):
                 if let refusal = CommandError(identityRefusal: error, at: [targets[index].endpoint]) {
                     identityError = refusal

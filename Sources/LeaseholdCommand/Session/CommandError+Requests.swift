@@ -46,6 +46,14 @@ extension CommandError {
         self.init(report)
     }
 
+    /// All endpoints are ports for HTTP or for other nodes.
+    static func wrongPort(_ endpoints: [Endpoint]) -> CommandError {
+        CommandError(.usage, "wrong port in \(list(endpoints)); \(SettingsRefusal.wrongPortAdvice)")
+    }
+
+    /// Nothing listens at the default endpoints.
+    static var notListening: CommandError { CommandError(.unreachable, SettingsRefusal.notListeningAdvice) }
+
     private static func list(_ endpoints: [Endpoint]) -> String {
         endpoints.map(\.description).joined(separator: ",")
     }

@@ -29,11 +29,11 @@ extension Subcommand {
         example: "leasehold node health 127.0.0.1:7401 --ready"
     ) { (arguments) throws(CommandError) -> Int32 in
         let text = arguments.positionals.first ?? "127.0.0.1:7401"
-        guard let address = Endpoint(portOptional: text) else {
-            throw CommandError(.usage, "ADDRESS is host:port, [v6]:port or unix:path, not '\(text)'")
+        guard let list = try? parseEndpoints(text), list.count == 1, let address = list.first else {
+            throw CommandError(.usage, "ADDRESS is one node, as HOST[:PORT[:HTTP_PORT]] or unix:PATH, not '\(text)'")
         }
         let timeout = try arguments.duration("timeout") ?? .milliseconds(800)
-        let health = try NodeHealth(at: address, timeout: timeout)
+        let health = try NodeHealth(at: address, isDefault: arguments.positionals.isEmpty, timeout: timeout)
         if arguments.has("ready"), let reason = health.notReadyReason {
             throw CommandError(.notReady, "the node at \(address) is alive but not ready: \(reason)")
         }
@@ -52,7 +52,7 @@ package struct NodeHealth: Sendable {
     package init(status: NodeStatus?) { self.status = status }
 
     /// Asks the node. Throws if it does not answer.
-    init(at address: Endpoint, timeout: Nanoseconds) throws(CommandError) {
+    init(at address: Endpoint, isDefault: Bool = false, timeout: Nanoseconds) throws(CommandError) {
         var refusal: Endpoint?
         var identityError: CommandError?
         do throws(SystemError) {
@@ -67,7 +67,7 @@ package struct NodeHealth: Sendable {
             throw CommandError(
                 .unreachable,
                 "the node at \(address) does not answer within \(formatDuration(timeout)); is it running, and is this "
-                    + "its --listen-client address?")
+                    + "its --listen-client address?" + (isDefault ? " leasehold dev starts a cluster there" : ""))
         }
     }
 

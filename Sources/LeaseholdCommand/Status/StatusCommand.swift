@@ -55,6 +55,7 @@ extension ClusterStatus {
             }
             let probe = try probe(endpoints, within: remaining)
             if probe.nodes.isEmpty, let error = probe.identityError ?? probe.limitError { throw error }
+            if let error = probe.endpointError(areDefault: arguments.hasDefaultEndpoints) { throw error }
             for endpoint in probe.refusals where !refused.contains(endpoint) { refused.append(endpoint) }
             for index in endpoints.indices {
                 errors[index].error = probe.error(at: endpoints[index]) ?? errors[index].error
@@ -78,6 +79,7 @@ extension ClusterStatus {
 extension ClusterProbe {
     /// Why an endpoint gave no status. Nil if that is not known.
     fileprivate func error(at endpoint: Endpoint) -> LinkError? {
+        if wrongPorts.contains(endpoint) { return LinkError(.refused, "this is not its client port") }
         if (refusals + closed).contains(endpoint) { return LinkError(.refused, "it refuses the request") }
         return dialFailures.first { $0.endpoint == endpoint }.map { LinkError($0.failure) }
     }

@@ -98,6 +98,7 @@ extension ClientSession {
                 guard isServed, now < failsAt else { throw refusal }
                 failsAt = min(failsAt, now + Self.credentialReplacementTime)
             }
+            if let portError { throw portError }
             if !isServed, remaining == .zero { throw unservedWatchError }
         }
     }

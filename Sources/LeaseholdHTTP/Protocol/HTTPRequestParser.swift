@@ -88,6 +88,9 @@ package struct HTTPRequestParser: Sendable {
             if exchange(&owesContinuation, with: false), offset == input.byteCount { return .expectsContinue }
             switch phase {
             case .requestLine:
+                guard !Self.beginsFrame(input, at: offset) else {
+                    throw .malformed("this port serves HTTP: use the client port of a node, 7401 by default")
+                }
                 guard let line = try takeLine(input, &offset, HTTPLimits.headerBytes, .lineTooLong) else {
                     return .needsInput
                 }
@@ -177,6 +180,13 @@ package struct HTTPRequestParser: Sendable {
 // MARK: Lines
 
 extension HTTPRequestParser {
+    /// Whether a line begins like the hello of the native protocol: with a short length. Its client would wait for an
+    /// answer, and never end the line.
+    private static func beginsFrame(_ input: RawSpan, at offset: Int) -> Bool {
+        guard input.byteCount - offset >= 4, input[offset + 2] == 0, input[offset + 3] == 0 else { return false }
+        return input[offset] != UInt8(ascii: "\n") && input[offset + 1] != UInt8(ascii: "\n")
+    }
+
     private mutating func parseRequestLine(_ input: RawSpan, _ line: Range<Int>) throws(HTTPError) {
         let space = UInt8(ascii: " ")
         guard let first = line.first(where: { input[$0] == space }),

@@ -102,6 +102,10 @@ extension ErrorReport {
                 .unreachable,
                 "nothing was done: a node at \(list) accepts no more clients (\(code.name)): "
                     + (message ?? "check --max-clients and --max-clients-per-identity of serve"))
+        case .handshakeExpected:
+            self.init(
+                .unreachable,
+                "nothing was done: no node answers at \(list), and a port is wrong; \(SettingsRefusal.wrongPortAdvice)")
         case .protocolUnsupported:
             self.init(.notSupported, "the nodes at \(list) use an incompatible protocol version")
         default:

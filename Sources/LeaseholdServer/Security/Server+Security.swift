@@ -73,10 +73,10 @@ extension Server {
             loop.send(UnexpectedProtocol.tlsNotSpokenAlert, to: connection)
             loop.close(connection)
         case .http:
-            let text = "This port speaks the protocol of leasehold clients and nodes, not HTTP.\n"
+            let text = "This port of Leasehold does not serve HTTP. Use the HTTP port of the node, 7601 by default.\n"
             let response =
                 "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain\r\nContent-Length: \(text.utf8.count)\r\n"
-                + "Connection: close\r\n\r\n\(text)"
+                + "Leasehold-Api: none\r\nConnection: close\r\n\r\n\(text)"
             loop.send(Array(response.utf8), to: connection)
             loop.close(connection)
         }

@@ -33,6 +33,11 @@ package enum DialFailure: Hashable, Sendable, CustomStringConvertible {
     /// The TLS handshake has failed.
     case tls(TLSFailure)
 
+    /// Whether nothing listens at the port.
+    package var isRefused: Bool {
+        if case .failed(let error) = self { error.code == .connectionRefused } else { false }
+    }
+
     /// A short description for a log line.
     package var description: String {
         switch self {

@@ -34,18 +34,6 @@ package enum Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// The port at which nodes serve clients, unless they are configured otherwise.
     package static var defaultPort: UInt16 { 7_401 }
 
-    /// Parses the text form, or a host alone, which gets the default port. A number alone is no host.
-    package init?(portOptional text: String) {
-        if let endpoint = Endpoint(text) {
-            self = endpoint
-            return
-        }
-        guard let endpoint = Endpoint("\(text):\(Self.defaultPort)"), case .internet(let host, _) = endpoint,
-            host.isAlphanumeric(or: ".-_:%"), !host.utf8.allSatisfy(\.isDigit)
-        else { return nil }
-        self = endpoint
-    }
-
     package var description: String {
         switch self {
         case .internet(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"

@@ -34,6 +34,8 @@ package enum TLSError: Error, Hashable, Sendable, CustomStringConvertible {
 package enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
     /// The other side does not use TLS.
     case notSpoken
+    /// The port of the other side serves another protocol.
+    case wrongPort
     /// The certificate of the other side is not accepted. Contains the reason.
     case untrusted(String)
     /// The other side has ended the connection with an alert. Contains its name.
@@ -47,6 +49,7 @@ package enum TLSFailure: Hashable, Sendable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .notSpoken: "the other side does not use TLS"
+        case .wrongPort: "the port serves another protocol"
         case .untrusted(let reason): "the certificate of the other side is not accepted: \(reason)"
         case .refused(let alert): "the other side refuses the connection: \(alert)"
         case .violation(let reason): "invalid TLS data: \(reason)"

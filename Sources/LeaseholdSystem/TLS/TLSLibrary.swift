@@ -8,7 +8,7 @@ package enum TLSLibrary {
     package static func load() throws(TLSError) -> String {
         var reason = [CChar](repeating: 0, count: Int(leasehold_tls_reason_max))
         let result =
-            if let directory = CurrentProcess.environment("LEASEHOLD_OPENSSL") {
+            if let directory = ClientVariable.openSSL.value() {
                 unsafe leasehold_tls_load(directory, &reason, reason.count)
             } else {
                 unsafe leasehold_tls_load(nil, &reason, reason.count)

@@ -39,6 +39,8 @@ package import LeaseholdBase
     private static let firstBytes: [UInt8] = [0x16, 0x15]
     /// The alert `insufficient_security`. A node without TLS sends it in response to a TLS handshake.
     static let notSpokenAlert: Int32 = 71
+    /// The alert `no_application_protocol`.
+    private static let wrongPortAlert: Int32 = 120
     /// The OpenSSL verification errors that mean that no trusted CA was found. They include a signature failure, which
     /// another CA with the same name causes.
     private static let unknownIssuerErrors = [7, 18, 19, 20, 21]
@@ -174,6 +176,7 @@ package import LeaseholdBase
             isCertificate = unsafe leasehold_tls_failure(raw, &alert, buffer, capacity) != 0
         }
         if alert == Self.notSpokenAlert { return .notSpoken }
+        if alert == Self.wrongPortAlert { return .wrongPort }
         if let firstByte, !Self.firstBytes.contains(firstByte) { return .notSpoken }
         if isCertificate {
             let error = unsafe leasehold_tls_verification(raw, nil, 0)

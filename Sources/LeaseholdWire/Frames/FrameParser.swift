@@ -29,6 +29,9 @@ package enum FrameParser {
         return header(of: received, length)
     }
 
+    /// Whether bytes that are no frame begin an HTTP response. Four bytes are enough to reject a frame.
+    package static func isHTTPResponse(_ received: RawSpan) -> Bool { received.hasPrefix(text: "HTTP") }
+
     /// Parses the rest of the header, after the checksum was verified.
     private static func header(of received: RawSpan, _ length: Int) -> ParsedFrame {
         let fields = load32(received, at: 8)

@@ -147,7 +147,7 @@ def test_temporary_clusters_are_separate_and_leave_nothing(stage):
     clusters = [start_temporary(stage) for _ in range(3)]
     for process in clusters:
         ready = json.loads(process.stdout.readline())
-        assert list(ready) == ["endpoints", "http_endpoints", "pids"]
+        assert list(ready) == ["endpoints", "pids"]
         _, output, _ = processes.run([stage.binary, "acquire", "a", "--endpoints", ready["endpoints"], "-o", "json"], 20)
         assert int(json.loads(output)["token"]) > 10**15, "the first token"
         os.kill(ready["pids"][0], signal.SIGSTOP)

@@ -61,12 +61,12 @@ def test_manual_explains_each_code(cluster):
 
 def test_status_with_the_file_of_a_node_names_a_mistake_in_that_file(secured):
     node = secured.nodes[3]
-    path, own = pathlib.Path(node.config), CommandLine(secured.binary, "", LEASEHOLD_SERVE_CONFIG=node.config)
+    path = pathlib.Path(node.config)
     good = path.read_text()
     for mistake, words in (("backupdir = x", "backupdir"), ("election-timeout = 5h", "--election-timeout")):
         path.write_text(f"{good}{mistake}\n")
-        await_problem(node, "configuration_invalid", words, line=own)
-    assert "(configuration_invalid)" in CommandLine(secured.binary, "127.0.0.1:1").table("status", "--config", node.config)
+        await_problem(node, "configuration_invalid", words)
+        assert "(configuration_invalid)" in CommandLine(secured.binary, "127.0.0.1:1").table("status", "--config", node.config)
     path.write_text(good)
     await_health(secured)
 

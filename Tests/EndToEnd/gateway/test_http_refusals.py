@@ -104,7 +104,7 @@ def test_tls_at_a_plaintext_port_gets_the_alert_of_the_native_ports(address, sec
 
 
 def test_node_without_openssl_serves_http_and_names_the_library_for_credentials(stage, secure):
-    address = Cluster(stage, "plain", nodes=1, http=True).start(before=["env", "LEASEHOLD_OPENSSL=/nowhere"]).http_address
+    address = Cluster(stage, "plain", nodes=1, http=True).start(before=["env", "LEASEHOLD_SERVE_OPENSSL=/nowhere"]).http_address
     Caller(address).post("acquire", name="a")
     refused(Caller(address, credential="a"), "GET", API + "leases", 503, "tls_unavailable", "libssl3")
     assert handshake_error(address, tls_context(secure.identity, None)) == "TLSV1_ALERT_INSUFFICIENT_SECURITY"

@@ -83,7 +83,11 @@ def test_plaintext_flag_needs_tls(node):
 
 def test_node_with_tls_names_the_missing_library(node, certs):
     check_refusal(
-        node, 69, ["(tls_unavailable)", "libssl3"], tls=f"{certs}/node-127.0.0.1", before=["env", "LEASEHOLD_OPENSSL=/nowhere"]
+        node,
+        69,
+        ["(tls_unavailable)", "libssl3"],
+        tls=f"{certs}/node-127.0.0.1",
+        before=["env", "LEASEHOLD_SERVE_OPENSSL=/nowhere"],
     )
 
 

@@ -57,7 +57,7 @@ def unacceptable(module_stage, cluster, identity):
 @pytest.fixture(scope="module")
 def plain(module_stage):
     """A node without TLS, which cannot find OpenSSL."""
-    return Cluster(module_stage, "plain", nodes=1).start(before=["env", "LEASEHOLD_OPENSSL=/nowhere"])
+    return Cluster(module_stage, "plain", nodes=1).start(before=["env", "LEASEHOLD_SERVE_OPENSSL=/nowhere"])
 
 
 def test_client_with_a_certificate_holds_a_lease(cluster, identity):

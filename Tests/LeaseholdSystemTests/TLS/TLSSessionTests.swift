@@ -134,7 +134,7 @@ struct TLSSessionTests {
         let pair = try SessionPair(
             client: authority.folder("leasehold:client/worker"), server: authority.node(1), clientProtocol: .peer)
         let (client, server) = pair.handshake()
-        #expect(client == .failed(.refused("tlsv1 alert no application protocol")), "\(client)")
+        #expect(client == .failed(.wrongPort), "\(client)")
         guard case .failed = server else { return #expect(server == .needsInput) }
     }
 

@@ -34,12 +34,13 @@ spec:
         - name: leasehold
           {{- include "leasehold.container" . | nindent 10 }}
           args: {{ prepend .Values.extraArgs "serve" | toJson }}
-          # With variables instead of flags, commands in `kubectl exec` have the node's settings too.
+          # Commands in `kubectl exec` get these too: a restore needs the node's settings, and clients have their own.
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: LEASEHOLD_SERVE_NODE_NAME, value: "$(POD).{{ include "leasehold.domain" . }}"}
             - {name: LEASEHOLD_SERVE_CONFIG, value: /config/leasehold.conf}
             - {name: LEASEHOLD_SERVE_DATA, value: /data/node}
+            - {name: LEASEHOLD_SERVE_TLS, value: /tls}
             - {name: LEASEHOLD_TLS, value: /tls}
             - {name: LEASEHOLD_ENDPOINTS, value: "127.0.0.1:7401"}
             - {name: LEASEHOLD_SERVE_STOP_WAIT, value: {{ .Values.stopWaitSeconds }}s}

@@ -52,7 +52,7 @@ def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
     output, errors = pathlib.Path(stage.directory, "output.log"), pathlib.Path(stage.directory, "errors.log")
     with open(output, "wb") as out, open(errors, "wb") as err:
         command = [sys.executable, "-B", "-W", "error", "-c", EXAMPLES[example]]
-        process = processes.start(command, stdout=out, stderr=err, env=environment(LEASE_HTTP_ENDPOINTS=address))
+        process = processes.start(command, stdout=out, stderr=err, env=environment(LEASEHOLD_ENDPOINTS=f"http://{address}"))
     wait_for(lambda: all(text in output.read_text() for text in OUTPUTS[example]), 30, f"the output {OUTPUTS[example]}")
     if "SIGTERM" in EXAMPLES[example]:
         process.terminate()

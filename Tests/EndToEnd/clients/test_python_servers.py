@@ -56,7 +56,7 @@ def start(stage, installed, node):
 
     def start(name, *arguments):
         log = pathlib.Path(stage.directory, f"{name}.log")
-        variables = environment(installed, LEASE_HTTP_ENDPOINTS=node.http_address)
+        variables = environment(installed, LEASEHOLD_ENDPOINTS=node.client_address)
         with open(log, "wb") as file:
             command = [sys.executable, "-B", *arguments]
             return processes.start(command, stdout=file, stderr=file, cwd=stage.directory, env=variables), log

@@ -11,12 +11,15 @@ import pytest
 
 from harness import errors, network
 from harness.access import WRONG, new_credential
+from harness.cluster import Cluster
+from harness.command_line import Dev
 from harness.connections import is_connected, is_readable
 from harness.driver import TIMEOUT
 from harness.fault_proxy import Fault
 from harness.gateway import SecureCluster, start_gateway, start_http
 from harness.ports import free_base
 from harness.proxy import PREFIX, Proxy
+from harness.relay import Relay
 from harness.timing import wait_for
 from harness.tls import add, create
 
@@ -48,16 +51,67 @@ def credential_file(lab, secret):
 
 @pytest.mark.for_run
 def test_rule19_endpoints_of_the_command_line_are_enough(lab):
-    host, ports = "127.0.0.1", [address.split(":")[1] for address in lab.cluster.addresses]
     # Nothing listens at port 9.
-    lab.start([], LEASEHOLD_ENDPOINTS=f"{host}:9,{','.join(ports)}", LEASE_HTTP_ENDPOINTS="", LEASEHOLD_TLS="").hold(
-        lab.name
-    ).started()
+    lab.start([], LEASEHOLD_ENDPOINTS=f"127.0.0.1:9,{lab.cluster.endpoints}", LEASEHOLD_TLS="").hold(lab.name).started()
 
 
 @speaks_http
-def test_rule19_http_endpoints_take_precedence(lab):
-    lab.start([f"http://{address}/" for address in lab.addresses()], LEASEHOLD_ENDPOINTS="127.0.0.1:9").hold(lab.name).started()
+def test_rule19_urls_take_precedence(lab):
+    lab.start([], LEASEHOLD_ENDPOINTS=f"127.0.0.1:9,http://{lab.addresses()[0]}/").hold(lab.name).started()
+
+
+@pytest.mark.for_run
+def test_rule19_mapped_ports_of_a_follower_are_enough(lab):
+    # Nothing listens at the client ports that the nodes advertise.
+    cluster, base = Cluster(lab.stage, "mapped", http=True), free_base()
+    for node in cluster.nodes.values():
+        node.start(listen_client=f"127.0.0.1:{base + node.id}")
+        node.client_address = f"127.0.0.1:{base + node.id}"
+    with contextlib.ExitStack() as stack:
+        for node in cluster.nodes.values():
+            stack.callback(Relay(f"127.0.0.1:{cluster.base + node.id}", [node.client_address]).close)
+        # Only this command needs the advertised ports.
+        cluster.init()
+    follower = wait_for(
+        lambda: [node for node in cluster.running if (node.status() or {}).get("role") == "follower"], 30, "a follower"
+    )[0]
+    with contextlib.ExitStack() as stack:
+        stack.callback(Relay(f"127.0.0.1:{base + 102}", [follower.client_address]).close)
+        stack.callback(Relay(f"127.0.0.1:{base + 101}", [follower.http_address]).close)
+        call = lab.start([], LEASEHOLD_ENDPOINTS=f"127.0.0.1:{base + 102}:{base + 101}").hold(lab.name, ttl=4)
+        call.started().check_held(5)
+        call.finish()
+
+
+@pytest.mark.short
+@pytest.mark.parametrize("has_tls", [False, True], ids=["plain", "tls"])
+def test_rule19_wrong_ports_are_reported_at_once_unless_one_entry_is_good(lab, secure_cluster, has_tls):
+    cluster = secure_cluster if has_tls else lab.cluster
+    client, peer, http = (cluster.base + offset for offset in (1, 101, 201))
+    wrong = f"127.0.0.1:{http}:{client},127.0.0.1:{peer}:{peer}"
+    refused, served = (
+        lab.start([], timeout=600, LEASEHOLD_ENDPOINTS=endpoints, LEASEHOLD_TLS=cluster.identity or "")
+        for endpoints in (wrong, f"{wrong},127.0.0.1:{client}")
+    )
+    for call in (refused.send("get", name=lab.name), refused.hold(lab.name, wait="forever"), refused.send("watch", prefix="a")):
+        assert "HOST[:PORT[:HTTP_PORT]]" in call.error("usage")["message"]
+    served.hold(lab.name).started()
+
+
+def test_rule19_default_endpoints_fail_at_once_only_before_the_first_contact(lab, namespace):
+    driver, configured = lab.start([], timeout=60), lab.start([], timeout=60, LEASEHOLD_ENDPOINTS="127.0.0.1")
+    patient = configured.send("get", name=lab.name)
+    assert "leasehold dev" in driver.hold(lab.name).error("unreachable", seconds=AT_ONCE)["message"]
+    driver.send("get", name=lab.name).error("unreachable", seconds=1)
+    dev = Dev(lab.stage.binary, 3, 7400, lab.stage.directory)
+    patient.result()
+    driver.send("get", name=lab.name).result()
+    dev.stop()
+    patient = driver.send("get", name=lab.name)
+    time.sleep(5)
+    dev = Dev(lab.stage.binary, 3, 7400, lab.stage.directory)
+    patient.result()
+    dev.stop()
 
 
 @pytest.mark.short

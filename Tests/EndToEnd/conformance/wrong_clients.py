@@ -381,16 +381,10 @@ WRONG_CLIENTS = [
         [("_settings.py", "_HTTP_PORT_OFFSET = 200", "_HTTP_PORT_OFFSET = 0")],
     ),
     WrongClient(
-        "rule19_prefers_the_endpoints_of_the_command_line",
-        "rule19_http_endpoints_take_precedence",
+        "rule19_prefers_nodes_to_urls",
+        "rule19_urls_take_precedence",
         "127.0.0.1:209",
-        [
-            (
-                "_settings.py",
-                'variables.get("LEASE_HTTP_ENDPOINTS")',
-                '"LEASEHOLD_ENDPOINTS" not in variables and variables.get("LEASE_HTTP_ENDPOINTS")',
-            )
-        ],
+        [("_settings.py", "urls or nodes", "nodes or urls")],
     ),
     WrongClient(
         "rule20_reads_the_credential_once",

@@ -41,7 +41,10 @@ class Lab:
         """Starts a driver. `timeout` is the request timeout in seconds. Empty `addresses` set no variable."""
         library = library or self.library
         if addresses := self.addresses(library=library) if addresses is None else addresses:
-            variables["LEASEHOLD_ENDPOINTS" if library.is_native else "LEASE_HTTP_ENDPOINTS"] = ",".join(addresses)
+            scheme = "" if library.is_native else "https://" if variables.get("LEASEHOLD_TLS") else "http://"
+            variables["LEASEHOLD_ENDPOINTS"] = ",".join(
+                address if "://" in address else scheme + address for address in addresses
+            )
         variables["TMPDIR"] = str(self.stage.directory)
         if timeout:
             variables["DRIVER_TIMEOUT_MS"] = str(round(timeout * 1000))

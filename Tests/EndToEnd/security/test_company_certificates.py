@@ -130,7 +130,7 @@ def test_typescript_trusts_the_intermediate_alone(company, without_root):
         program = (
             "new (require('leasehold').Client)().get('a').then(() => console.log('read'), (error) => console.log(error.code))"
         )
-        return libraries.run_node("-e", program, LEASE_HTTP_ENDPOINTS=address, LEASEHOLD_TLS=without_root.admin)
+        return libraries.run_node("-e", program, LEASEHOLD_ENDPOINTS=f"https://{address}", LEASEHOLD_TLS=without_root.admin)
 
     assert read(without_root.node.http_address) == (0, "read\n")
     with Impostor(company.poser) as impostor:

@@ -36,10 +36,7 @@ def cluster(stage, disks):
 @pytest.fixture
 def check_holders(stage, cluster, line):
     """Holds a lease with `leasehold run` and with each library. Returns a function that fails if one was lost."""
-    endpoints = {
-        "LEASEHOLD_ENDPOINTS": cluster.endpoints,
-        "LEASE_HTTP_ENDPOINTS": ",".join(node.http_address for node in cluster.nodes.values()),
-    }
+    endpoints = {"LEASEHOLD_ENDPOINTS": cluster.endpoints}
     drivers = {name: Driver(libraries.library(name), f"{stage.directory}/{name}.log", endpoints) for name in libraries.NAMES}
     tenures = [driver.hold(f"held/{name}", ttl=DEFAULT_TTL).started() for name, driver in drivers.items()]
     command = [cluster.binary, "run", "held/run", "--", "sh", "-c", "echo; exec cat"]

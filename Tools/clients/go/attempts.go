@@ -156,6 +156,10 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				return failure
 			}
 			fail(a, failure)
+			// Endpoints that have once led to the cluster only have an outage.
+			if mistake := failures.mistake(); mistake != nil && c.cluster.current() == "" {
+				return mistake
+			}
 			if c.hasLeftCluster(r) {
 				return replacedError()
 			}
@@ -187,8 +191,8 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 // judge reads the result of an attempt. It is resolved if the client knows whether it has taken effect.
 func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isResolved bool) {
 	if a.failure != nil {
-		// A node that refuses the TLS handshake reads no request.
-		return a.failure, classify(a.failure, 0), a.failure.Code == ErrUnauthenticated
+		// A node that refuses the TLS handshake reads no request, and neither does a wrong port.
+		return a.failure, classify(a.failure, 0), a.failure.Code == ErrUnauthenticated || a.failure.isWrongPort
 	}
 	resp, endpoint := a.response, c.endpoints[a.endpoint]
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusAccepted {

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/url"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -16,18 +16,25 @@ import (
 const (
 	defaultTimeout    = 10 * time.Second
 	maxEndpoints      = 32
-	defaultClientPort = "7401"
-	// httpPortOffset is the distance from the client port of a node to its HTTP port.
+	defaultClientPort = 7401
+	maxPort           = 65535
+	defaultEndpoints  = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+	// httpPortOffset is the default distance from the client port of a node to its HTTP port.
 	httpPortOffset = 200
+)
+
+var (
+	nodePattern = regexp.MustCompile(`^([\w.-]{1,253}|\[\w*:[\w.:%-]*\])(?::([1-9]\d{0,4}))?(?::([1-9]\d{0,4}))?$`)
+	urlPattern  = regexp.MustCompile(`^(?i)https?://`)
 )
 
 // Config has the settings of a client. The zero value takes them from the environment.
 type Config struct {
-	// Endpoints are up to 32 URLs of nodes, gateways or proxies. A URL can have a path. An address without a scheme
-	// uses https if there is a TLS folder. With a folder, http is refused.
+	// Endpoints are up to 32 nodes as HOST[:PORT[:HTTP_PORT]], or URLs of gateways and proxies, which take precedence.
+	// PORT is the client port, 7401 by default, and HTTP_PORT is 200 higher by default. With a TLS folder, the client
+	// uses https, and refuses http.
 	//
-	// The default is LEASE_HTTP_ENDPOINTS, or else LEASEHOLD_ENDPOINTS with 200 added to each port, or else the
-	// addresses of "leasehold dev".
+	// The default is LEASEHOLD_ENDPOINTS, or else the cluster of "leasehold dev".
 	Endpoints []string
 	// TLSFolder contains ca.crt, and optionally tls.crt and tls.key. They are read for each connection. The default
 	// is LEASEHOLD_TLS. Without a folder, https uses the authorities of the system.
@@ -43,9 +50,11 @@ type Config struct {
 	Logger *slog.Logger
 	// IgnoreEnvironment takes no setting from a variable. Use it for a second cluster, such as that of a test.
 	IgnoreEnvironment bool
+
+	hasDefaultEndpoints bool
 }
 
-// withDefaults returns the settings with all missing ones filled in.
+// withDefaults returns the settings with all missing ones filled in, and with URLs as endpoints.
 func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	if c.IgnoreEnvironment {
 		getenv = func(string) string { return "" }
@@ -57,17 +66,14 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 		host, _ := os.Hostname()
 		c.Holder = fmt.Sprintf("%s:%d", cmp.Or(host, "localhost"), os.Getpid())
 	}
+	list := strings.Join(c.Endpoints, ",")
 	if len(c.Endpoints) == 0 {
-		c.Endpoints = splitList(getenv("LEASE_HTTP_ENDPOINTS"))
+		list = getenv("LEASEHOLD_ENDPOINTS")
+		list, c.hasDefaultEndpoints = cmp.Or(list, defaultEndpoints), list == ""
 	}
-	if len(c.Endpoints) == 0 {
-		var err error
-		if c.Endpoints, err = httpAddresses(splitList(getenv("LEASEHOLD_ENDPOINTS"))); err != nil {
-			return c, err
-		}
-	}
-	if len(c.Endpoints) == 0 {
-		c.Endpoints = []string{"127.0.0.1:7601", "127.0.0.1:7602", "127.0.0.1:7603"}
+	var err error
+	if c.Endpoints, err = httpURLs(list, c.TLSFolder != ""); err != nil {
+		return c, err
 	}
 	switch {
 	case len(c.Endpoints) > maxEndpoints:
@@ -82,45 +88,57 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	return c, checkUnit("RequestTimeout", c.RequestTimeout, ErrUsage)
 }
 
-func splitList(list string) []string {
-	return strings.Fields(strings.ReplaceAll(list, ",", " "))
+// httpURLs returns the URLs in a list of endpoints. If it has none, they are those of its nodes.
+func httpURLs(list string, hasTLSFolder bool) ([]string, error) {
+	var urls, nodes []string
+	scheme := "http://"
+	if hasTLSFolder {
+		scheme = "https://"
+	}
+	for _, entry := range strings.Split(list, ",") {
+		entry = strings.TrimSpace(entry)
+		if urlPattern.MatchString(entry) {
+			urls = append(urls, entry)
+		} else if address, ok := httpAddress(entry); ok {
+			nodes = append(nodes, scheme+address)
+		} else if path, isSocket := strings.CutPrefix(entry, "unix:"); !isSocket || path == "" {
+			// A password may precede the host.
+			return nil, newError(ErrUsage, "invalid endpoint %q: use HOST[:PORT[:HTTP_PORT]], or a URL for a gateway or a proxy",
+				entry[max(strings.LastIndex(entry, "@"), 0):])
+		}
+	}
+	if len(urls) > 0 {
+		return urls, nil
+	}
+	if len(nodes) == 0 {
+		return nil, newError(ErrUsage, "no endpoint serves HTTP: give a node as HOST[:PORT[:HTTP_PORT]], or a URL")
+	}
+	return nodes, nil
 }
 
-// httpAddresses converts the addresses of client ports. A port alone has the host of the address before it.
-func httpAddresses(clientAddresses []string) ([]string, error) {
-	var addresses []string
-	host := "127.0.0.1"
-	for _, address := range clientAddresses {
-		portText := address
-		if newHost, newPort, err := net.SplitHostPort(address); err == nil {
-			host, portText = cmp.Or(newHost, host), newPort
-		} else if newHost, _, err := net.SplitHostPort(address + ":"); err == nil && strings.Trim(address, "+-0123456789") != "" {
-			host, portText = newHost, defaultClientPort
-		}
-		port, err := strconv.Atoi(portText)
-		if err != nil || port < 1 || port > 65535-httpPortOffset {
-			return nil, newError(ErrUsage, "%q in LEASEHOLD_ENDPOINTS is not an address such as 10.0.0.1:7401", address)
-		}
-		addresses = append(addresses, net.JoinHostPort(host, strconv.Itoa(port+httpPortOffset)))
+// httpAddress converts HOST[:PORT[:HTTP_PORT]] to the host and port of a URL.
+func httpAddress(entry string) (address string, ok bool) {
+	match := nodePattern.FindStringSubmatch(entry)
+	if match == nil || match[1] == "unix" || strings.Trim(match[1], "0123456789") == "" {
+		return "", false
 	}
-	return addresses, nil
+	port, _ := strconv.Atoi(match[2])
+	httpPort, _ := strconv.Atoi(match[3])
+	host := strings.ReplaceAll(match[1], "%", "%25")
+	return fmt.Sprintf("%s:%d", host, cmp.Or(httpPort, cmp.Or(port, defaultClientPort)+httpPortOffset)), max(port, httpPort) <= maxPort
 }
 
 func parseEndpoint(address string, hasTLSFolder bool) (*url.URL, error) {
-	switch {
-	case strings.Contains(address, "://"):
-	case hasTLSFolder:
-		address = "https://" + address
-	default:
-		address = "http://" + address
-	}
 	if strings.ContainsAny(address, "@?#") {
 		// The message leaves out the address, which may contain a secret.
 		return nil, newError(ErrUsage, "an endpoint cannot have a user, a query or a fragment")
 	}
 	u, err := url.Parse(strings.TrimRight(address, "/"))
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || u.Hostname() == "" {
 		return nil, newError(ErrUsage, "the endpoint %q is not a URL such as http://10.0.0.1:7601", address)
+	}
+	if port, _ := strconv.Atoi(u.Port()); port > maxPort {
+		return nil, newError(ErrUsage, "the HTTP port of %s is above %d; give another one", u, maxPort)
 	}
 	if hasTLSFolder && u.Scheme == "http" {
 		return nil, newError(ErrUsage, "the endpoint %s would send plain text, although there is a TLS folder; "+

@@ -37,7 +37,8 @@ func readCredential(path string) (string, *Error) {
 
 // loadTLSConfig reads a TLS folder. Without one, the result trusts the authorities of the system.
 func loadTLSConfig(folder, host string) (*tls.Config, *Error) {
-	config := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
+	// With the name of the protocol, the other ports of a node refuse the handshake.
+	config := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
 	if folder == "" {
 		return config, nil
 	}

@@ -2,43 +2,47 @@ package leasehold
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 )
 
-func TestEndpointsComeFromTheEnvironment(t *testing.T) {
-	for _, test := range []struct {
-		variables map[string]string
-		want      string
-	}{
-		{nil, "http://127.0.0.1:7601 http://127.0.0.1:7602 http://127.0.0.1:7603"},
-		{map[string]string{"LEASEHOLD_ENDPOINTS": "a:7401,7402, [::1]:1"}, "http://a:7601 http://a:7602 http://[::1]:201"},
-		{map[string]string{"LEASEHOLD_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "https://b/path/"}, "https://b/path"},
-		{map[string]string{"LEASE_HTTP_ENDPOINTS": "a:1,http://b", "LEASEHOLD_TLS": "folder"}, "https://a:1 usage"},
-		{map[string]string{"LEASEHOLD_ENDPOINTS": "a,[::1]"}, "http://a:7601 http://[::1]:7601"},
-		{map[string]string{"LEASEHOLD_ENDPOINTS": "a:65400"}, "usage"},
-		{map[string]string{"LEASE_HTTP_ENDPOINTS": "ftp://a"}, "usage"},
-		{map[string]string{"LEASE_HTTP_ENDPOINTS": "http://user:secret@a"}, "usage"},
-	} {
-		config, err := Config{}.withDefaults(func(name string) string { return test.variables[name] })
-		var got []string
-		if err != nil {
-			got = append(got, string(codeOf(err)))
-		}
-		for _, address := range config.Endpoints {
-			if u, err := parseEndpoint(address, config.TLSFolder != ""); err != nil {
-				got = append(got, string(codeOf(err)))
-			} else {
-				got = append(got, u.String())
-			}
-		}
-		if strings.Join(got, " ") != test.want {
-			t.Errorf("%v: got %v, want %s", test.variables, got, test.want)
-		}
+// urlsOf returns the URLs that a client would use, or "" if it refuses the settings.
+func urlsOf(config Config, variable string) string {
+	config, err := config.withDefaults(func(name string) string { return map[string]string{"LEASEHOLD_ENDPOINTS": variable}[name] })
+	if err != nil {
+		return ""
 	}
+	var urls []string
+	for _, address := range config.Endpoints {
+		u, err := parseEndpoint(address, config.TLSFolder != "")
+		if err != nil {
+			return ""
+		}
+		urls = append(urls, u.String())
+	}
+	return strings.Join(urls, ",")
+}
+
+func TestEndpointsMatchTheVectorsOfAllLibraries(t *testing.T) {
+	var vectors []struct{ List, HTTP string }
+	if data, err := os.ReadFile("../endpoints.json"); json.Unmarshal(data, &vectors) != nil || len(vectors) == 0 {
+		t.Fatal("cannot read the vectors:", err)
+	}
+	for _, vector := range vectors {
+		expect(t, vector.List, urlsOf(Config{}, vector.List), vector.HTTP)
+		expect(t, vector.List, urlsOf(Config{Endpoints: strings.Split(vector.List, ",")}, "other"), vector.HTTP)
+	}
+}
+
+func TestTLSFolderRequiresHTTPS(t *testing.T) {
+	config := Config{TLSFolder: "folder"}
+	expect(t, "default", urlsOf(config, ""), "https://127.0.0.1:7601,https://127.0.0.1:7602,https://127.0.0.1:7603")
+	expect(t, "plain text", urlsOf(config, "http://b"), "")
 }
 
 func TestPortableClockCountsSuspensionAndNeverRunsBackward(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -30,6 +31,8 @@ type endpoint struct {
 	url            *url.URL
 	baseURL        string
 	credentialFile string
+	// isDefault says that neither the program nor its environment has named the endpoint.
+	isDefault bool
 	// Renewals have connections of their own, which other requests cannot take.
 	general, renewals *http.Transport
 	// isReported is set from a warning about this endpoint until its next success.
@@ -85,6 +88,7 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		url:            u,
 		baseURL:        u.String() + "/leasehold/v1/",
 		credentialFile: config.CredentialFile,
+		isDefault:      config.hasDefaultEndpoints,
 		general:        newTransport(),
 		renewals:       newTransport(),
 	}
@@ -139,8 +143,10 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 		return nil, e.describe(err)
 	}
 	var failure *Error
-	// After the status 101, the body is the connection itself, and no context ends a read.
-	if resp.Header.Get("Leasehold-Api") != "1" || resp.StatusCode == http.StatusSwitchingProtocols {
+	if version := resp.Header.Get("Leasehold-Api"); version == "none" {
+		failure = e.wrongPortError()
+	} else if version != "1" || resp.StatusCode == http.StatusSwitchingProtocols {
+		// After the status 101, the body is the connection itself, and no context ends a read.
 		failure = newError(ErrUnreachable, "a proxy or another program answers at %s (status %d); "+
 			"the HTTP port of a node is 7601 by default", e.url, resp.StatusCode)
 	} else if encoding := resp.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
@@ -200,10 +206,24 @@ func (e *endpoint) describe(err error) *Error {
 	// A node without TLS answers a handshake with this alert.
 	case errors.As(err, new(tls.RecordHeaderError)), strings.Contains(alert, "insufficient security"):
 		return newError(ErrTLSNotSpoken, "%s does not use TLS; use http://, or enable TLS there", e.url)
+	case strings.Contains(alert, "no application protocol"):
+		return e.wrongPortError()
+	case e.isDefault && errors.Is(err, syscall.ECONNREFUSED):
+		failure := newError(ErrUnreachable, "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); "+
+			"start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS")
+		failure.isNotListening = true
+		return failure
 	case strings.Contains(alert, "certificate"):
 		return newError(ErrUnauthenticated, "%s refuses the certificate of this client: %s", e.url, alert)
 	}
 	return newError(ErrUnreachable, "%s cannot be reached: %v", e.url, err)
+}
+
+func (e *endpoint) wrongPortError() *Error {
+	failure := newError(ErrUnreachable, "%s is the wrong port for HTTP; "+
+		"give the node as HOST[:PORT[:HTTP_PORT]], or use its HTTP port, 7601 by default, in a URL", e.url)
+	failure.isWrongPort = true
+	return failure
 }
 
 func (e *endpoint) silenceError() *Error {

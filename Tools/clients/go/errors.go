@@ -130,6 +130,8 @@ type Error struct {
 	doneBy *JobRun
 	// isLeaderless says that a node has answered, and reaches no leader.
 	isLeaderless bool
+	// isWrongPort says that a port does not serve HTTP, and isNotListening that a default endpoint refuses connections.
+	isWrongPort, isNotListening bool
 	// contextErr is set if a context has ended a request whose outcome is unknown.
 	contextErr error
 }

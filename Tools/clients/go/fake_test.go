@@ -58,7 +58,7 @@ type fakeCluster struct {
 
 // simulate runs a test in virtual time. It fails if a goroutine outlives Close.
 func simulate(t *testing.T, test func(*testing.T, *Client, *fakeCluster)) {
-	simulateAt(t, []string{"a", "b", "c"}, test)
+	simulateAt(t, []string{"http://a", "http://b", "http://c"}, test)
 }
 
 func simulateAt(t *testing.T, endpoints []string, test func(*testing.T, *Client, *fakeCluster)) {

@@ -88,6 +88,19 @@ func (f endpointFailures) isHopeless() bool {
 	return passing == 0 || 2*refusals > len(f)
 }
 
+// mistake returns an error if each endpoint is a wrong port, or a default one at which nothing listens.
+func (f endpointFailures) mistake() *Error {
+	for _, err := range f {
+		if err == nil || !err.isWrongPort && !err.isNotListening {
+			return nil
+		}
+	}
+	if f[0].isWrongPort {
+		return newError(ErrUsage, "%s", f[0].Message)
+	}
+	return f[0]
+}
+
 // summary returns the failure to report, or nil. While there is hope, one that can pass takes precedence.
 func (f endpointFailures) summary() *Error {
 	var passing, lasting *Error

@@ -21,7 +21,11 @@ type locker func(name string, work func()) error
 var libraries = map[string]func(addresses []string) locker{"leasehold": newLeasehold, "etcd": newEtcd, "zookeeper": newZooKeeper}
 
 func newLeasehold(addresses []string) locker {
-	client := must(leasehold.New(leasehold.Config{Endpoints: addresses, Logger: slog.New(slog.DiscardHandler)}))
+	var urls []string
+	for _, address := range addresses {
+		urls = append(urls, "http://"+address)
+	}
+	client := must(leasehold.New(leasehold.Config{Endpoints: urls, Logger: slog.New(slog.DiscardHandler)}))
 	options := leasehold.Options{TTL: *ttl, Wait: leasehold.Forever}
 	return func(name string, work func()) error {
 		return client.WithLease(context.Background(), name, options, func(ctx context.Context, _ leasehold.Lease) error {

@@ -61,9 +61,8 @@ func StartProgram(t testing.TB, program string) *Server {
 	}
 
 	var ready struct {
-		Endpoints     string `json:"endpoints"`
-		HTTPEndpoints string `json:"http_endpoints"`
-		PIDs          []int  `json:"pids"`
+		Endpoints string `json:"endpoints"`
+		PIDs      []int  `json:"pids"`
 	}
 	defer time.AfterFunc(serverTimeout, terminate).Stop()
 	if json.NewDecoder(output).Decode(&ready) != nil || len(ready.PIDs) == 0 || slices.Min(ready.PIDs) <= 0 {
@@ -71,7 +70,7 @@ func StartProgram(t testing.TB, program string) *Server {
 		t.Fatalf("the Leasehold server did not become ready (%v): %s", process.ProcessState, &messages)
 	}
 	s.endpoints, s.pids = ready.Endpoints, ready.PIDs
-	s.Config = leasehold.Config{Endpoints: strings.Split(ready.HTTPEndpoints, ","), IgnoreEnvironment: true}
+	s.Config = leasehold.Config{Endpoints: strings.Split(ready.Endpoints, ","), IgnoreEnvironment: true}
 	if s.Client, err = leasehold.New(s.Config); err != nil {
 		t.Fatal(err)
 	}

@@ -52,8 +52,8 @@ class BaseClient:
     ) -> None:
         """Creates a client. It connects at the first request.
 
-        endpoints: HTTP addresses such as `https://10.0.0.1:7601` or `https://example.com/locks`, as a list or
-            separated by commas. The default is `LEASE_HTTP_ENDPOINTS`, then `LEASEHOLD_ENDPOINTS`, then `leasehold dev`.
+        endpoints: Nodes as `HOST[:PORT[:HTTP_PORT]]`, or URLs of gateways and proxies, which take precedence. A list,
+            or separated by commas. The default is `LEASEHOLD_ENDPOINTS`, or else the cluster of `leasehold dev`.
         tls: A folder with `ca.crt`, and `tls.crt` and `tls.key` if this client has a certificate. The default is
             `LEASEHOLD_TLS`.
         credential_file: A file with the secret from `leasehold credential create`. The default is

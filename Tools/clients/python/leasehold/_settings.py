@@ -11,9 +11,11 @@ from ._arguments import check_text
 from ._core.http import Endpoint
 from ._transport import IdentityFiles
 
-_LOCAL_ENDPOINTS = "127.0.0.1:7601,127.0.0.1:7602,127.0.0.1:7603"
+_DEFAULT_ENDPOINTS = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
+_NODE = re.compile(r"([\w.-]{1,253}|\[\w*:[\w.:%-]*\])(?::([1-9]\d{0,4}))?(?::([1-9]\d{0,4}))?", re.ASCII)
+_MAX_PORT = 65535
 _DEFAULT_CLIENT_PORT = 7401
-#: The HTTP port of a node is this much above its client port.
+#: By default, the HTTP port of a node is this much above its client port.
 _HTTP_PORT_OFFSET = 200
 
 
@@ -33,19 +35,16 @@ def find_endpoints(
 ) -> list[Endpoint]:
     """Raises `ValueError` if an endpoint is invalid, or if there is none."""
     if endpoints is None:
-        endpoints = (
-            variables.get("LEASE_HTTP_ENDPOINTS")
-            or _http_addresses(variables.get("LEASEHOLD_ENDPOINTS", ""))
-            or _LOCAL_ENDPOINTS
-        )
-    words = endpoints.split(",") if isinstance(endpoints, str) else endpoints
-    texts = filter(None, (check_text(word, "an endpoint").strip() for word in words))
+        endpoints = variables.get("LEASEHOLD_ENDPOINTS") or None
+    words = [_DEFAULT_ENDPOINTS] if endpoints is None else [endpoints] if isinstance(endpoints, str) else endpoints
+    entries = [entry.strip() for word in words for entry in check_text(word, "an endpoint").split(",")]
+    urls = [entry.rstrip("/") for entry in entries if re.match("(?i:https?)://", entry)]
     scheme = "https://" if has_tls else "http://"
+    nodes = [scheme + _http_address(entry) for entry in entries if not re.match("(?i:https?)://|unix:.", entry)]
     # An endpoint that is listed twice must not count twice when the client judges another cluster.
-    urls = dict.fromkeys((text if "://" in text else scheme + text).rstrip("/") for text in texts)
-    if not urls:
-        raise ValueError("no endpoint: give an address such as http://127.0.0.1:7601")
-    found = [Endpoint(url) for url in urls]
+    found = [Endpoint(url, is_default=endpoints is None) for url in dict.fromkeys(urls or nodes)]
+    if not found:
+        raise ValueError("no endpoint serves HTTP: give a node as HOST[:PORT[:HTTP_PORT]], or a URL")
     for endpoint in found:
         if has_tls and not endpoint.is_encrypted:
             raise ValueError(
@@ -54,12 +53,11 @@ def find_endpoints(
     return found
 
 
-def _http_addresses(client_addresses: str) -> list[str]:
-    addresses, host = [], "127.0.0.1"
-    for word in filter(None, map(str.strip, client_addresses.split(","))):
-        match = re.fullmatch(r"(?:([^/@]+):)?([0-9]{1,5})", word) or re.fullmatch(r"([\w.-]+|\[.+\])()", word)
-        if not match:
-            raise ValueError("LEASEHOLD_ENDPOINTS must list addresses such as a.example,10.0.0.2:7401")
-        host = match[1] or host
-        addresses.append(f"{host}:{int(match[2] or _DEFAULT_CLIENT_PORT) + _HTTP_PORT_OFFSET}")
-    return addresses
+def _http_address(entry: str) -> str:
+    match = _NODE.fullmatch(entry)
+    host, port, http_port = match.groups("0") if match else ("", "0", "0")
+    if host in ("", "unix") or host.isdigit() or max(int(port), int(http_port)) > _MAX_PORT:
+        # A password may precede the host.
+        shown = re.sub(".*@", "…@", entry)
+        raise ValueError(f"invalid endpoint '{shown}': use HOST[:PORT[:HTTP_PORT]], or a URL for a gateway or a proxy")
+    return f"{host}:{int(http_port) or (int(port) or _DEFAULT_CLIENT_PORT) + _HTTP_PORT_OFFSET}"

@@ -14,7 +14,7 @@ import ssl
 from typing import Any, Callable, NamedTuple
 
 from . import _system
-from ._core.errors import LeaseholdError
+from ._core.errors import LeaseholdError, wrong_port_error
 from ._core.http import Endpoint, ResponseParser
 from ._core.messages import Attempt, Response
 from ._core.requests import LANE_WIDTH
@@ -34,7 +34,7 @@ _PLAINTEXT_REASONS = (
     "RECORD_LAYER_FAILURE",
 )
 _SOCKET_FAILURES = {
-    errno.ECONNREFUSED: "refuses connections; check that the node runs with --listen-http",
+    errno.ECONNREFUSED: "refuses connections; check that the node runs, and HOST[:PORT[:HTTP_PORT]] of its endpoint",
     errno.EHOSTUNREACH: "cannot be reached through the network",
     errno.ENETUNREACH: "cannot be reached through the network",
     errno.ETIMEDOUT: "did not answer in time",
@@ -224,7 +224,7 @@ class Transport:
             self._find_addresses(exchange, None)
 
     def _load_default_context(self) -> ssl.SSLContext:
-        self._default_context = self._default_context or ssl.create_default_context()
+        self._default_context = self._default_context or _create_context()
         return self._default_context
 
     def _find_addresses(self, exchange: _Exchange, context: ssl.SSLContext | None) -> None:
@@ -379,8 +379,15 @@ def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> Lease
         reason = str(getattr(failure, "reason", ""))
         if reason in _PLAINTEXT_REASONS:
             return LeaseholdError("tls_not_spoken", f"{endpoint} does not use TLS; use http://, or enable TLS there")
+        # Older versions of Python have no name for this reason.
+        if "no application protocol" in str(failure):
+            return wrong_port_error(str(endpoint))
         if "ALERT" in reason and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason):
             return LeaseholdError("unauthenticated", f"{endpoint} refuses the certificate of this client; check `tls`")
+    if endpoint.is_default and isinstance(failure, ConnectionRefusedError):
+        message = "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); "
+        message += "start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS"
+        return LeaseholdError("unreachable", message, {"cause": "not_listening"})
     # The number of a TLS error is no errno.
     what = _SOCKET_FAILURES.get(0 if isinstance(failure, ssl.SSLError) else failure.errno or 0, "closed the connection")
     if is_handshake:
@@ -411,10 +418,17 @@ def _read_credential(path: str) -> str:
     return credential.decode()
 
 
+def _create_context(authority: str | None = None) -> ssl.SSLContext:
+    context = ssl.create_default_context(cafile=authority)
+    # The other ports of a node then refuse the handshake.
+    context.set_alpn_protocols(["http/1.1"])
+    return context
+
+
 def _load_context(folder: str) -> ssl.SSLContext:
     authority, certificate, key = (os.path.join(folder, name) for name in ("ca.crt", "tls.crt", "tls.key"))
     try:
-        context = ssl.create_default_context(cafile=authority)
+        context = _create_context(authority)
     except OSError as failure:
         raise _file_error(authority, failure, "a certificate") from None
     # The CA may be an intermediate. This is `ssl.VERIFY_X509_PARTIAL_CHAIN`, which Python 3.9 lacks.

@@ -1,43 +1,34 @@
 """The cluster and the credentials in the environment."""
 
+import json
+import pathlib
+
 import pytest
 
 from leasehold._settings import find_endpoints, find_identity_files
 
-
-@pytest.mark.parametrize(
-    "argument, has_tls, variables, expected",
-    [
-        (
-            None,
-            False,
-            {"LEASE_HTTP_ENDPOINTS": ""},
-            "http://127.0.0.1:7601 http://127.0.0.1:7602 http://127.0.0.1:7603",
-        ),
-        (
-            None,
-            True,
-            {"LEASEHOLD_ENDPOINTS": "a:7401, 7402,[::1]:1"},
-            "https://a:7601 https://a:7602 https://[::1]:201",
-        ),
-        (
-            None,
-            True,
-            {"LEASEHOLD_ENDPOINTS": "a:1", "LEASE_HTTP_ENDPOINTS": "https://b/locks/,c:1"},
-            "https://b/locks https://c:1",
-        ),
-        (None, False, {"LEASEHOLD_ENDPOINTS": "a,[::1]"}, "http://a:7601 http://[::1]:7601"),
-        (["d:1", "http://d:1/"], False, {"LEASE_HTTP_ENDPOINTS": "b:1"}, "http://d:1"),
-    ],
-)
-def test_endpoints(argument, has_tls, variables, expected):
-    assert " ".join(map(str, find_endpoints(argument, has_tls, variables))) == expected
+VECTORS = json.loads((pathlib.Path(__file__).parents[2] / "endpoints.json").read_text())
 
 
-@pytest.mark.parametrize("addresses", ["node:", "a:65400", "http://a:7401"])
-def test_wrong_addresses_are_refused(addresses):
-    with pytest.raises(ValueError):
-        find_endpoints(None, False, {"LEASEHOLD_ENDPOINTS": addresses})
+def urls(argument, variable, has_tls=False):
+    try:
+        return ",".join(map(str, find_endpoints(argument, has_tls, {"LEASEHOLD_ENDPOINTS": variable})))
+    except ValueError as error:
+        assert "secret" not in str(error)
+        return None
+
+
+@pytest.mark.parametrize("text, expected", [(vector["list"], vector["http"]) for vector in VECTORS])
+def test_endpoints_match_the_vectors_of_all_libraries(text, expected):
+    assert urls(None, text) == urls(text, "other") == urls(text.split(","), "other") == expected
+
+
+def test_default_is_the_development_cluster():
+    assert urls(None, "", has_tls=True) == "https://127.0.0.1:7601,https://127.0.0.1:7602,https://127.0.0.1:7603"
+
+
+def test_endpoint_counts_once():
+    assert urls("a,a:7401:7601", "") == "http://a:7601"
 
 
 def test_tls_folder_excludes_an_endpoint_without_tls():

@@ -13,6 +13,8 @@ import type { Response } from "./wire.js";
 
 const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 const MAX_IDLE_CONNECTIONS = 128;
+/** How TLS reports that a port does not serve HTTP. */
+const WRONG_PORT_ALERT = "alert no application protocol";
 
 export interface Message {
   readonly method: string;
@@ -48,12 +50,14 @@ export class HTTPEndpoint implements Endpoint {
   readonly address: string;
   readonly #url: URL;
   readonly #isSecure: boolean;
+  readonly #isDefault: boolean;
   readonly #credentialFile: string | undefined;
   readonly #agent: http.Agent;
 
   constructor(url: URL, settings: Settings) {
     this.address = url.href.slice(0, -1);
     this.#url = url;
+    this.#isDefault = settings.hasDefaultEndpoints;
     this.#isSecure = url.protocol === "https:";
     this.#credentialFile = settings.credentialFile;
     // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
@@ -120,6 +124,17 @@ export class HTTPEndpoint implements Endpoint {
     const text = messageOf(error).trim() || String((error as NodeJS.ErrnoException).code);
     const failure = (code: ErrorCode, problem: string) =>
       new LeaseholdError(code, `${this.address} ${problem}`, { cause: error });
+    if (text.includes(WRONG_PORT_ALERT)) {
+      const advice = "give the node as HOST[:PORT[:HTTP_PORT]], or use its HTTP port, 7601 by default, in a URL";
+      const message = `${this.address} is the wrong port for HTTP; ${advice}`;
+      return new LeaseholdError("unreachable", message, { details: { cause: "wrong_port" } });
+    }
+    if (this.#isDefault && (error as NodeJS.ErrnoException).code === "ECONNREFUSED") {
+      const message =
+        "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); " +
+        "start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS";
+      return new LeaseholdError("unreachable", message, { details: { cause: "not_listening" } });
+    }
     if (socket instanceof tls.TLSSocket && socket.authorizationError) {
       return failure("untrusted_node", `is not trusted: ${text}; check the endpoints and the TLS folder`);
     }
@@ -141,7 +156,8 @@ function secureAgent(options: http.AgentOptions, folder: string | undefined): ht
   return Object.assign(new https.Agent(options), {
     createConnection(target: tls.ConnectionOptions, fail: (error: unknown) => void): tls.TLSSocket | undefined {
       try {
-        return tls.connect({ ...target, secureContext: certificates?.load(), rejectUnauthorized: true }).setNoDelay();
+        const security = { secureContext: certificates?.load(), rejectUnauthorized: true, ALPNProtocols: ["http/1.1"] };
+        return tls.connect({ ...target, ...security }).setNoDelay();
       } catch (error) {
         fail(error);
         return undefined;
@@ -154,6 +170,7 @@ function receive(incoming: http.IncomingMessage, message: Message): Attempt["res
   return new Promise((resolve, reject) => {
     const { statusCode: status = 0, headers } = incoming;
     incoming.on("error", message.isStream && status === 200 ? doNothing : reject);
+    if (headers["leasehold-api"] === "none") throw new Error(WRONG_PORT_ALERT);
     if (headers["leasehold-api"] !== "1") {
       throw new Error(
         `a proxy or another program answers with status ${status}, not a node; the HTTP port of a node is 7601 by default`,

@@ -64,6 +64,8 @@ export class Exchange<T> {
   readonly #network: Network;
   readonly #options: ExchangeOptions<T>;
   readonly #refusals = new Set<number>();
+  /** The wrong ports, and the default endpoints at which nothing listens. */
+  readonly #mistakes = new Set<number>();
   /** The endpoints at which the next attempt needs a new connection. */
   readonly #suspects = new Set<number>();
   #flights: Flight[] = [];
@@ -140,9 +142,9 @@ export class Exchange<T> {
   }
 
   #handleFailure(flight: Flight, error: unknown): void {
-    // Even a connection that the server has closed while it was idle may have delivered the message.
-    this.mayTakeEffect ||= flight.attempt.isSent;
     const known = error instanceof LeaseholdError ? error : new LeaseholdError("unreachable", messageOf(error));
+    // Even a connection that the server has closed while it was idle may have delivered the message.
+    this.mayTakeEffect ||= flight.attempt.isSent && known.details.cause !== "wrong_port";
     flight.endpoint.closeIdleConnections();
     this.#retry(flight, known);
   }
@@ -207,6 +209,13 @@ export class Exchange<T> {
     this.#report(flight, error, isLeaderless);
     const { clock, cluster, endpoints } = this.#network;
     cluster.recordFailure(flight.index);
+    const { cause } = error.details;
+    if (cause === "wrong_port" || cause === "not_listening") this.#mistakes.add(flight.index);
+    // Endpoints that have once led to the cluster only have an outage.
+    if (this.#mistakes.size === endpoints.length && cluster.id === undefined) {
+      this.#fail(new LeaseholdError(cause === "wrong_port" ? "usage" : error.code, error.message));
+      return;
+    }
     const isRefusal = classify(error) === "endpoint";
     // An old connection may have presented a certificate that has been replaced since.
     const isStale = error.code === "unauthenticated" && flight.attempt.isReused;

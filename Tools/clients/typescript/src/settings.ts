@@ -7,10 +7,15 @@ export const DEFAULT_TTL_MS = 15_000;
 const DEFAULT_CLIENT_PORT = 7401;
 const MAX_ENDPOINTS = 32;
 const HTTP_PORT_OFFSET = 200;
+const MAX_PORT = 65_535;
+const DEFAULT_ENDPOINTS = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403";
+const NODE = /^([\w.-]{1,253}|\[\w*:[\w.:%-]*\])(?::([1-9]\d{0,4}))?(?::([1-9]\d{0,4}))?$/;
 
 export interface Settings {
   /** Each path ends with a slash. */
   readonly endpoints: readonly URL[];
+  /** Whether neither the program nor its environment names endpoints. */
+  readonly hasDefaultEndpoints: boolean;
   readonly tls: string | undefined;
   readonly credentialFile: string | undefined;
 }
@@ -22,42 +27,47 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
   if (/^\s*leasehold_[\w-]{43}\s*$/.test(credentialFile ?? "")) {
     throw new TypeError("a credential was given as a path; save it in a file, and name that file");
   }
-  const given = options.endpoints ?? (environment.LEASE_HTTP_ENDPOINTS || undefined);
-  const addresses =
-    given === undefined ? httpAddresses(environment.LEASEHOLD_ENDPOINTS || "127.0.0.1:7401,7402,7403") : split(given);
+  const given = options.endpoints ?? (environment.LEASEHOLD_ENDPOINTS || undefined);
+  const addresses = httpURLs(given ?? DEFAULT_ENDPOINTS, tls ? "https" : "http");
   if (addresses.length < 1 || addresses.length > MAX_ENDPOINTS) {
-    throw new RangeError(`a client needs 1 to ${MAX_ENDPOINTS} endpoints, not ${addresses.length}`);
+    throw new RangeError(`a client needs 1 to ${MAX_ENDPOINTS} endpoints that serve HTTP, not ${addresses.length}`);
   }
-  const endpoints = addresses.map((address) => parseEndpoint(address, tls ? "https" : "http"));
+  const endpoints = addresses.map(parseURL);
   const plain = endpoints.find((url) => url.protocol === "http:");
   if (tls && plain) throw new TypeError(`${plain} would not use the TLS folder; use https://, or name no TLS folder`);
   const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
   if (credentialFile && exposed) {
     throw new LeaseholdError("tls_required", `the credential would be sent to ${exposed} unencrypted; use https://`);
   }
-  return { endpoints, tls, credentialFile };
+  return { endpoints, hasDefaultEndpoints: given === undefined, tls, credentialFile };
 }
 
-function split(list: string | readonly string[]): string[] {
-  return (typeof list === "string" ? list.split(",") : list).map((address) => address.trim()).filter(Boolean);
+/** Returns the URLs in a list of endpoints. If it has none, they are those of its nodes. */
+function httpURLs(list: string | readonly string[], scheme: string): string[] {
+  const urls: string[] = [];
+  const nodes: string[] = [];
+  for (const text of [list].flat().flatMap((part) => part.split(","))) {
+    const entry = text.trim();
+    if (/^https?:\/\//i.test(entry)) urls.push(entry);
+    else if (!/^unix:./.test(entry)) nodes.push(`${scheme}://${httpAddress(entry)}`);
+  }
+  return urls.length > 0 ? urls : nodes;
 }
 
-/** Converts the client addresses of the nodes to their HTTP addresses. */
-function httpAddresses(list: string): string[] {
-  let host: string | undefined;
-  return split(list).map((address) => {
-    const match = /^(?:(.+):)?(\d+)$/.exec(address) ?? /^([\w.-]+|\[.+\])$/.exec(address);
-    host = match?.[1] ?? host;
-    if (!match || !host) throw new TypeError(`LEASEHOLD_ENDPOINTS takes addresses such as host:7401, not '${address}'`);
-    return `${host}:${Number(match[2] ?? DEFAULT_CLIENT_PORT) + HTTP_PORT_OFFSET}`;
-  });
+function httpAddress(entry: string): string {
+  const [, host, port = DEFAULT_CLIENT_PORT, httpPort] = NODE.exec(entry) ?? [];
+  if (!host || /^(\d+|unix)$/.test(host) || Number(port) > MAX_PORT || Number(httpPort) > MAX_PORT) {
+    // A password may precede the host.
+    const shown = entry.replace(/.*@/, "…@");
+    throw new TypeError(`invalid endpoint '${shown}': use HOST[:PORT[:HTTP_PORT]], or a URL for a gateway or a proxy`);
+  }
+  return `${host}:${httpPort ?? Number(port) + HTTP_PORT_OFFSET}`;
 }
 
-function parseEndpoint(address: string, scheme: string): URL {
-  const text = address.includes("://") ? address : `${scheme}://${address}`;
-  const url = URL.canParse(text) ? new URL(text) : undefined;
+function parseURL(address: string): URL {
+  const url = URL.canParse(address) ? new URL(address) : undefined;
   if (url?.username || url?.password) throw new TypeError("an endpoint cannot contain a user or a password");
-  if (!url || !/^https?:$/.test(url.protocol) || url.search || url.hash) {
+  if (!url || url.search || url.hash) {
     throw new TypeError(`an endpoint is a URL such as https://host:7601, not '${address}'`);
   }
   if (!url.pathname.endsWith("/")) url.pathname += "/";

@@ -13,8 +13,8 @@ export type WorkArguments<Options, Work> = [work: Work] | [options: Options, wor
 /** How a client connects. An option takes precedence over its environment variable. */
 export interface ClientOptions {
   /**
-   * The HTTP addresses of up to 32 nodes, gateways or proxies. A string separates them by commas. Default:
-   * `LEASE_HTTP_ENDPOINTS`, or `LEASEHOLD_ENDPOINTS` with 200 added to each port, or the cluster of `leasehold dev`.
+   * Up to 32 nodes as `HOST[:PORT[:HTTP_PORT]]`, or URLs of gateways and proxies, which take precedence. A string
+   * separates them by commas. Default: `LEASEHOLD_ENDPOINTS`, or else the cluster of `leasehold dev`.
    */
   endpoints?: string | readonly string[] | undefined;
   /** A folder with `ca.crt`, and optionally `tls.crt` and `tls.key`, read for each connection. Default: `LEASEHOLD_TLS`. */

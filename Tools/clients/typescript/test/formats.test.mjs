@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { EventStreamParser } from "../dist/event-stream.js";
 import { resolveSettings } from "../dist/settings.js";
@@ -24,22 +25,25 @@ test("events survive any split of the stream", () => {
   assert.throws(() => [...parser.read(Buffer.alloc(300_000, "x"))], /too long/);
 });
 
-test("endpoints come from the options, then from the environment", () => {
-  for (const [options, environment, expected] of [
-    [{}, { LEASE_HTTP_ENDPOINTS: "" }, "http://127.0.0.1:7601/,http://127.0.0.1:7602/,http://127.0.0.1:7603/"],
-    [{}, { LEASEHOLD_ENDPOINTS: "[::1]:7401, 7402", LEASEHOLD_TLS: "certs" }, "https://[::1]:7601/,https://[::1]:7602/"],
-    [{}, { LEASEHOLD_ENDPOINTS: "a,[::1]" }, "http://a:7601/,http://[::1]:7601/"],
-    [{}, { LEASEHOLD_ENDPOINTS: "a:1", LEASE_HTTP_ENDPOINTS: "https://b/locks" }, "https://b/locks/"],
-    [{ endpoints: ["c:1"] }, { LEASE_HTTP_ENDPOINTS: "b:1" }, "http://c:1/"],
-  ]) {
-    assert.equal(resolveSettings(options, environment).endpoints.join(), expected);
+test("endpoints match the vectors of all libraries", () => {
+  for (const { list, http } of JSON.parse(readFileSync(new URL("../../endpoints.json", import.meta.url)))) {
+    for (const endpoints of [undefined, list, list.split(",")]) {
+      const resolve = () => resolveSettings({ endpoints }, { LEASEHOLD_ENDPOINTS: endpoints ? "other" : list });
+      if (http) assert.equal(resolve().endpoints.join(), `${http.replaceAll(",", "/,")}/`);
+      else assert.throws(resolve, /endpoint/, list);
+    }
   }
+});
+
+test("the default is the development cluster", () => {
+  const { endpoints } = resolveSettings({}, { LEASEHOLD_ENDPOINTS: "", LEASEHOLD_TLS: "certs" });
+  assert.equal(endpoints.join(), "https://127.0.0.1:7601/,https://127.0.0.1:7602/,https://127.0.0.1:7603/");
 });
 
 test("a credential never travels unencrypted", () => {
   const resolve = (endpoints) => resolveSettings({ endpoints, credentialFile: "credential" }, {});
-  assert.throws(() => resolve("127.0.0.1.example.com:7601"), { code: "tls_required" });
-  resolve("127.0.0.1:7601,https://example.com");
+  assert.throws(() => resolve("127.0.0.1.example.com"), { code: "tls_required" });
+  resolve("http://127.0.0.1:7601,https://example.com");
 });
 
 test("a TLS folder is never ignored", () => {

@@ -126,3 +126,9 @@ def error_from_json(answer: dict[str, Any], status: int = 200) -> LeaseholdError
 def ends_wait(error: LeaseholdError, was_accepted: bool) -> bool:
     """Whether waiting cannot help. An identity that the cluster has accepted before may be repaired."""
     return error.error_class == "final" or (error.error_class == "access" and not was_accepted)
+
+
+def wrong_port_error(endpoint: str) -> LeaseholdError:
+    """The failure of an attempt at the client port or the peer port of a node."""
+    advice = "give the node as HOST[:PORT[:HTTP_PORT]], or use its HTTP port, 7601 by default, in a URL"
+    return LeaseholdError("unreachable", f"{endpoint} is the wrong port for HTTP; {advice}", {"cause": "wrong_port"})

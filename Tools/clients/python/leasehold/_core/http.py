@@ -23,7 +23,9 @@ def quote_path(path: str) -> str:
 class Endpoint:
     """The HTTP address of a node, a gateway or a proxy, optionally with a path prefix."""
 
-    def __init__(self, text: str) -> None:
+    def __init__(self, text: str, is_default: bool = False) -> None:
+        #: Whether neither the program nor its environment has named it.
+        self.is_default = is_default
         try:
             url = urllib.parse.urlsplit(text)
             port, self.host = url.port, (url.hostname or "").encode("idna").decode()

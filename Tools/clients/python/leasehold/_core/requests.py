@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Sequence
 
 from .cluster import CHANGE_DELAY, ClusterView
-from .errors import FailedAttempt, LeaseholdError, error_from_json
+from .errors import FailedAttempt, LeaseholdError, error_from_json, wrong_port_error
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
 from .timers import Timers
 
@@ -98,6 +98,8 @@ class Request:
     #: The latest failure. One that can pass takes precedence.
     last_error: LeaseholdError | None = None
     unusable_endpoints: set[int] = field(default_factory=set)
+    #: The wrong ports, and the default endpoints at which nothing listens.
+    mistaken_endpoints: set[int] = field(default_factory=set)
 
     def report(self, result: Result, now: float) -> None:
         """Calls `on_result` and drops it. It often refers to the request, and such a cycle is costly to collect."""
@@ -328,6 +330,9 @@ class RequestTable:
         if request is None:
             return
         endpoint = self.endpoints[attempt.endpoint]
+        if response.fields.get("leasehold-api") == "none":
+            self._end_attempt(request, attempt, is_resolved=True)
+            return self._retry(request, attempt, wrong_port_error(endpoint), now)
         if response.fields.get("leasehold-api") != "1":
             message = f"a proxy or another program answers at {endpoint} (status {response.status}), not a node"
             message += "; the HTTP port of a node is 7601 by default"
@@ -412,6 +417,13 @@ class RequestTable:
     def _retry(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
         self._report(request, attempt, error, now)
         self.avoid(attempt.endpoint)
+        cause = error.details.get("cause")
+        # Endpoints that have once led to the cluster only have an outage.
+        if cause in ("wrong_port", "not_listening") and self.cluster.id is None:
+            request.mistaken_endpoints.add(attempt.endpoint)
+            if len(request.mistaken_endpoints) == len(self.endpoints):
+                code = "usage" if cause == "wrong_port" else error.code
+                return self._give_up(request, LeaseholdError(code, error.message), now)
         if _is_transient(error):
             request.unusable_endpoints.discard(attempt.endpoint)
             request.last_error = error

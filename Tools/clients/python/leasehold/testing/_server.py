@@ -46,9 +46,7 @@ class Server:
             line = self._read_line()
             try:
                 ready = json.loads(line)
-                #: The address for `Client` and `AsyncClient`.
-                self.http_endpoints = str(ready["http_endpoints"])
-                #: The address for the command line.
+                #: For further clients, and for the command line.
                 self.endpoints = str(ready["endpoints"])
                 self._pids = [int(pid) for pid in ready["pids"]]
             except PARSE_ERRORS:
@@ -56,7 +54,7 @@ class Server:
                 log.seek(0)
                 raise RuntimeError(f"{' '.join(command)} has not started: {line}{log.read(4096)}") from None
         #: A client of this server. `close` closes it.
-        self.client: Client = _LocalClient(self.http_endpoints)
+        self.client: Client = _LocalClient(self.endpoints)
 
     def __enter__(self) -> Server:
         return self
@@ -66,7 +64,7 @@ class Server:
 
     def revoke(self, name: str) -> None:
         """Ends the claims that hold a lease. Each holder notices that at its next renewal or save."""
-        with _LocalClient(self.http_endpoints) as client:
+        with _LocalClient(self.endpoints) as client:
             # Without a holder, the request without a claim raises `claim_unknown`.
             for keys in [{"claim": holder.claim} for holder in client.get(name).holders] or [{}]:
                 client.call("POST", "revoke", {"name": name, **keys})

@@ -15,7 +15,6 @@ __all__ = ["leasehold_server"]
 def leasehold_server(monkeypatch: pytest.MonkeyPatch) -> Iterator[Server]:
     """A new `leasehold.testing.Server`. Clients that the test creates find it in the environment."""
     with Server() as server:
-        monkeypatch.setenv("LEASE_HTTP_ENDPOINTS", server.http_endpoints)
         monkeypatch.setenv("LEASEHOLD_ENDPOINTS", server.endpoints)
         for name in ("LEASEHOLD_TLS", "LEASEHOLD_CREDENTIAL_FILE"):
             monkeypatch.delenv(name, raising=False)

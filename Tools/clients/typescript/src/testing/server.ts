@@ -28,7 +28,7 @@ export interface TestServerOptions extends Pick<ClientOptions, "timeoutMs" | "ho
 export interface TestServer {
   /** A client of this server. It ignores the variables of the environment. */
   readonly client: Client;
-  /** For the option `endpoints` of further clients, or for `LEASE_HTTP_ENDPOINTS`. */
+  /** For the option `endpoints` of further clients, or for `LEASEHOLD_ENDPOINTS`. */
   readonly endpoints: string;
   /** Revokes a lease from all its holders, who notice it at their next renewal. Rejects if there is no holder. */
   revoke(name: string): Promise<void>;
@@ -49,7 +49,7 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
   const child = spawn(program, ["dev", "--temporary", "--port", "0", "-o", "json"], { env });
   try {
     const ready = asObject(JSON.parse(await readFirstLine(child)));
-    const server = connect(child, asString(ready.http_endpoints), asArray(ready.pids).map(asInteger), clientOptions);
+    const server = connect(child, asString(ready.endpoints), asArray(ready.pids).map(asInteger), clientOptions);
     // A test that forgets `close` must still end.
     for (const handle of [child, child.stdout as Socket, child.stderr as Socket]) handle.unref();
     return server;

@@ -87,7 +87,7 @@ package enum GatewayError: Error, Sendable, CustomStringConvertible {
     /// The stable error code for scripts.
     package var code: String {
         switch self {
-        case .listen(.addressInUse): "address_in_use"
+        case .listen(.addressInUse): "in_use"
         case .listen, .system: "io_error"
         }
     }

@@ -22,11 +22,11 @@ package enum ServerError: Error, Sendable, CustomStringConvertible {
     /// The stable error code for scripts.
     package var code: String {
         switch self {
-        case .directoryLocked: "directory_locked"
+        case .directoryLocked: "in_use"
         case .directoryReplaced: "directory_replaced"
-        case .addressInUse: "address_in_use"
-        case .wrongIdentity: "wrong_identity"
-        case .journalCorrupt: "journal_corrupt"
+        case .addressInUse: "in_use"
+        case .wrongIdentity: "wrong_cluster"
+        case .journalCorrupt: "corrupt"
         case .ioError: "io_error"
         case .notSupported: "not_supported"
         case .internalError: "internal"

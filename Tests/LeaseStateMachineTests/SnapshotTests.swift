@@ -75,7 +75,7 @@ struct SnapshotTests {
                     Issue.record("\(error)")
                     continue
                 }
-                #expect(error.code == "snapshot_corrupt")
+                #expect(error.code == "corrupt")
             }
         }
     }

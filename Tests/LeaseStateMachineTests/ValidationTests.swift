@@ -230,10 +230,10 @@ struct ValidationTests {
         let codes = Fixtures.errors.map(\.code)
         #expect(
             codes == [
-                "name_invalid", "holder_invalid", "value_too_long", "ttl_out_of_range", "capacity_mismatch",
-                "not_supported", "held", "claim_unknown", "ended", "request_expired", "key_reused", "overloaded",
-                "quarantined", "usage", "usage", "budget_exceeded", "budget_invalid", "record_too_long",
-                "version_mismatch", "version_required", "quota_exceeded", "name_reserved", "transfer_blocked",
+                "name_invalid", "name_invalid", "too_large", "ttl_out_of_range", "capacity_mismatch",
+                "not_supported", "held", "claim_unknown", "lost", "request_expired", "key_reused", "overloaded",
+                "quarantined", "usage", "usage", "budget_exceeded", "usage", "too_large",
+                "version_mismatch", "version_required", "quota_exceeded", "name_invalid", "transfer_refused",
                 "state_full", "already_done", "attempts_exhausted",
                 "denied", "denied",
             ])

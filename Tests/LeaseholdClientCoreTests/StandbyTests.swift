@@ -39,7 +39,7 @@ struct StandbyTests {
 
     @Test(arguments: [false, true]) func endedClaimQueuesAgainOnlyOnRequest(queuesAgain: Bool) {
         var standby = Standby(until: .never, queuesAgain: queuesAgain, seed: 1)
-        let retries = [ErrorCode.ended, .held, .claimUnknown].map {
+        let retries = [ErrorCode.lost, .held, .claimUnknown].map {
             standby.retry(after: $0, $0.errorClass, now: .zero) != nil
         }
         #expect(retries == [queuesAgain, true, queuesAgain])

@@ -105,7 +105,7 @@ struct ClusterProbeTests {
                 (ports[0], here), (ports[1], there), (ports[2], here), (ports[3], .uninitialized),
             ])
         }
-        #expect(failure?.code == .wrongIdentity)
+        #expect(failure?.code == .wrongCluster)
         #expect(
             failure?.message == "the endpoints belong to different clusters: 127.0.0.1:7401, 127.0.0.1:7403 to cluster "
                 + "\(here); 127.0.0.1:7402 to cluster \(there); give those of one cluster")

@@ -115,7 +115,7 @@ struct ClusterStatusTests {
         #expect(try cluster([1, 1, 1]).levelToRequest() == 1)
         #expect(try cluster([2, 2]).levelToRequest() == 2)
         let error = #expect(throws: CommandError.self) { try cluster([2, 2, 1]).levelToRequest() }
-        #expect(error?.code == .levelUnsupported && error?.message.hasSuffix("upgrade node 3 first") == true)
+        #expect(error?.code == .notSupported && error?.message.hasSuffix("upgrade node 3 first") == true)
     }
 
     /// Node 4 runs at the address of node 3, and answers the questions for both.

@@ -15,13 +15,13 @@ struct RequestFailureTests {
     }
 
     @Test(arguments: [
-        (LeaseError.nameInvalid, ErrorCode.nameInvalid), (.holderInvalid, .holderInvalid),
-        (.valueTooLong, .valueTooLong), (.ttlOutOfRange(minimum: .zero, maximum: .seconds(1)), .ttlOutOfRange),
+        (LeaseError.nameInvalid, ErrorCode.nameInvalid), (.holderInvalid, .nameInvalid),
+        (.valueTooLong, .tooLarge), (.ttlOutOfRange(minimum: .zero, maximum: .seconds(1)), .ttlOutOfRange),
         (.capacityMismatch, .capacityMismatch), (.notSupported, .notSupported),
         (
             .held(LeaseError.CurrentHolder(name: "a", holder: "b", token: FencingToken(1), remaining: .seconds(1))),
             .held
-        ), (.claimUnknown, .claimUnknown), (.ended(.expired), .ended), (.requestExpired, .requestExpired),
+        ), (.claimUnknown, .claimUnknown), (.ended(.expired), .lost), (.requestExpired, .requestExpired),
         (.requestReused, .internal), (.overloaded, .overloaded), (.malformed, .usage), (.settingInvalid, .usage),
     ])
     func errorsOfTheClusterKeepTheirCode(error: LeaseError, code: ErrorCode) {
@@ -67,10 +67,10 @@ struct RequestFailureTests {
         let expected: [RefusalCode: ErrorCode] = [
             .overloaded: .overloaded, .diskLow: .diskLow, .notReady: .unreachable, .shuttingDown: .unreachable,
             .deadlinePassed: .unreachable, .denied: .denied, .notSupported: .notSupported, .malformed: .malformed,
-            .internalError: .internal, .memberUnknown: .memberUnknown, .transferFailed: .transferFailed,
-            .losesQuorum: .losesQuorum, .notCaughtUp: .notCaughtUp, .changeInProgress: .changeInProgress,
-            .memberRefused: .memberRefused, .snapshotGone: .snapshotGone, .snapshotInProgress: .snapshotInProgress,
-            .levelUnsupported: .levelUnsupported, .tooManyWatches: .overloaded, .unauthenticated: .unauthenticated,
+            .internalError: .internal, .memberUnknown: .notFound, .transferFailed: .outcomeUnknown,
+            .losesQuorum: .forceRequired, .notCaughtUp: .inProgress, .changeInProgress: .inProgress,
+            .memberRefused: .usage, .snapshotGone: .backupInterrupted, .snapshotInProgress: .inProgress,
+            .levelUnsupported: .notSupported, .tooManyWatches: .overloaded, .unauthenticated: .unauthenticated,
         ]
         for code in RefusalCode.allCases { #expect(failure(.refused(Refusal(code))).code == expected[code], "\(code)") }
     }
@@ -79,7 +79,7 @@ struct RequestFailureTests {
         let nobody = failure(.unreachable(nil))
         #expect(nobody.code == .unreachable)
         #expect(nobody.message.contains("within 10s at 127.0.0.1:7401,[::1]:7402"))
-        #expect(failure(.unreachable(.wrongCluster)).code == .wrongIdentity)
+        #expect(failure(.unreachable(.wrongCluster)).code == .wrongCluster)
         #expect(failure(.unreachable(.protocolUnsupported)).code == .notSupported)
         #expect(failure(.unreachable(.authentication)).code == .unauthenticated)
         #expect(failure(.unreachable(.slowReader)).message.contains("slow_reader"))

@@ -64,7 +64,7 @@ struct RuleFileTests {
             return affected.error
         }
         let found = try #require(try error("client/a hold jobs/"))
-        #expect(found.code == .losesHolders)
+        #expect(found.code == .forceRequired)
         #expect(
             found.message.contains(": jobs/b (client/b), other (client/a), plain (a client without an identity); add"))
         #expect(found.json.text.contains(#""holder_count": 3, "holders": [{"name": "jobs/b", "claim": "1", "#))

@@ -88,6 +88,7 @@ import Testing
             409, "held"
         ), (.done(.outcome(.refused(.denied(identity: "", .hold, name: "a")))), 403, "denied"),
         (.notDone(.unreachable(nil)), 503, "unreachable"), (.unknown, 504, "outcome_unknown"),
+        (.notDone(.unreachable(.wrongCluster)), 503, "unreachable"),
         (.notDone(.declined(.nameInvalid)), 400, "name_invalid"), (.done(.outcome(.settingsChanged)), 500, "internal"),
     ])
     mutating func failuresHaveTheirStatus(result: RequestResult, status: Int, code: String) {

@@ -79,7 +79,7 @@ import Testing
         ("renew", #"{"claims": []}"#, "usage"),
         ("renew", #"{"claims": [{"claim": "5"}]}"#, "usage"), ("acquire?name=a", "{}", "usage"),
         ("cancel", #"{"name": "a", "request": "1"}"#, "usage"), ("nothing", "{}", "not_found"),
-        ("leases", "{}", "method_not_allowed"),
+        ("leases", "{}", "usage"),
     ])
     func mistakesAreExplained(path: String, body: String, code: String) {
         let error = #expect(throws: HTTPError.self) { try Self.post(path, body) }

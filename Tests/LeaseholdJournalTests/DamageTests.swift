@@ -125,10 +125,10 @@ struct DamageTests {
         }
         var none = harness.disk
         for segment in harness.journal.segments { none.hide(segment.name) }
-        #expect(try error(of: none).code == "journal_corrupt")
+        #expect(try error(of: none).code == "corrupt")
         var nameless = harness.disk
         nameless.hide("identity")
-        #expect(try error(of: nameless).code == "journal_corrupt")
+        #expect(try error(of: nameless).code == "corrupt")
     }
 
     @Test func duplicateSegmentIsCorruption() throws {

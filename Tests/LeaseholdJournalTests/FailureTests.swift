@@ -193,7 +193,7 @@ struct FailureTests {
             _ = try Journal.recover(
                 from: &disk, node: NodeID(4), configuration: JournalHarness.configuration(), seed: 1, visitor: &visitor)
             Issue.record("no error was thrown")
-        } catch { #expect(error.code == "wrong_identity") }
+        } catch { #expect(error.code == "wrong_cluster") }
 
         // A segment of another incarnation next to this identity file.
         var mixed = harness.disk
@@ -203,7 +203,7 @@ struct FailureTests {
         do throws(JournalError) {
             _ = try recovered(from: mixed)
             Issue.record("no error was thrown")
-        } catch { #expect(error.code == "wrong_identity") }
+        } catch { #expect(error.code == "wrong_cluster") }
     }
 
     @Test func clusterIDIsSetOnce() throws {
@@ -227,7 +227,7 @@ struct FailureTests {
                     visitor: &visitor)
                 #expect(isAccepted)
             } catch {
-                #expect(!isAccepted && error.code == "wrong_identity")
+                #expect(!isAccepted && error.code == "wrong_cluster")
             }
         }
     }

@@ -37,7 +37,7 @@ struct SnapshotRecoveryTests {
         harness.disk.overwriteDurably(name(60)) { $0[200] ^= 1 }
         try harness.reopen()
         #expect(harness.journal.snapshot?.id == older.id && harness.last.base?.id == older.id)
-        #expect(harness.last.entries.count == 51 && harness.journal.snapshotWarning?.code == "snapshot_corrupt")
+        #expect(harness.last.entries.count == 51 && harness.journal.snapshotWarning?.code == "corrupt")
         #expect(harness.journal.violations().isEmpty && harness.snapshotFiles.count == 2)
         // The log continues until there is an intact snapshot again.
         harness.append(30, bytes: 100)
@@ -69,7 +69,7 @@ struct SnapshotRecoveryTests {
                 _ = try recovered(from: harness.disk)
                 Issue.record("tail \(tail), older \(String(describing: older))")
             } catch {
-                #expect(error.code == "snapshot_corrupt", "\(error)")
+                #expect(error.code == "corrupt", "\(error)")
                 guard case .snapshotCorrupt(name(60), _, _) = error else {
                     Issue.record("\(error)")
                     continue
@@ -117,7 +117,7 @@ struct SnapshotRecoveryTests {
         do throws(JournalError) {
             _ = try recovered(from: other.disk)
             Issue.record("a different file with the same name was accepted")
-        } catch { #expect(error.code == "snapshot_corrupt") }
+        } catch { #expect(error.code == "corrupt") }
     }
 
     @Test func visitorCanRejectTheSnapshot() throws {

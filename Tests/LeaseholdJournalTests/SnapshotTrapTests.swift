@@ -111,7 +111,7 @@ struct SnapshotTrapTests {
         do throws(JournalError) {
             _ = try recovered(from: harness.disk)
             Issue.record("a wrong snapshot of entry 100 was accepted")
-        } catch { #expect(error.code == "snapshot_corrupt") }
+        } catch { #expect(error.code == "corrupt") }
     }
 
     @Test func trap41_everyFlippedSnapshotByteIsDetected() throws {
@@ -127,7 +127,7 @@ struct SnapshotTrapTests {
                 // The checksum also covers the padding of each part.
                 Issue.record("a flipped bit at \(position) was not detected")
             } catch {
-                #expect(error.code == "snapshot_corrupt" || error.code == "not_supported", "\(position): \(error)")
+                #expect(error.code == "corrupt" || error.code == "not_supported", "\(position): \(error)")
             }
         }
     }
@@ -189,7 +189,7 @@ struct SnapshotTrapTests {
                 reader.feed(damaged.span.bytes.extracting(0..<chunk + 24))
                 var failure: JournalError?
                 do throws(JournalError) { while try reader.next() != nil {} } catch { failure = error }
-                #expect(failure?.code == "snapshot_corrupt", "\(what) of \(length)")
+                #expect(failure?.code == "corrupt", "\(what) of \(length)")
             }
         }
     }

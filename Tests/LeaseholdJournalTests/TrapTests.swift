@@ -97,7 +97,7 @@ struct TrapTests {
                             Issue.record("\(error)")
                             continue
                         }
-                        #expect(error.code == "journal_corrupt")
+                        #expect(error.code == "corrupt")
                     }
                     #expect(disk.contents(segment.name) == before)
                 }

@@ -75,7 +75,7 @@ struct ForeignDirectoryTests {
         #expect {
             _ = try Replica.open(configuration, disk: &node.disk, seed: 9, now: node.now)
         } throws: { error in
-            (error as? JournalError)?.code == "wrong_identity"
+            (error as? JournalError)?.code == "wrong_cluster"
         }
     }
 
@@ -88,7 +88,7 @@ struct ForeignDirectoryTests {
             _ = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
         }
         let error = #expect(throws: JournalError.self) { try open(as: "staging:1") }
-        #expect(error?.code == "wrong_identity")
+        #expect(error?.code == "wrong_cluster")
         try open(as: "127.0.0.1:1")
     }
 }

@@ -137,7 +137,7 @@ struct SeveralLeasesTests {
             }?.code
         }
         #expect(await error(["a", String(repeating: "z", count: 256)]) == "name_invalid")
-        #expect(await error((0...100).map { "a\($0)" }) == "too_many_names")
+        #expect(await error((0...100).map { "a\($0)" }) == "usage")
         let nested = try await client.withLeases(["b", "c"], ttl: .seconds(15)) { _ in await error(["a", "c"]) }
         #expect(nested == "deadlock")
         try await first.release()

@@ -60,7 +60,7 @@ struct CallTests {
     @Test(arguments: [
         ("", 15, 0, "name_invalid"), ("a\nb", 15, 0, "name_invalid"),
         (String(repeating: "n", count: 256), 15, 0, "name_invalid"), ("calls/ttl", 0, 0, "ttl_out_of_range"),
-        ("calls/ttl", 100_000, 0, "ttl_out_of_range"), ("calls/value", 15, 4_097, "value_too_long"),
+        ("calls/ttl", 100_000, 0, "ttl_out_of_range"), ("calls/value", 15, 4_097, "too_large"),
     ])
     func invalidArgumentsAreRefusedWithTheirCodes(name: String, ttl: Int, value: Int, code: String) async throws {
         let client = try SharedNode.client()

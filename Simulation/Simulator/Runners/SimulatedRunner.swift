@@ -91,7 +91,7 @@ final class SimulatedRunner: CoreProcess {
     private static func errorCode(of result: RequestResult) -> ErrorCode {
         switch result {
         case .done(.outcome(.refused(let error))), .notDone(.declined(let error)): error.errorCode
-        case .done: .ended
+        case .done: .lost
         case .notDone: .unreachable
         case .unknown: .outcomeUnknown
         }

@@ -107,32 +107,32 @@ package enum LeaseError: Error, Hashable, Sendable {
         switch self {
         case .unrecognized: .unrecognized
         case .nameInvalid: .nameInvalid
-        case .holderInvalid: .holderInvalid
-        case .valueTooLong: .valueTooLong
+        case .holderInvalid: .nameInvalid
+        case .valueTooLong: .tooLarge
         case .ttlOutOfRange: .ttlOutOfRange
         case .capacityMismatch: .capacityMismatch
         case .notSupported: .notSupported
         case .held: .held
         case .claimUnknown: .claimUnknown
-        case .ended: .ended
+        case .ended: .lost
         case .requestExpired: .requestExpired
         case .requestReused: .keyReused
         case .overloaded: .overloaded
         case .stateFull: .stateFull
         case .quarantined: .quarantined
         case .malformed, .settingInvalid: .usage
-        case .notWaiting: .notWaiting
-        case .transferBlocked: .transferBlocked
+        case .notWaiting: .transferRefused
+        case .transferBlocked: .transferRefused
         case .quotaExceeded, .recordQuotaExceeded: .quotaExceeded
         case .budgetExceeded: .budgetExceeded
-        case .budgetInvalid: .budgetInvalid
+        case .budgetInvalid: .usage
         case .alreadyDone: .alreadyDone
         case .attemptsExhausted: .attemptsExhausted
         case .denied: .denied
-        case .recordTooLong: .recordTooLong
+        case .recordTooLong: .tooLarge
         case .versionMismatch: .versionMismatch
         case .versionRequired: .versionRequired
-        case .nameReserved: .nameReserved
+        case .nameReserved: .nameInvalid
         case .partitionCountMismatch: .partitionCountMismatch
         }
     }

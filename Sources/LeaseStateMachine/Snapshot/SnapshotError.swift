@@ -7,10 +7,10 @@ package enum SnapshotError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The snapshot was written by a newer version, or by one from before the first release.
     case unsupported(section: String, offset: Int, reason: String)
 
-    /// The stable code for scripts: `snapshot_corrupt` or `not_supported`.
+    /// The stable code for scripts: `corrupt` or `not_supported`.
     package var code: String {
         switch self {
-        case .corrupt: "snapshot_corrupt"
+        case .corrupt: "corrupt"
         case .unsupported: "not_supported"
         }
     }

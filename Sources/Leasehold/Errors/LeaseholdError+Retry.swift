@@ -52,7 +52,10 @@ extension LeaseholdError {
     /// ```swift
     /// catch let error as LeaseholdError where error.isTransient { … }   // call again later
     /// ```
-    public var isTransient: Bool { errorClass != .final && errorCode != .lost && !isStop }
+    public var isTransient: Bool {
+        if case .notDone(.leaseLost) = self { return false }
+        return errorClass != .final && !isStop
+    }
 
     /// The delay before the next call that the cluster asked for, if it did.
     public var retryAfter: Duration? {

@@ -42,25 +42,25 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         switch self {
         case .held: .held
         case .nameInvalid: .nameInvalid
-        case .holderInvalid: .holderInvalid
-        case .valueTooLong: .valueTooLong
+        case .holderInvalid: .nameInvalid
+        case .valueTooLong: .tooLarge
         case .ttlOutOfRange: .ttlOutOfRange
         case .capacityMismatch: .capacityMismatch
         case .notSupported: .notSupported
-        case .ended: .ended
+        case .ended: .lost
         case .claimUnknown: .claimUnknown
-        case .notWaiting: .notWaiting
-        case .transferBlocked: .transferBlocked
+        case .notWaiting: .transferRefused
+        case .transferBlocked: .transferRefused
         case .quotaExceeded, .recordQuotaExceeded: .quotaExceeded
         case .budgetExceeded: .budgetExceeded
         case .partitionCountMismatch: .partitionCountMismatch
         case .argumentInvalid: .usage
         case .attemptsExhausted: .attemptsExhausted
-        case .budgetInvalid: .budgetInvalid
-        case .recordTooLong: .recordTooLong
+        case .budgetInvalid: .usage
+        case .recordTooLong: .tooLarge
         case .versionMismatch: .versionMismatch
         case .versionRequired: .versionRequired
-        case .nameReserved: .nameReserved
+        case .nameReserved: .nameInvalid
         case .requestExpired: .requestExpired
         case .malformed: .malformed
         }
@@ -144,7 +144,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .stopped: .stopped
         case .clientLimitReached: .clientLimitReached
         case .deadlock: .deadlock
-        case .tooManyNames: .tooManyNames
+        case .tooManyNames: .usage
         case .leaseLost: .lost
         case .system: .ioError
         case .unrecognized: .unrecognized

@@ -117,7 +117,7 @@ extension Subcommand {
         var session = try ClientSession(arguments)
         guard case .revoked(let index) = try session.changeCredentials(.revoke(CredentialID(number))) else {
             throw CommandError(
-                .bearerTokenUnknown,
+                .notFound,
                 "there is no credential \(number), or it was revoked before; leasehold credential list shows all")
         }
         let others = try nodesBehind(index, at: arguments.endpoints(), within: session.remaining)

@@ -16,7 +16,7 @@ extension Subcommand {
             That cannot be undone: older versions then refuse the data, and the cluster refuses them.
 
             Every node, learners included, must run the new version and be connected to the leader. Otherwise the
-            command fails (level_unsupported, exit 64). It changes nothing if no node supports a higher level.
+            command fails (not_supported, exit 64). It changes nothing if no node supports a higher level.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold node raise-level"
@@ -51,7 +51,7 @@ extension ClusterStatus {
         guard older.count < statuses.count else { return level }
         let list = older.map { "node \($0.identity.node)" }.joined(separator: ", ")
         throw CommandError(
-            .levelUnsupported,
+            .notSupported,
             "nothing was done: not all nodes support level \(level + 1); upgrade \(list) first")
     }
 }

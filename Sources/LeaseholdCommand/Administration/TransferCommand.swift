@@ -14,8 +14,8 @@ extension Subcommand {
         summary: "Transfer a lease to a chosen client that waits for it.",
         details: """
             The new holder gets a new token. The old holder must have stopped its work before. If the claim does not
-            wait for the lease, nothing is done (not_waiting), and the old holder may continue. The same applies
-            if its capacity does not allow the other holders, or an earlier waiter has a smaller one (transfer_blocked).
+            wait for the lease, nothing is done (transfer_refused), and the old holder may continue. The same applies
+            if its capacity does not allow the other holders, or an earlier waiter has a smaller one.
             """,
         prerequisite: "while leasehold dev runs",
         example: """

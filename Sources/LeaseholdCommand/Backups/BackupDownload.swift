@@ -113,7 +113,7 @@ extension BackupDestination where Self: ~Copyable {
         case .damaged where corruption != nil:
             guard let corruption else { return session.notDoneError(.abandoned) }
             return CommandError(
-                corruption.error.code == "not_supported" ? .notSupported : .snapshotCorrupt,
+                corruption.error.code == "not_supported" ? .notSupported : .corrupt,
                 "nothing was saved: the data from node \(corruption.node) is damaged, and other nodes had no better: "
                     + "\(corruption.error)")
         case .damaged(let node):
@@ -121,7 +121,7 @@ extension BackupDestination where Self: ~Copyable {
         case .notDone(let reason): return session.notDoneError(reason)
         case .unknownNode(let node):
             return CommandError(
-                .memberUnknown,
+                .notFound,
                 "nothing was saved: the cluster has no node \(node); leasehold node list shows the nodes")
         case .unresponsive(let node):
             return CommandError(
@@ -129,17 +129,17 @@ extension BackupDestination where Self: ~Copyable {
                 "nothing was saved: node \(node) does not answer; leave out --node, or choose another node")
         case .creationTimedOut(let node):
             return CommandError(
-                .snapshotInProgress,
+                .inProgress,
                 "nothing was saved: node \(node) takes too long to create a snapshot; try another node"
             )
         case .tooManyRestarts(let node):
             return CommandError(
-                .snapshotGone,
+                .backupInterrupted,
                 "nothing was saved: node \(node) replaces its snapshots faster than they can be downloaded; try again "
                     + "when the cluster is less busy, or over a faster network")
         case .clusterChanged(let old, let new):
             return CommandError(
-                .wrongIdentity,
+                .wrongCluster,
                 "nothing was saved: the endpoints belonged to cluster \(old) and now belong to cluster \(new); run the "
                     + "command again to save the new cluster")
         }

@@ -51,7 +51,7 @@ package enum BackupFile {
             offset += chunk.count
             if chunk.isEmpty, !reader.hasHeader {
                 throw CommandError(
-                    .snapshotCorrupt, "\(path) is not a backup: it ends after \(offset) bytes, within its header")
+                    .corrupt, "\(path) is not a backup: it ends after \(offset) bytes, within its header")
             }
             do throws(JournalError) {
                 guard !chunk.isEmpty else { throw reader.truncationError }

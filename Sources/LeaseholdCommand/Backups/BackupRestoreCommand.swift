@@ -182,7 +182,7 @@ package struct RestoredNode {
                 .usage, "\(directory) belongs to another user, who could not read the new files; run this as that user")
         }
         do throws(SystemError) { lock = try DataDirectory.lockReplacement(in: directory) } catch {
-            throw CommandError(.directoryLocked, "\(directory) is being replaced by another process: \(error)")
+            throw CommandError(.inUse, "\(directory) is being replaced by another process: \(error)")
         }
         // An earlier replacement may have been interrupted.
         try completeReplacement(in: directory)
@@ -220,7 +220,7 @@ package struct RestoredNode {
             guard try DirectoryReplacement.isPending(on: &disk) else { return }
         } catch { throw CommandError(error, making: directory) }
         throw CommandError(
-            .directoryLocked,
+            .inUse,
             "a restored directory is ready in \(directory), but the running node has not taken it; restart that node")
     }
 

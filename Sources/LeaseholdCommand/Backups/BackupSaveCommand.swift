@@ -154,7 +154,7 @@ func withDirectoryLock<Value>(
     let lock: DirectoryLock
     do throws(DirectoryLockError) { lock = try DirectoryLock(directory) } catch {
         switch error {
-        case .alreadyLocked: throw CommandError(.directoryLocked, "\(error); \(advice)")
+        case .alreadyLocked: throw CommandError(.inUse, "\(error); \(advice)")
         case .failed: throw CommandError(.ioError, "\(error); \(help)")
         }
     }

@@ -34,7 +34,7 @@ package struct BackupStream: BackupDestination {
             switch event {
             case .began(let reference, let node):
                 guard writtenCount == 0 else {
-                    throw incomplete(.snapshotGone, "the snapshot of node \(sender) is no longer available")
+                    throw incomplete(.backupInterrupted, "the snapshot of node \(sender) is no longer available")
                 }
                 (reader, announced, sender, end) = (SnapshotFileReader(name: Self.name), reference, node, nil)
                 progress = ProgressLine("saving from node \(node)", total: reference.byteCount)
@@ -70,7 +70,7 @@ package struct BackupStream: BackupDestination {
     /// Another node can replace damaged data only if nothing was written yet.
     private mutating func reject(_ error: JournalError) throws(CommandError) {
         guard writtenCount == 0 else {
-            throw incomplete(.snapshotCorrupt, "node \(sender) sent damaged data (\(error))")
+            throw incomplete(.corrupt, "node \(sender) sent damaged data (\(error))")
         }
         (corruption, isDamaged) = (DownloadCorruption(node: sender, error: error), true)
     }

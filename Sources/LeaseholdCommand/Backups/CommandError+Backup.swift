@@ -12,7 +12,7 @@ extension CommandError {
         switch error {
         case .snapshotCorrupt(_, let offset, _):
             self.init(
-                .snapshotCorrupt,
+                .corrupt,
                 "\(error.description)\(offset == 0 ? "; the file may not be a backup" : ""); use another backup, or "
                     + "save a new one from a node that still works")
         case .unsupported: self.init(.notSupported, error.description)

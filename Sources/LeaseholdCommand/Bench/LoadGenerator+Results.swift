@@ -121,7 +121,7 @@ extension CommandError {
     /// Whether the load continues after this error.
     fileprivate var isToleratedUnderLoad: Bool {
         switch code {
-        case .held, .unreachable, .notReady, .overloaded, .diskLow, .ended, .claimUnknown, .requestExpired,
+        case .held, .unreachable, .notReady, .overloaded, .diskLow, .lost, .claimUnknown, .requestExpired,
             .outcomeUnknown:
             true
         default: false

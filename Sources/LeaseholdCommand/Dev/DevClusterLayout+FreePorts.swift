@@ -19,6 +19,6 @@ extension DevClusterLayout {
                 return reservation
             } catch { continue }
         }
-        throw CommandError(.addressInUse, "no ports from 61000 on are free; stop other clusters, or choose a --port")
+        throw CommandError(.inUse, "no ports from 61000 on are free; stop other clusters, or choose a --port")
     }
 }

@@ -46,7 +46,7 @@ extension Subcommand {
         defer { if isTemporary { try? FileSystem.removeTree(directory) } }
         let lock: DirectoryLock
         do throws(DirectoryLockError) { lock = try DirectoryLock(directory) } catch {
-            if case .alreadyLocked = error { throw CommandError(.directoryLocked, "\(error)") }
+            if case .alreadyLocked = error { throw CommandError(.inUse, "\(error)") }
             throw CommandError(.ioError, "\(error)")
         }
         let port = try arguments.integer("port", in: 0...DevClusterLayout.basePortMax + 1)
@@ -208,14 +208,14 @@ extension DevClusterLayout {
     func checkPorts() throws(CommandError) {
         if let stray = manuallyStartedNodes().first {
             throw CommandError(
-                .directoryLocked,
+                .inUse,
                 "node \(stray) of this cluster is already running, started manually; stop it first: "
                     + "\(killCommand(for: stray))")
         }
         for endpoint in ids.flatMap({ [clientEndpoint($0), peerEndpoint($0), httpEndpoint($0)] }) {
             do throws(ListenError) { _ = try Listener(at: endpoint) } catch {
                 if case .addressInUse = error {
-                    throw CommandError(.addressInUse, "\(error); choose other ports with --port")
+                    throw CommandError(.inUse, "\(error); choose other ports with --port")
                 }
                 throw CommandError(.ioError, "\(error)")
             }

@@ -33,7 +33,7 @@ extension Subcommand {
         } catch { throw CommandError(.ioError, "\(path): \(error.description)") }
         try write(summary, &inspector, on: &disk, to: arguments.output)
         guard summary.damage == nil else {
-            throw CommandError(.journalCorrupt, "the journal in \(path) is damaged; see its first damage in the result")
+            throw CommandError(.corrupt, "the journal in \(path) is damaged; see its first damage in the result")
         }
         return 0
     }

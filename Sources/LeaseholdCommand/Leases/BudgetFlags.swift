@@ -36,7 +36,7 @@ extension Arguments {
         }
         guard service != name else {
             throw CommandError(
-                .budgetInvalid,
+                .usage,
                 "\(name) cannot have a budget of itself; give the lease another name than the service")
         }
         return BudgetRule(of: service, limit, member: try member())
@@ -61,12 +61,12 @@ extension Arguments {
         }
         if digits != text {
             guard let share = UInt8(digits), (1...most).contains(share) else {
-                throw CommandError(.budgetInvalid, "--\(flag) takes a percentage from 1% to \(most)%, not '\(text)'")
+                throw CommandError(.usage, "--\(flag) takes a percentage from 1% to \(most)%, not '\(text)'")
             }
             return .percentage(share)
         }
         guard let count = UInt32(digits), count > 0 else {
-            throw CommandError(.budgetInvalid, "--\(flag) takes a number from 1 to \(UInt32.max), not '\(text)'")
+            throw CommandError(.usage, "--\(flag) takes a number from 1 to \(UInt32.max), not '\(text)'")
         }
         return .count(count)
     }

@@ -14,7 +14,7 @@ extension Subcommand {
 
             No lease is lost, and clients continue at the new leader. The command ends when the new leader is elected.
             If the node does not take over within an election timeout, or up to 4s on slow disks, the old leader continues
-            (transfer_failed, exit 76); the other node may still take over.
+            (outcome_unknown, exit 76); the other node may still take over.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold node transfer-leader"

@@ -93,7 +93,7 @@ extension Runner {
             ])
         }
         return CommandError(
-            .ended, "the command was ended because \(lease.name), held under token \(lease.token), \(cause)",
+            .lost, "the command was ended because \(lease.name), held under token \(lease.token), \(cause)",
             details: [
                 ("reason", .string(reason.code)), ("by", by.isEmpty ? .null : .string(by)),
                 ("note", note.isEmpty ? .null : .string(note)), ("last_attempt", attempt ?? .null),

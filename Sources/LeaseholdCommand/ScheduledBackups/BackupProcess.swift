@@ -86,7 +86,7 @@ enum BackupProcess {
             // The state is released before the check loads it again.
             let id = try write(consume backup, to: file)
             guard try BackupFile.read(file.temporaryPath).id == id else {
-                throw CommandError(.snapshotCorrupt, "\(file.temporaryPath) differs from what was written")
+                throw CommandError(.corrupt, "\(file.temporaryPath) differs from what was written")
             }
             try file.commit()
             return Result.saved.rawValue

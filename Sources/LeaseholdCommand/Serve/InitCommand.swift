@@ -80,13 +80,13 @@ func initializeCluster(
             id: id, isNew: false, isReady: isReady, mayBeNew: initializer.outcomeAtTimeout == .unknown)
     case .seen(let id, let name):
         throw CommandError(
-            .wrongIdentity,
+            .wrongCluster,
             "no cluster was founded: \(name) has seen cluster \(id), which may still grant leases. Start its nodes and "
                 + "add one of them to the list, or restore a backup. To start afresh, stop all its nodes and holders, "
                 + "empty the data directories of all nodes, start them, and repeat this command")
     case .ambiguous:
         throw CommandError(
-            .wrongIdentity, "the endpoints belong to different clusters or lists of nodes; give those of one cluster")
+            .wrongCluster, "the endpoints belong to different clusters or lists of nodes; give those of one cluster")
     case .notFounded(let reason?):
         throw CommandError(.notReady, "no cluster was founded: \(reason). Correct that, and repeat this command")
     case .notFounded(nil):

@@ -101,7 +101,7 @@ extension ClusterProbe {
             return own.joined(separator: ", ") + " to cluster \(cluster)"
         }
         throw CommandError(
-            .wrongIdentity,
+            .wrongCluster,
             "the endpoints belong to different clusters: \(list.joined(separator: "; ")); give those of one cluster")
     }
 

@@ -157,8 +157,10 @@ package struct CallChannel: Sendable {
         case .done(.outcome(.refused(let error))): throw httpError(error)
         case .done(let answer): return answer
         case .notDone(let reason):
-            throw HTTPError(
-                ErrorReport(reason, asking: context.endpoints, within: context.timeout, describe: context.describe))
+            let report = ErrorReport(
+                reason, asking: context.endpoints, within: context.timeout, describe: context.describe)
+            // The endpoints of this server are wrong, not those of its client, which would stop retrying.
+            throw report.code == .wrongCluster ? HTTPError(.unreachable, report.message) : HTTPError(report)
         case .unknown: throw HTTPError(ErrorReport.unknownOutcome(shownBy: check))
         }
     }

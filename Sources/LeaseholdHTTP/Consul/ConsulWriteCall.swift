@@ -104,6 +104,6 @@ struct ConsulWriteCall: HTTPCall {
     }
 
     private static func invalid(_ session: String) -> HTTPError {
-        HTTPError(.ended, "invalid session \"\(session)\"", status: .internalError)
+        HTTPError(.lost, "invalid session \"\(session)\"", status: .internalError)
     }
 }

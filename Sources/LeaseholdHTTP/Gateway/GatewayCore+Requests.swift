@@ -25,7 +25,7 @@ extension GatewayCore {
         guard connectionCount > settings.maxConnections, !makeRoom(for: id, now) else { return }
         refuse(
             id,
-            HTTPError(.tooManyConnections, "this server has \(settings.maxConnections) connections"),
+            HTTPError(.overloaded, "this server has \(settings.maxConnections) connections", status: .unavailable),
             now)
     }
 

@@ -103,7 +103,7 @@ package struct ObjectQuery: Sendable {
     func checkVersion(against response: RecordsResponse) throws(HTTPError) {
         guard version > response.metadata.index.rawValue else { return }
         throw HTTPError(
-            .versionTooLarge,
+            .versionMismatch,
             "Too large resource version: \(version), current: \(response.metadata.index)", status: .gatewayTimeout)
     }
 }

@@ -12,11 +12,11 @@ struct KubernetesStatus {
         message = error.report.message
         let (code, reason): (HTTPStatus, String) =
             switch (error.report.code, error.status) {
-            case (.alreadyExists, _): (.conflict, "AlreadyExists")
-            case (.ttlOutOfRange, _), (.nameInvalid, _), (.holderInvalid, _), (_, .unprocessableContent):
+            case (.versionMismatch, .conflict): (.conflict, "AlreadyExists")
+            case (.ttlOutOfRange, _), (.nameInvalid, _), (_, .unprocessableContent):
                 (.unprocessableContent, "Invalid")
             case (.quotaExceeded, _), (_, .forbidden): (.forbidden, "Forbidden")
-            case (.ended, _), (.claimUnknown, _), (_, .conflict), (_, .preconditionFailed): (.conflict, "Conflict")
+            case (.lost, _), (.claimUnknown, _), (_, .conflict), (_, .preconditionFailed): (.conflict, "Conflict")
             case (_, .gone): (.gone, "Expired")
             case (_, .unauthorized): (.unauthorized, "Unauthorized")
             case (_, .notFound): (.notFound, "NotFound")
@@ -32,7 +32,7 @@ struct KubernetesStatus {
         if reason == "Invalid" {
             // Of an invalid object, kubectl prints only the causes.
             details = [("kind", .string("Lease")), Self.causes("FieldValueInvalid", message)]
-        } else if error.report.code == .versionTooLarge {
+        } else if error.report.code == .versionMismatch, code == .gatewayTimeout {
             // With this cause, informers list again without a version.
             details = [Self.causes("ResourceVersionTooLarge", "Too large resource version")]
         } else {

@@ -133,7 +133,7 @@ struct KubernetesWriteCall: HTTPCall {
     private func newObject(replacing current: LeaseObject?) throws(HTTPError) -> LeaseObject? {
         let object: LeaseObject
         switch (request.change, current) {
-        case (.create, _?): throw HTTPError(.alreadyExists, "\(name) already exists", status: .conflict)
+        case (.create, _?): throw HTTPError(.versionMismatch, "\(name) already exists", status: .conflict)
         case (.create(let new), nil): return try validated(new)
         case (.replace(let new), nil) where new.resourceVersion.isEmpty: return try validated(new)
         case (_, nil): throw .notFound(name)

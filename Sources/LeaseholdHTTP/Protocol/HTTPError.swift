@@ -31,7 +31,7 @@ package struct HTTPError: Error, Sendable {
     static var unexpectedAnswer: HTTPError { HTTPError(ErrorReport.unexpectedAnswer) }
     /// The resource exists, but supports only other methods.
     static func methodNotAllowed(_ path: String, allowing methods: [HTTPMethod]) -> HTTPError {
-        var error = HTTPError(.methodNotAllowed, "\(path) does not support this method")
+        var error = HTTPError(.usage, "\(path) does not support this method", status: .methodNotAllowed)
         error.allowedMethods = methods.flatMap { $0 == .get ? [.get, .head] : [$0] }
         return error
     }

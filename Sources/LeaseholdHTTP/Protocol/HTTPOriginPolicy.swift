@@ -48,7 +48,7 @@ package struct HTTPOriginPolicy: Sendable {
     }
 
     private static var crossOrigin: HTTPError {
-        HTTPError(.crossOrigin, "a page of another site cannot change leases")
+        HTTPError(.denied, "a page of another site cannot change leases")
     }
 
     private func isKnown(_ host: String) -> Bool {

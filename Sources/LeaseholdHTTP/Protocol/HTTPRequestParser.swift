@@ -350,15 +350,16 @@ extension HTTPRequestParser {
 
 extension HTTPError {
     fileprivate static var lineTooLong: HTTPError {
-        HTTPError(.uriTooLong, "the request line has more than \(HTTPLimits.headerBytes) bytes")
+        HTTPError(.tooLarge, "the request line has more than \(HTTPLimits.headerBytes) bytes", status: .uriTooLong)
     }
     fileprivate static var headerTooLong: HTTPError {
         HTTPError(
-            .headerTooLong,
-            "the header has more than \(HTTPLimits.headerBytes) bytes or \(HTTPLimits.fields) fields")
+            .tooLarge,
+            "the header has more than \(HTTPLimits.headerBytes) bytes or \(HTTPLimits.fields) fields",
+            status: .headerTooLarge)
     }
     fileprivate static var bodyTooLong: HTTPError {
-        HTTPError(.bodyTooLong, "the body has more than \(HTTPLimits.bodyBytes) bytes")
+        HTTPError(.tooLarge, "the body has more than \(HTTPLimits.bodyBytes) bytes")
     }
     fileprivate static var chunkInvalid: HTTPError { .malformed("a chunk of the body is invalid") }
 }

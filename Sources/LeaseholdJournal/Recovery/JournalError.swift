@@ -23,13 +23,12 @@ package enum JournalError: Error, Hashable, Sendable, CustomStringConvertible {
     /// The visitor rejected the recovered data.
     case rejected(index: LogIndex, reason: String)
 
-    /// The stable error code for scripts: `journal_corrupt`, `snapshot_corrupt`, `wrong_identity`, `not_supported`,
+    /// The stable error code for scripts: `corrupt`, `wrong_cluster`, `not_supported`,
     /// `io_error` or `internal`.
     package var code: String {
         switch self {
-        case .corrupt: "journal_corrupt"
-        case .snapshotCorrupt: "snapshot_corrupt"
-        case .wrongIdentity: "wrong_identity"
+        case .corrupt, .snapshotCorrupt: "corrupt"
+        case .wrongIdentity: "wrong_cluster"
         case .unsupported, .unsupportedCommand: "not_supported"
         case .disk, .restoreIncomplete: "io_error"
         case .notInitialized, .alreadyInitialized, .rejected: "internal"

@@ -23,7 +23,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .state(let error): error.code
         case .unknownCommand: "not_supported"
         case .nothingCommitted: "io_error"
-        case .contradiction: "journal_corrupt"
+        case .contradiction: "corrupt"
         }
     }
 

@@ -192,7 +192,7 @@ extension Peers {
             let message = "node \(node): \(error.message)"
             if !wasInOtherCluster { output.log(.warning, "refused_by_peer", message) }
             guard !hasQuorumInOwnCluster(context.raft.membership) else { return }
-            output.log(.error, "wrong_identity", message)
+            output.log(.error, "wrong_cluster", message)
             throw .wrongIdentity("this data directory is in another cluster than most of its nodes: \(message)")
         default:
             guard let suppressed = receivedRefusals.recordRefusal(of: node, error.code, now: now) else { return }

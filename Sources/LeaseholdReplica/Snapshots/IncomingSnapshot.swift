@@ -55,11 +55,11 @@ struct IncomingSnapshot: Sendable {
     /// The complete state and its metadata, after checking that they belong together.
     consuming func finish() throws(LoadError) -> (state: ReceivedState, metadata: SnapshotMetadata) {
         guard let header, let metadata = SnapshotMetadata(header) else {
-            throw LoadError(code: "snapshot_corrupt", description: "its header has no valid membership")
+            throw LoadError(code: "corrupt", description: "its header has no valid membership")
         }
         let position = loader.value.position
         guard position?.index == header.lastIndex, position?.logTime == header.logTime else {
-            throw LoadError(code: "snapshot_corrupt", description: "its header and its state are of different entries")
+            throw LoadError(code: "corrupt", description: "its header and its state are of different entries")
         }
         do throws(SnapshotError) {
             return (ReceivedState(machine: try loader.value.finish(), bootstrapEntry: header.bootstrapEntry), metadata)

@@ -5,19 +5,14 @@ extension ErrorCode {
     /// What the error means, and what to do about it.
     package var meaning: String {
         switch self {
-        case .addressInUse: "Another process listens there, often the same node started twice"
         case .alreadyDone: "This run of a [scheduled job](../use/scheduled-jobs.md) has already succeeded. Skip it"
-        case .alreadyExists: "Lease API of Kubernetes: the object exists. Read it, and update it"
         case .attemptsExhausted:
             """
             This run of a [scheduled job](../use/scheduled-jobs.md) has used all its attempts. Remove the cause, and \
             force a run
             """
-        case .bearerTokenUnknown: "There is no such credential, or it was revoked. See `leasehold credential list`"
-        case .bodyTooLong: "The body has more than 64 KiB"
+        case .backupInterrupted: "The node replaced its snapshot during the download. Save again"
         case .budgetExceeded: "Too few members of the service are up. Try again later, or use `--wait`"
-        case .budgetInvalid:
-            "This disruption budget would refuse every acquire or none, or its service is the lease itself"
         case .cancelled: "The caller has cancelled the call"
         case .capacityMismatch: "Members of a service and other claims cannot use the same name. Use another name"
         case .certificateInvalid:
@@ -25,7 +20,6 @@ extension ErrorCode {
             A certificate folder, or a file with a credential, cannot be used. The message names the file and what \
             is wrong
             """
-        case .changeInProgress: "Another change of the nodes is in progress. Try again later"
         case .claimUnknown: "There is no such claim, or it belongs to another identity"
         case .clientLimitReached:
             """
@@ -40,7 +34,11 @@ extension ErrorCode {
             """
         case .commandNotFound: "`run`: there is no such file, or none on the `PATH`"
         case .commandNotRunnable: "`run`: the file exists, but cannot be executed"
-        case .crossOrigin: "A page of another site cannot change leases"
+        case .corrupt:
+            """
+            A journal file, a snapshot or a backup is damaged. For a node: keep the directory, and replace the node. \
+            Otherwise use another backup
+            """
         case .deadlock:
             """
             A surrounding `leasehold run` or lease block holds the lease, so the call would wait for itself. Leave \
@@ -48,60 +46,69 @@ extension ErrorCode {
             """
         case .denied:
             """
-            No rule allows it, or it needs an administrator. The message says who lacks which right, what the client \
-            may read, and the command that gives the right
+            No rule allows it, it needs an administrator, or a page of another site has sent it. The message says who \
+            lacks which right, what that identity may read, and the command that gives the right
             """
-        case .directoryLocked: "Another process uses the data directory"
         case .directoryReplaced:
             "The data directory was deleted, moved or replaced while the node used it. Let one process use it"
         case .diskLow: "The disks of a majority are full. Free space"
-        case .ended:
-            "The claim has ended. Acquire the lease again. For `run`: the lease was lost, and the command was stopped"
-        case .headerTooLong: "The header has more than 16 KiB or 100 fields"
+        case .forceRequired:
+            """
+            The change would leave no majority of nodes, or the new rules take leases from live holders. Start the \
+            missing nodes, add rules for the holders, or use `--force`
+            """
         case .held: "Another client holds the lease. Try again later, or use `--wait`"
-        case .holderInvalid: "The same for the label of the holder"
         case .hostUnknown: "Use an IP address, or start the server with `--http-host NAME`"
+        case .inProgress:
+            """
+            Other work must finish first: a change of the nodes, a learner that is catching up, or a snapshot. Try \
+            again later
+            """
+        case .inUse: "Another process uses the address or the data directory, often the same node started twice"
         case .internal: "An error in the program. The request may have taken effect. Keep the log, and report it"
         case .ioError:
             """
             A file cannot be read or written, or another system call has failed. For a node: start it again, and \
             replace the disk if it fails again
             """
-        case .journalCorrupt: "A journal file is damaged. Keep the directory, and replace the node"
         case .keyReused: "The `Idempotency-Key` or the request ID was used for another request"
-        case .levelUnsupported:
+        case .lost:
             """
-            A node's program is too old for this cluster or for `node raise-level`, or the node is not connected. Upgrade \
-            or start it
+            The claim has ended, or the client could not renew it in time. Stop the work, and acquire the lease \
+            again. For `run`: the command was stopped
             """
-        case .losesHolders: "The new rules take leases from live holders. Add rules for them, or use `--force`"
-        case .losesQuorum: "The change would leave no majority. Start the missing nodes first"
-        case .lost: "A library has lost the lease. Stop the work, and acquire the lease again"
         case .malformed: "The request is not valid HTTP, or a node cannot decode it. Use matching versions"
         case .maxHoldExceeded:
             "`run`: the command was ended after `--max-hold`. Find out why it took so long, or raise the limit"
-        case .memberRefused: "The change does not fit the current nodes. The message has the reason"
-        case .memberUnknown: "No such node. See `leasehold node list`"
-        case .methodNotAllowed: "`Allow` has the methods of this path"
-        case .nameInvalid: "A lease name has 1 to 255 bytes of UTF-8 without control characters"
-        case .nameReserved:
-            "Only clients of Kubernetes and Consul acquire names under `k8s/` and `consul/`. Choose another name"
+        case .moved:
+            "Go and TypeScript: the work of a partition is stopped, because the partition goes to another worker"
+        case .nameInvalid:
+            """
+            A lease name and the label of a holder have 1 to 255 bytes of UTF-8 without control characters. Only \
+            clients of Kubernetes and Consul acquire names under `k8s/` and `consul/`
+            """
         case .noQuorum: "No majority follows a leader. Start or connect the unreachable nodes"
-        case .notCaughtUp: "The learner does not have the whole log yet. Wait, or start it"
-        case .notFound: "There is no such path or record"
+        case .notFound: "There is no such record, job, node, credential, group or path, or the lease has no holder"
         case .notReady:
             """
             The node runs, but knows no leader, is behind or is stopping. Wait, or read its log. With a new \
             credential: try again. For `init`: the message names the condition
             """
-        case .notSupported: "A node runs an older version, or a newer version wrote the data. Upgrade the older one"
-        case .notWaiting: "The target of the transfer does not wait for the lease. See `leasehold get --wide`"
+        case .notSupported:
+            """
+            A node runs an older version, or a newer version wrote the data. Upgrade the older one. To raise the \
+            level, all nodes must also be connected
+            """
         case .outcomeUnknown:
             """
-            An attempt got no answer: it may have happened, or may still happen. Check with the command that the \
-            message names
+            An attempt got no answer, or a node has not taken over leadership in time. It may have happened, or may \
+            still happen. Check with the command that the message names
             """
-        case .overloaded: "A limit is reached. Try again after a moment"
+        case .overloaded:
+            """
+            A [limit](limits.md) is reached. Try again after a moment. A connection beyond the limit gets the status \
+            503
+            """
         case .partitionCountMismatch:
             """
             The [partition group](../use/partitions.md) has another number of partitions. Use that, or stop all its \
@@ -118,12 +125,8 @@ extension ErrorCode {
             restore](../operate/backup-and-restore.md)
             """
         case .quotaExceeded: "The quota of a prefix is used up. End some claims, delete records, or raise the quota"
-        case .recordTooLong: "A record has at most 16 KiB"
         case .requestExpired: "The request is older than the cluster remembers. Make a new one"
         case .requestTimeout: "The request was not complete after 30 s"
-        case .snapshotCorrupt: "A snapshot is damaged. Use another backup; for a node, replace it"
-        case .snapshotGone: "The node replaced its snapshot during the transfer. Save again"
-        case .snapshotInProgress: "The node is writing a snapshot. Save again later, or from another node"
         case .staleToken: "`check`: the token belongs to no current holder. Refuse the request that carries it"
         case .stateFull:
             """
@@ -138,15 +141,16 @@ extension ErrorCode {
             For `serve`: an address that others can reach needs `--tls DIR` or `--insecure`
             """
         case .tlsUnavailable: "OpenSSL cannot be loaded. Install the package that the message names"
-        case .tooManyConnections: "The server has reached its limit of connections: see [Limits](limits.md)"
-        case .tooManyNames: "`withLeases` got more than 100 names"
-        case .transferBlocked:
+        case .tooLarge:
             """
-            The capacity of the target does not allow the other holders, or an earlier waiter has a smaller one. \
-            Release the lease instead
+            A value has at most 4 KiB, a record 16 KiB, and the body of a request 64 KiB. A request line above 16 KiB \
+            gets the status 414. A header above 16 KiB or 100 fields gets 431
             """
-        case .transferFailed:
-            "The other node did not take over leadership in time, but may still do so. See `leasehold status`"
+        case .transferRefused:
+            """
+            The target of the transfer does not wait for the lease, its capacity does not allow the other holders, or \
+            an earlier waiter has a smaller one. Release the lease instead
+            """
         case .ttlOutOfRange: "Use a TTL that the cluster allows. The message names the range"
         case .unauthenticated:
             """
@@ -169,22 +173,21 @@ extension ErrorCode {
             The certificate of the node is of another CA or another node, or has expired. Check `--endpoints` and \
             `--tls`
             """
-        case .uriTooLong: "The request line has more than 16 KiB"
-        case .usage: "The command line, a parameter or a setting is wrong. The message says where"
-        case .valueTooLong: "A value has at most 4 KiB"
+        case .usage:
+            """
+            The command line, a parameter or a setting is wrong, or a change does not fit the current nodes. The \
+            message says where. A wrong HTTP method gets the status 405
+            """
         case .versionMismatch: "The record or the rules have another version. Read them again"
         case .versionRequired:
             """
             A write of a record needs the claim of its holder or a version, and both if the lease is shared: \
             [Records](../use/records.md). Over HTTP, send `If-Match` or `If-None-Match`
             """
-        case .versionTooLarge:
-            "Lease API of Kubernetes: the resource version does not exist yet. List again without one"
-        case .wrongCluster: "The server belongs to another cluster than `Leasehold-Cluster` names"
-        case .wrongIdentity:
+        case .wrongCluster:
             """
-            The directory or the endpoint belongs to another node or cluster, or the directory lost its data. For \
-            `init`: an empty node has seen a cluster
+            The endpoint belongs to another cluster than expected. For `serve`: the directory belongs to another node \
+            or cluster, or lost its data. For `init`: an empty node has seen a cluster
             """
         }
     }
@@ -196,9 +199,9 @@ extension ErrorCode {
         case .attemptsExhausted: "`occurrence` `attempts`"
         case .budgetExceeded: "`service` `available` `expected`"
         case .deadlock: "`name`"
-        case .ended: "`reason`; `run` also `by` `note` `last_attempt`"
+        case .lost: "`reason`, and `remaining_ms` during a grace period; `run` also `by` `note` `last_attempt`"
         case .held: "`name` `holder` `token` `remaining_ms`"
-        case .losesHolders: "`holder_count` `holders` (`name` `claim` `identity`)"
+        case .forceRequired: "for rules: `holder_count` `holders` (`name` `claim` `identity`)"
         case .noQuorum: "`problems`"
         case .outcomeUnknown: "`name` `request` for an acquire"
         case .partitionCountMismatch: "`partition_count`"

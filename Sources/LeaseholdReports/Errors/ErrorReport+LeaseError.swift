@@ -16,9 +16,9 @@ extension ErrorReport {
         case .overloaded: self = .limitReached
         case .capacityMismatch: self.init(.capacityMismatch, "\(reason); use another name")
         case .claimUnknown: self.init(.claimUnknown, "\(reason); leasehold get --wide shows the current ones")
-        case .notWaiting: self.init(.notWaiting, "\(reason); leasehold get --wide shows the queue")
+        case .notWaiting: self.init(.transferRefused, "\(reason); leasehold get --wide shows the queue")
         case .transferBlocked:
-            self.init(.transferBlocked, "\(reason); release the lease, or see leasehold get --wide")
+            self.init(.transferRefused, "\(reason); release the lease, or see leasehold get --wide")
         case .quotaExceeded(_, let limit):
             self.init(.quotaExceeded, limit == 0 ? reason : "\(reason); try again when some have ended")
         case .budgetExceeded(let service, let available, let expected):
@@ -83,7 +83,7 @@ extension ErrorReport {
     /// The claim has ended.
     package static func ended(_ reason: EndReason, describe: MessageFormatter) -> ErrorReport {
         ErrorReport(
-            .ended, "\(describe(.ended(reason))); acquire the lease again", details: [("reason", .string(reason.code))]
+            .lost, "\(describe(.ended(reason))); acquire the lease again", details: [("reason", .string(reason.code))]
         )
     }
 
@@ -94,7 +94,7 @@ extension ErrorReport {
         case .ended(let reason, _): self = .ended(reason, describe: describe)
         case .ending(let reason, let validFor, _):
             self.init(
-                .ended,
+                .lost,
                 "an administrator is ending the claim (\(reason.code)), in \(formatRemaining(validFor)) at the latest, "
                     + "so it was not extended; stop the work that depends on it, then release it",
                 details: [

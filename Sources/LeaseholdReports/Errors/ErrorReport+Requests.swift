@@ -37,24 +37,24 @@ extension ErrorReport {
                 "nothing was done: no node at \(list) served the request within \(formatDuration(timeout)); the last "
                     + "refusal was \(refusal.code.name)\(detail); see leasehold status")
         case .memberUnknown:
-            self.init(.memberUnknown, "nothing was done\(detail); leasehold node list shows the nodes")
+            self.init(.notFound, "nothing was done\(detail); leasehold node list shows the nodes")
         case .transferFailed:
             self.init(
-                .transferFailed,
+                .outcomeUnknown,
                 "the old leader is still leading\(detail); the transfer may still complete, and leasehold status shows "
                     + "who leads")
-        case .memberRefused: self.init(.memberRefused, "nothing was done\(detail)")
-        case .levelUnsupported: self.init(.levelUnsupported, "nothing was done\(detail)")
+        case .memberRefused: self.init(.usage, "nothing was done\(detail)")
+        case .levelUnsupported: self.init(.notSupported, "nothing was done\(detail)")
         case .losesQuorum:
             self.init(
-                .losesQuorum,
+                .forceRequired,
                 "nothing was done\(detail); --force does it anyway, and the cluster then stops until a majority is back"
             )
         case .tooManyWatches: self.init(.overloaded, "nothing was done\(detail)")
-        case .notCaughtUp: self.init(.notCaughtUp, "nothing was done\(detail); try again later")
-        case .changeInProgress: self.init(.changeInProgress, "nothing was done\(detail); try again later")
-        case .snapshotGone: self.init(.snapshotGone, "nothing was saved\(detail); try again")
-        case .snapshotInProgress: self.init(.snapshotInProgress, "nothing was saved\(detail); try again later")
+        case .notCaughtUp: self.init(.inProgress, "nothing was done\(detail); try again later")
+        case .changeInProgress: self.init(.inProgress, "nothing was done\(detail); try again later")
+        case .snapshotGone: self.init(.backupInterrupted, "nothing was saved\(detail); try again")
+        case .snapshotInProgress: self.init(.inProgress, "nothing was saved\(detail); try again later")
         case .denied: self.init(.denied, "the cluster does not allow this\(detail)")
         case .unauthenticated: self.init(.unauthenticated, "the cluster does not know who you are\(detail)")
         case .notSupported: self.init(.notSupported, "the cluster does not support this yet\(detail)")
@@ -85,7 +85,7 @@ extension ErrorReport {
     ) {
         switch code {
         case .wrongCluster, .wrongNode:
-            self.init(.wrongIdentity, "the nodes at \(list) belong to different clusters; check --endpoints")
+            self.init(.wrongCluster, "the nodes at \(list) belong to different clusters; check --endpoints")
         case .authentication:
             self.init(
                 .unauthenticated,

@@ -58,15 +58,15 @@ package enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
         case .denied: .denied
         case .notSupported: .notSupported
         case .malformed: .malformed
-        case .memberUnknown: .memberUnknown
-        case .transferFailed: .transferFailed
-        case .losesQuorum: .losesQuorum
-        case .notCaughtUp: .notCaughtUp
-        case .changeInProgress: .changeInProgress
-        case .memberRefused: .memberRefused
-        case .snapshotGone: .snapshotGone
-        case .snapshotInProgress: .snapshotInProgress
-        case .levelUnsupported: .levelUnsupported
+        case .memberUnknown: .notFound
+        case .transferFailed: .outcomeUnknown
+        case .losesQuorum: .forceRequired
+        case .notCaughtUp: .inProgress
+        case .changeInProgress: .inProgress
+        case .memberRefused: .usage
+        case .snapshotGone: .backupInterrupted
+        case .snapshotInProgress: .inProgress
+        case .levelUnsupported: .notSupported
         case .unauthenticated: .unauthenticated
         }
     }

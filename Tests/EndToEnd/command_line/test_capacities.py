@@ -61,7 +61,7 @@ def test_waiting_writer_holds_back_readers_and_gets_the_lease_after_the_last_one
     assert waiter["capacity"] == 1
     error = line.failure(75, "held", "acquire", "queued", "--shared", keys=["name", "holder", "token", "remaining_ms"])
     assert error["message"].startswith(f"{waiter['holder']} waits for queued")
-    line.failure(79, "transfer_blocked", "transfer", "queued", "--claim", first, "--to", waiter["claim"])
+    line.failure(79, "transfer_refused", "transfer", "queued", "--claim", first, "--to", waiter["claim"])
     for claim in (first, second):
         line.value(None, "release", "queued", "--claim", claim)
     assert (writer.wait(30), capacities(line, "queued")) == (0, [1])

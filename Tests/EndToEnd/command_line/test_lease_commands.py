@@ -107,7 +107,7 @@ def test_release_can_be_repeated(line):
 def test_released_claim_cannot_be_renewed(line):
     claim = acquire(line, "ended")["claim"]
     line.value(RELEASE, "release", "ended", "--claim", claim)
-    line.failure(79, "ended", "renew", "ended", "--claim", claim, keys=["reason"])
+    line.failure(79, "lost", "renew", "ended", "--claim", claim, keys=["reason"])
 
 
 def test_next_grant_has_a_higher_token(line):
@@ -121,7 +121,7 @@ def test_renew_and_release_report_that_a_claim_has_expired(line):
     short = line.value(GRANT, "acquire", "short", "--ttl", "2s")
     # The TTL began before the answer, so this ends after the deadline.
     time.sleep(2.1)
-    gone = line.failure(79, "ended", "renew", "short", "--claim", short["claim"], keys=["reason"])
+    gone = line.failure(79, "lost", "renew", "short", "--claim", short["claim"], keys=["reason"])
     assert gone["reason"] == "expired", "end reason of a lease after its TTL"
     late = json.loads(line.run("release", "short", "--claim", short["claim"], "-o", "json")[1])
     assert (late["released"], late["reason"]) == (False, "expired"), "release after the deadline"

@@ -76,10 +76,10 @@ def test_rule14_limits_are_reported_with_their_codes(lab):
     tenure = call.started()
     driver.hold(f"{lab.name}/limited/second").error("quota_exceeded")
     driver.hold("x" * 256).error("name_invalid")
-    driver.hold(lab.name, value="x" * 4097).error("value_too_long")
+    driver.hold(lab.name, value="x" * 4097).error("too_large")
     driver.hold(lab.name, ttl=0.001).error("ttl_out_of_range")
     driver.send("lead", name=lab.name, ttl_ms=1).error("ttl_out_of_range")
-    call.send("save", content="x" * (16 * 1024 + 1)).error("record_too_long")
+    call.send("save", content="x" * (16 * 1024 + 1)).error("too_large")
     call.send("save", content="x" * 16 * 1024).result()
     tenure.check_held()
 

@@ -268,7 +268,7 @@ def test_removal_of_a_rule_ends_streams_and_waits_but_not_the_lease(stage, job):
     # The wait ends at the next renewal of its claim.
     errors = begin_streams(address, job, "6s", **identity)
     set_rules(stage, cluster.admin, RULES, "--force")
-    assert [error.get("error") for error in errors()] == ["denied", "denied", "ended"], "codes of two streams and a wait"
+    assert [error.get("error") for error in errors()] == ["denied", "denied", "lost"], "codes of two streams and a wait"
     holder.post("renew", 410, name=job, claim=lease["claim"])
     assert cluster.admin.value(None, "get", job)["holders"][0]["claim"] == lease["claim"], "holder before its deadline"
 

@@ -175,7 +175,7 @@ def test_page_of_another_origin_can_neither_change_nor_read(page, name, origin, 
     origin = origin.format(scheme)
     # Browsers send Sec-Fetch-Site only to HTTPS and loopback addresses.
     for fields in ({"Origin": origin}, {"Origin": origin, "Sec_Fetch_Site": site}):
-        refused(caller, "POST", API + "acquire", 403, "cross_origin", body={"name": name}, **fields)
+        refused(caller, "POST", API + "acquire", 403, "denied", body={"name": name}, **fields)
     for path in (f"/v1/kv/{name}", f"/apis/coordination.k8s.io/v1/namespaces/default/leases/{name}"):
         lease = {"metadata": {"name": name}, "spec": {}}
         assert caller.ask("PUT", path, lease, Origin=origin)[0] == 403, f"status of PUT {path} from {origin}"

@@ -42,13 +42,18 @@ _CLASSES = ("final", "access", "busy", "unavailable", "unknown", "ended")
 # A node refuses an attempt, and the state machine declines a command. Each has its own numbers.
 _REFUSALS = {code: number for number, code in wire.REFUSALS.items() if code != "denied"}
 # `key_reused` needs a request ID of the caller, which only HTTP has.
-_ERRORS = {code: number for number, code in wire.ERRORS.items()} | {"usage": 13}
+_ERRORS = {code: number for number, code in wire.ERRORS.items()} | {
+    "too_large": 3,
+    "lost": 9,
+    "usage": 13,
+    "transfer_refused": 16,
+}
 _ERRORS |= {f"future_{name}": 200 for name in _CLASSES}
 _TEXT = b"\x01\x00x"
 _DETAILS = {
     "ttl_out_of_range": struct.pack("<QQ", 10**9, 10**10),
     "held": struct.pack("<QQ", 1, 10**9) + _TEXT * 3,
-    "ended": struct.pack("<BH", 2, 0),
+    "lost": struct.pack("<BH", 2, 0),
     "quarantined": struct.pack("<Q", 10**8),
     "quota_exceeded": struct.pack("<Q", 1) + _TEXT,
     "budget_exceeded": struct.pack("<II", 1, 2) + _TEXT,

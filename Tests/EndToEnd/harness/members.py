@@ -24,6 +24,6 @@ def change(line, *words):
         status, _, error = line.run("node", *words, "-o", "json")
         if status == 0:
             return
-        is_transient = any(code in error for code in ('"not_caught_up"', '"change_in_progress"', '"overloaded"'))
+        is_transient = any(code in error for code in ('"in_progress"', '"overloaded"'))
         assert is_transient and boot_time() < end, f"node {' '.join(words)} failed with {status}: {error.strip()[-300:]}"
         time.sleep(0.2)

@@ -49,7 +49,7 @@ def test_next_holder_gets_the_record_and_the_former_holder_cannot_overwrite_it(l
     assert (second["record"]["content"], second["record"]["version"]) == ("é1", version), "record of the next grant"
     shown = [line.value(None, "get", "passed"), *line.value(None, "list", "passed")]
     assert [lease["record_version"] for lease in shown] == [version] * 2, "version in get and list"
-    line.failure(79, "ended", "record", "put", "passed", "stale", "--claim", former, keys=["reason"])
+    line.failure(79, "lost", "record", "put", "passed", "stale", "--claim", former, keys=["reason"])
 
 
 def test_record_outlives_its_holder(line):
@@ -62,11 +62,11 @@ def test_record_outlives_its_holder(line):
 
 
 def test_long_record_is_refused(line):
-    line.failure(64, "record_too_long", "record", "put", "long", "x" * 16_385, "--if-version", "0")
+    line.failure(64, "too_large", "record", "put", "long", "x" * 16_385, "--if-version", "0")
 
 
 def test_names_of_other_interfaces_are_reserved(line):
-    line.failure(64, "name_reserved", "acquire", "k8s/default/a")
+    line.failure(64, "name_invalid", "acquire", "k8s/default/a")
 
 
 def test_record_expires_after_its_ttl(line):
@@ -93,7 +93,7 @@ def test_runs_continue_one_record_and_a_failed_run_changes_nothing(line):
     append_three_times(line, "counter")
     assert line.run(*run_with_record("counter", APPEND + "; exit 3"))[0] == 3, "exit status of a failed command"
     status, _, error = line.run(*run_with_record("counter", 'head -c 16385 /dev/zero > "$LEASE_RECORD"'))
-    assert status == 64 and "record_too_long" in error, f"a record that is too long: {status} {error}"
+    assert status == 64 and "too_large" in error, f"a record that is too long: {status} {error}"
     assert line.value(RECORD, "record", "get", "counter")["content"] == "xxx", "content after three runs"
     assert line.value(None, "get", "counter")["holders"] == [], "holders after the runs"
 

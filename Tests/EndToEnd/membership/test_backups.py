@@ -59,9 +59,9 @@ def test_backup_with_an_inverted_bit_is_refused(stage, backup):
     file = f"{stage.directory}/damaged"
     pathlib.Path(file).write_bytes(data)
     line = CommandLine(stage.binary, "")
-    line.failure(65, "snapshot_corrupt", "backup", "inspect", file)
+    line.failure(65, "corrupt", "backup", "inspect", file)
     target = ["--data", f"{file}.nowhere", "--nodes", "127.0.0.1:1"]
-    line.failure(65, "snapshot_corrupt", "backup", "restore", file, *target)
+    line.failure(65, "corrupt", "backup", "restore", file, *target)
 
 
 def test_restore_blocks_the_named_identities(line):

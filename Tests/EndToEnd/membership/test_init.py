@@ -64,7 +64,7 @@ def test_lost_disk_and_changed_list_found_no_second_cluster(declared):
         node.start()
 
     c.await_log(f"waits for a node of cluster {old}")
-    refusal = declared.line.failure(78, "wrong_identity", "init", "--endpoints", c.client_address)
+    refusal = declared.line.failure(78, "wrong_cluster", "init", "--endpoints", c.client_address)
     assert f"has seen cluster {old}" in refusal["message"] and "To start afresh" in refusal["message"]
     assert declared.line.run("acquire", "boss", "--endpoints", c.client_address, "--timeout", "1s")[0] == 69
     for node in (a, b):
@@ -88,7 +88,7 @@ def test_init_is_not_quicker_than_the_cluster_that_declares_an_emptied_node(decl
     for number in reversed(names):
         declared.nodes[number].declare(*names)
         declared.nodes[number].start()
-    assert old in declared.line.failure(78, "wrong_identity", "init", "--endpoints", emptied.client_address)["message"]
+    assert old in declared.line.failure(78, "wrong_cluster", "init", "--endpoints", emptied.client_address)["message"]
 
 
 def test_nodes_wait_for_volumes_that_are_mounted_late(declared):

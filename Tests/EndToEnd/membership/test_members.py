@@ -78,10 +78,10 @@ def test_removal_that_would_lose_the_quorum_is_refused(cluster, line):
     def refusal():
         status, _, error = line.run("node", "remove", str(living[0].id), "-o", "json")
         # A new leader accepts no change before it has committed an entry.
-        return '"change_in_progress"' not in error and (status, error)
+        return '"in_progress"' not in error and (status, error)
 
     status, error = wait_for(refusal, 30, "an answer of the remaining nodes", interval=0.2)
-    assert status == 69 and '"loses_quorum"' in error, f"the removal of a required voter was not refused: {error}"
+    assert status == 69 and '"force_required"' in error, f"the removal of a required voter was not refused: {error}"
 
 
 @pytest.fixture(scope="module")
@@ -93,4 +93,4 @@ def single(module_stage):
 
 
 def test_removal_of_an_unknown_member_is_refused(single):
-    CommandLine(single.binary, single.endpoints).failure(64, "member_unknown", "node", "remove", "77")
+    CommandLine(single.binary, single.endpoints).failure(64, "not_found", "node", "remove", "77")

@@ -51,7 +51,7 @@ def test_piped_backup_is_restored_from_standard_input(stage, backup):
 def test_input_with_missing_or_further_bytes_is_refused(stage, backup):
     for data in (b"", backup[:-1], backup + b"\0"):
         status, _, error = snapshot(stage, "inspect", "-", input=data)
-        assert (status, error["error"]) == (65, "snapshot_corrupt"), f"result for {len(data)} of {len(backup)} bytes"
+        assert (status, error["error"]) == (65, "corrupt"), f"result for {len(data)} of {len(backup)} bytes"
 
 
 def test_terminal_is_refused(stage, cluster):

@@ -132,7 +132,7 @@ def test_rules_are_refused_while_a_holder_would_lose_its_right(stage):
     cluster.start()
     admin, web = cluster.admin, line_of(cluster, "web")
     claim = web.value(None, "acquire", "services/first", "--ttl", "1h")["claim"]
-    error = admin.failure(69, "loses_holders", "rule", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
+    error = admin.failure(69, "force_required", "rule", "set", write_rules(stage, RULES), keys=["holder_count", "holders"])
     assert error["holders"] == [{"name": "services/first", "claim": claim, "identity": "client/web"}], "listed holders"
     assert len(admin.value(None, "rule", "list")["rules"]) == 1, "number of rules after the refusal"
     web.value(None, "release", "services/first", "--claim", claim)
@@ -334,10 +334,10 @@ def test_node_is_no_client(without_rules):
 def test_holder_that_loses_its_right_keeps_the_lease_but_cannot_renew_it(stage, admin, worker):
     claim = worker.value(None, "acquire", "jobs/lost", "--ttl", "1h")["claim"]
     path = write_rules(stage, WITHOUT_WORKER)
-    losses = admin.failure(69, "loses_holders", "rule", "set", path, keys=["holder_count", "holders"])["holders"]
+    losses = admin.failure(69, "force_required", "rule", "set", path, keys=["holder_count", "holders"])["holders"]
     assert {"name": "jobs/lost", "claim": claim, "identity": "client/worker"} in losses, f"no warning of a loss: {losses}"
     set_rules(stage, admin, WITHOUT_WORKER, "--force")
-    worker.failure(79, "ended", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
+    worker.failure(79, "lost", "renew", "jobs/lost", "--claim", claim, keys=["reason", "remaining_ms"])
     assert admin.value(None, "get", "jobs/lost")["holders"][0]["claim"] == claim, "holder before its deadline"
     released = worker.value(None, "release", "jobs/lost", "--claim", claim)["released"]
     assert released is True, "release without a right"

@@ -64,7 +64,7 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
     wait_for(lambda: any(column(line, "plaintext_connections")), 10, "a connection without TLS in the status")
 
     losses = ["holder_count", "holders"]
-    line.failure(69, "loses_holders", "rule", "add", "client/worker", "hold", "jobs/", keys=losses)
+    line.failure(69, "force_required", "rule", "add", "client/worker", "hold", "jobs/", keys=losses)
     line.value(None, "rule", "add", "*", "manage")
     line.value(None, "rule", "add", "client/worker", "hold", "jobs/")
     plain.value(None, "renew", "old", "--claim", claim)
@@ -86,7 +86,7 @@ def test_migration_to_tls_loses_no_lease_and_no_acknowledged_write(namespace, st
     plain.failure(78, "tls_required", "get", "secure")
 
     rules = "client/worker hold jobs/\n"
-    line.failure(69, "loses_holders", "rule", "set", write_rules(stage, rules), keys=losses)
+    line.failure(69, "force_required", "rule", "set", write_rules(stage, rules), keys=losses)
     # The clients without TLS have stopped, and left their leases behind.
     set_rules(stage, line, rules, "--force")
     worker.value(None, "renew", "jobs/new", "--claim", claim)

@@ -48,7 +48,7 @@ def test_node_with_an_inverted_bit_names_its_position_and_changes_nothing(stage,
         node.start(output="json")
         assert node.exit_within(20) == 65, f"exit status with an inverted bit at {offset}"
         error = parsed(node.said().splitlines()[-1], ["serve"])
-        assert error["error"] == "journal_corrupt", f"error code of node {node.id}"
+        assert error["error"] == "corrupt", f"error code of node {node.id}"
         message = error["message"]
         assert os.path.basename(path) in message, f"the message does not name the file: {message!r}"
         found = [int(number) for number in re.findall(r"\b(\d+)\b", message.split(".seg", 1)[1])]

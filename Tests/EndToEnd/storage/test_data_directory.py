@@ -50,18 +50,18 @@ def second_process(owner, **flags):
 
 
 def test_directory_in_use_is_refused(binary, owner):
-    CommandLine(binary, "").failure(73, "directory_locked", *second_process(owner))
+    CommandLine(binary, "").failure(73, "in_use", *second_process(owner))
 
 
 @pytest.mark.parametrize("port", ["client", "peer"])
 def test_port_in_use_is_refused(stage, owner, port):
     flags = {"data": f"{stage.directory}/other", f"listen_{port}": getattr(owner, f"{port}_address")}
-    CommandLine(stage.binary, "").failure(73, "address_in_use", *second_process(owner, **flags))
+    CommandLine(stage.binary, "").failure(73, "in_use", *second_process(owner, **flags))
 
 
 def test_dev_refuses_ports_in_use(stage, owner):
     words = ["dev", "--port", str(owner.cluster.base + 1), "--data", f"{stage.directory}/dev"]
-    CommandLine(stage.binary, "").failure(73, "address_in_use", *words)
+    CommandLine(stage.binary, "").failure(73, "in_use", *words)
 
 
 def test_directory_in_use_is_refused_even_without_its_lock_file(stage, leases):
@@ -70,7 +70,7 @@ def test_directory_in_use_is_refused_even_without_its_lock_file(stage, leases):
     node = cluster.start()
     leases.acquire(cluster, 5)
     os.remove(f"{node.data}/lock")
-    CommandLine(stage.binary, "").failure(73, "directory_locked", *second_process(node))
+    CommandLine(stage.binary, "").failure(73, "in_use", *second_process(node))
     assert node.is_running, "the first process has ended"
     leases.acquire(cluster, 5)
     leases.check(cluster, "after a second process was refused")
@@ -122,7 +122,7 @@ def test_nodes_whose_directories_are_deleted_acknowledge_nothing_and_exit(cluste
 def test_directory_of_another_node_is_refused(cluster):
     cluster.stop()
     cluster.nodes[1].start(data=cluster.nodes[2].data)
-    check_exit(cluster.nodes[1], 78, "wrong_identity")
+    check_exit(cluster.nodes[1], 78, "wrong_cluster")
 
 
 @pytest.mark.parametrize("has_same_addresses", [True, False], ids=["same-addresses", "other-addresses"])
@@ -145,7 +145,7 @@ def test_directory_of_another_cluster_is_refused(stage, cluster, leases, has_sam
         cluster.leader().await_log("belongs to another cluster")
         assert not cluster.nodes[3].status(10)["leader"], "the node follows a leader of another cluster"
     else:
-        check_exit(cluster.nodes[3], 78, "wrong_identity")
+        check_exit(cluster.nodes[3], 78, "wrong_cluster")
     leases.check(cluster, "after a start with another cluster's directory")
 
 

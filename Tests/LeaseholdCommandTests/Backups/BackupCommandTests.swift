@@ -132,16 +132,16 @@ struct BackupCommandTests {
         let bytes = try Self.backup()
         try FileSystem.writeAll(bytes + [10], to: scratch("longer"))
         let longer = try failure(["backup", "inspect", scratch("longer")])
-        #expect(longer?.code == .snapshotCorrupt)
+        #expect(longer?.code == .corrupt)
         #expect(longer?.message.contains("offset \(bytes.count)") == true)
         #expect(longer?.message.contains("unexpected bytes after the end") == true)
         let restore = ["backup", "restore", scratch("longer"), "--data", scratch("new")]
-        #expect(try failure(restore + ["--nodes", "127.0.0.1:1", "--force"])?.code == .snapshotCorrupt)
+        #expect(try failure(restore + ["--nodes", "127.0.0.1:1", "--force"])?.code == .corrupt)
         #expect(!scratch.names.contains("new"))
 
         try FileSystem.writeAll(Array("hello\n".utf8), to: scratch("text"))
         let text = try failure(["backup", "inspect", scratch("text")])
-        #expect(text?.code == .snapshotCorrupt && text?.message.contains("is not a backup") == true)
+        #expect(text?.code == .corrupt && text?.message.contains("is not a backup") == true)
         let directory = try failure(["backup", "inspect", scratch.path])
         #expect(directory?.code == .ioError && directory?.message.contains("is a directory") == true)
         #expect(try failure(["backup", "inspect", "/dev/null"])?.message.contains("is not a regular file") == true)
@@ -224,7 +224,7 @@ struct BackupCommandTests {
         let lock = try DirectoryLock(scratch("1"))
         let found = try #require(try failure(["backup", "save", scratch("g"), "--data", scratch("1")]))
         withExtendedLifetime(lock) {}
-        #expect(found.code == .directoryLocked && found.code.exitStatus == 73)
+        #expect(found.code == .inUse && found.code.exitStatus == 73)
         #expect(found.message.contains("stop its node first"))
         #expect(scratch.names == ["1", "f"])
     }
@@ -242,9 +242,9 @@ struct BackupCommandTests {
         newer.overwrite(uint32: CRC32C.checksum(Array(newer[8..<Int(newer[9]) * 8])), at: 4)
         try FileSystem.writeAll(newer, to: scratch("newer"))
         for (name, code, exit, words) in [
-            ("damaged", "snapshot_corrupt", 65, " is corrupt at offset "),
-            ("short", "snapshot_corrupt", 65, " is corrupt at offset \(bytes.count - 1): the file ends early;"),
-            ("text", "snapshot_corrupt", 65, "the file may not be a backup;"),
+            ("damaged", "corrupt", 65, " is corrupt at offset "),
+            ("short", "corrupt", 65, " is corrupt at offset \(bytes.count - 1): the file ends early;"),
+            ("text", "corrupt", 65, "the file may not be a backup;"),
             ("newer", "not_supported", 64, " was written by another version, at offset 0: snapshot format 3, and this"),
             ("missing", "io_error", 74, " does not exist"),
         ] as [(String, String, Int32, String)] {

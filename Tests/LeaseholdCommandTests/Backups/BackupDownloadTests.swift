@@ -48,7 +48,7 @@ struct BackupDownloadTests {
         damaged[offset < 0 ? bytes.count - 1 : offset] ^= 4
         let isWhole = try download.handleEvents([began(3), .bytes(damaged), .complete])
         let (isDamaged, flaw) = (download.isDamaged, download.corruption)
-        #expect(!isWhole && isDamaged && flaw?.node == NodeID(3) && flaw?.error.code == "snapshot_corrupt")
+        #expect(!isWhole && isDamaged && flaw?.node == NodeID(3) && flaw?.error.code == "corrupt")
         download.isDamaged = false
         let isSound = try download.handleEvents([began(1), .bytes(bytes), .complete])
         _ = try download.commit()
@@ -131,15 +131,15 @@ struct BackupDownloadTests {
         let other = SnapshotReference(
             position: LogPosition(index: reference.index, term: Term(1)), byteCount: reference.byteCount,
             checksum: ~reference.checksum)
-        #expect(try stream([.began(other, from: NodeID(1))] + pieces + [.complete]) == (first, .snapshotCorrupt))
+        #expect(try stream([.began(other, from: NodeID(1))] + pieces + [.complete]) == (first, .corrupt))
         var damaged = Array(bytes.dropFirst(500))
         damaged[0] ^= 1
-        #expect(try stream([began(1), .bytes(first), .bytes(damaged), .complete]) == (first, .snapshotCorrupt))
+        #expect(try stream([began(1), .bytes(first), .bytes(damaged), .complete]) == (first, .corrupt))
     }
 
     @Test func streamStartsAgainOnlyBeforeItsFirstOutput() throws {
         let (first, again) = (Array(bytes.prefix(500)), [began(2), .bytes(bytes), .complete])
         #expect(try stream([began(1)] + again) == (bytes, nil))
-        #expect(try stream([began(1), .bytes(first)] + again) == (first, .snapshotGone))
+        #expect(try stream([began(1), .bytes(first)] + again) == (first, .backupInterrupted))
     }
 }

@@ -108,11 +108,11 @@ struct BackupFileTests {
             case 2: header.wallTime = header.wallTime + .seconds(1)
             default: header.cluster = ClusterID(high: 1, low: 1)
             }
-            #expect(error(file(header, content))?.code == "snapshot_corrupt")
+            #expect(error(file(header, content))?.code == "corrupt")
         }
         var header = backup.header
         header.membership.removeLast()
-        #expect(error(file(header, content))?.code == "snapshot_corrupt")
+        #expect(error(file(header, content))?.code == "corrupt")
     }
 
     @Test func damageIsReportedWithItsFileOffset() throws {

@@ -146,7 +146,7 @@ struct StoppedNodeTests {
             _ = try script.readStoppedNode()
             Issue.record("the damage was not detected")
         } catch {
-            #expect(error.code == "journal_corrupt" && error.description.contains(first.name))
+            #expect(error.code == "corrupt" && error.description.contains(first.name))
         }
     }
 

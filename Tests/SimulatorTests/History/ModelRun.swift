@@ -254,7 +254,7 @@ extension ModelRun {
         case .rightsChanged, .rightsUnchanged: coverage.note("rights")
         case .credential: coverage.note("credential")
         case .recordWritten: coverage.note("record")
-        case .refused(let error): coverage.note(error.code)
+        case .refused(let error): coverage.note(error.nameInHistory)
         case nil: break
         }
     }

@@ -83,7 +83,7 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	case c.RequestTimeout < 0:
 		return c, newError(ErrUsage, "the request timeout must not be negative")
 	case !utf8.ValidString(c.Holder):
-		return c, newError(ErrHolderInvalid, "the label of the holder is not UTF-8")
+		return c, newError(ErrNameInvalid, "the label of the holder is not UTF-8")
 	}
 	return c, checkUnit("RequestTimeout", c.RequestTimeout, ErrUsage)
 }

@@ -15,7 +15,6 @@ const (
 	ErrHeld                   Code = "held"                     // Another client holds the lease, or the wait has ended.
 	ErrVersionMismatch        Code = "version_mismatch"         // The record has another version. Read it again.
 	ErrNotFound               Code = "not_found"                // There is no such record.
-	ErrEnded                  Code = "ended"                    // The claim has ended.
 	ErrCapacityMismatch       Code = "capacity_mismatch"        // A service and a lease cannot have the same name.
 	ErrPartitionCountMismatch Code = "partition_count_mismatch" // The group has another number of partitions.
 	ErrQuotaExceeded          Code = "quota_exceeded"           // A quota is used up.
@@ -23,12 +22,10 @@ const (
 	ErrDenied                 Code = "denied"                   // No rule allows the request.
 	ErrUnauthenticated        Code = "unauthenticated"          // The cluster refuses the certificate or the credential.
 	ErrUsage                  Code = "usage"                    // An argument or a setting is invalid.
-	ErrNameInvalid            Code = "name_invalid"             // A name has 1 to 255 bytes of printable UTF-8.
-	ErrHolderInvalid          Code = "holder_invalid"           // The same applies to the label of the holder.
+	ErrNameInvalid            Code = "name_invalid"             // A name or a label has 1 to 255 bytes of printable UTF-8.
 	ErrTTLOutOfRange          Code = "ttl_out_of_range"         // The message names the range.
-	ErrValueTooLong           Code = "value_too_long"           // A value has at most 4 KiB.
-	ErrRecordTooLong          Code = "record_too_long"          // A record has at most 16 KiB.
-	ErrNotWaiting             Code = "not_waiting"              // The claim of a transfer is not in the queue.
+	ErrTooLarge               Code = "too_large"                // A value has at most 4 KiB, and a record 16 KiB.
+	ErrTransferRefused        Code = "transfer_refused"         // The claim of a transfer does not wait, or cannot hold yet.
 	ErrAttemptsExhausted      Code = "attempts_exhausted"       // The occurrence of a job has failed too often.
 
 	errAlreadyDone Code = "already_done"
@@ -42,7 +39,6 @@ const (
 	ErrWrongCluster       Code = "wrong_cluster"       // The endpoints belong to another cluster than before.
 	ErrClusterRolledBack  Code = "cluster_rolled_back" // The cluster has lost writes. An operator must restore it.
 	ErrDeadlock           Code = "deadlock"            // The call would wait for a lease that its caller holds.
-	ErrTooManyNames       Code = "too_many_names"      // [Client.WithLeases] got more than 100 names.
 	ErrStopped            Code = "stopped"             // The client was closed.
 	ErrMoved              Code = "moved"               // The cause of a context: the partition goes to another worker.
 	ErrTLSRequired        Code = "tls_required"        // The node or the credential needs TLS.
@@ -112,7 +108,7 @@ type Error struct {
 	Message string
 	// Name is the lease, with [ErrLost], [ErrHeld] and [ErrDeadlock].
 	Name string
-	// Reason says why a claim has ended, with [ErrLost] and [ErrEnded]. The cluster reports "expired", "revoked",
+	// Reason says why a claim has ended, with [ErrLost]. The cluster reports "expired", "revoked",
 	// "broken", "transferred", "released", "cancelled" and "restored". The client adds "expired_locally",
 	// "process_paused", "claim_unknown", "unauthorized" and "hung".
 	Reason string
@@ -120,7 +116,7 @@ type Error struct {
 	LastAttempt *FailedAttempt
 	// Holder is the label of the present holder, with [ErrHeld]. It is empty if no holder is known.
 	Holder string
-	// Remaining is the time until the claim ends without a renewal, with [ErrHeld] and [ErrEnded].
+	// Remaining is the time until the claim ends without a renewal, with [ErrHeld] and [ErrLost].
 	Remaining time.Duration
 
 	// lastCode is the last failure of a request whose outcome is unknown. It must not match in errors.Is, because it

@@ -156,7 +156,7 @@ func writeRequest(method, name string, content []byte, version uint64, result *r
 		return nil, err
 	}
 	if len(content) > maxRecordBytes {
-		return nil, newError(ErrRecordTooLong, "the record has %d bytes; the limit is %d", len(content), maxRecordBytes)
+		return nil, newError(ErrTooLarge, "the record has %d bytes; the limit is %d", len(content), maxRecordBytes)
 	}
 	m := get("records", "name", name)
 	m.method, m.body, m.header = method, content, http.Header{"Content-Type": {"application/octet-stream"}}

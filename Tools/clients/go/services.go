@@ -106,7 +106,7 @@ func (r *Registration) keepPublished(ctx context.Context, lease *tenure, registe
 }
 
 // Update changes the value of the member, which has at most 4 KiB. While the member is not registered, Update returns
-// nil at once, and the next registration has the value. After any error but [ErrValueTooLong], the client goes on
+// nil at once, and the next registration has the value. After any error but [ErrTooLarge], the client goes on
 // trying in the background.
 func (r *Registration) Update(ctx context.Context, value []byte) error {
 	if err := checkValue(value); err != nil {

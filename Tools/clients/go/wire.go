@@ -33,7 +33,7 @@ func checkName(name string) error {
 
 func checkValue(value []byte) error {
 	if len(value) > maxValueBytes {
-		return newError(ErrValueTooLong, "the value has %d bytes; the limit is %d", len(value), maxValueBytes)
+		return newError(ErrTooLarge, "the value has %d bytes; the limit is %d", len(value), maxValueBytes)
 	}
 	return nil
 }

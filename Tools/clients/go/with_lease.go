@@ -37,7 +37,7 @@ func (c *Client) WithLeases(ctx context.Context, names []string, options Options
 	}
 	sorted := slices.Compact(slices.Sorted(slices.Values(names)))
 	if len(sorted) > maxNames {
-		return newError(ErrTooManyNames, "there are %d names; give at most %d", len(sorted), maxNames)
+		return newError(ErrUsage, "there are %d names; give at most %d", len(sorted), maxNames)
 	}
 	spec, err := newClaimSpec(options, sorted...)
 	if err = cmp.Or(err, options.refuse("WithLease or WithLeases", "OnError")); err != nil {

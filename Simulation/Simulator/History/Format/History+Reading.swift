@@ -300,7 +300,7 @@ extension LeaseError {
                 available: UInt32(try fields.number("available", max: UInt64(UInt32.max))),
                 expected: UInt32(try fields.number("expected", max: UInt64(UInt32.max))))
         default:
-            guard let error = plain.first(where: { $0.code == word }) else {
+            guard let error = plain.first(where: { $0.nameInHistory == word }) else {
                 throw .init(message: "unknown error code: \(word)")
             }
             self = error

@@ -275,26 +275,41 @@ extension Completion {
 }
 
 extension LeaseError {
+    /// The code, or a more exact name where the checker must tell errors with one code apart.
+    var nameInHistory: String {
+        switch self {
+        case .holderInvalid: "holder_invalid"
+        case .budgetInvalid: "budget_invalid"
+        case .valueTooLong: "value_too_long"
+        case .nameReserved: "name_reserved"
+        case .notWaiting: "not_waiting"
+        case .transferBlocked: "transfer_blocked"
+        case .ended: "ended"
+        default: code
+        }
+    }
+
     fileprivate var members: [JSON.Member] {
         switch self {
         case .held(let held):
             [
-                field("is", code), field("name", held.name), field("holder", held.holder),
+                field("is", nameInHistory), field("name", held.name), field("holder", held.holder),
                 field("token", held.token.rawValue), field("remaining", held.remaining),
             ] + (held.waiter.isEmpty ? [] : [field("waiter", held.waiter)])
-        case .ended(let reason): [field("is", code), field("reason", "\(reason)")]
-        case .alreadyDone(let completion): [field("is", code)] + completion.members
-        case .attemptsExhausted(let attempts): [field("is", code)] + attempts.members
+        case .ended(let reason): [field("is", nameInHistory), field("reason", "\(reason)")]
+        case .alreadyDone(let completion): [field("is", nameInHistory)] + completion.members
+        case .attemptsExhausted(let attempts): [field("is", nameInHistory)] + attempts.members
         case .ttlOutOfRange(let minimum, let maximum):
-            [field("is", code), field("minimum", minimum), field("maximum", maximum)]
-        case .partitionCountMismatch(let count): [field("is", code), field("partitions", UInt64(count))]
-        case .quotaExceeded(let prefix, let limit): [field("is", code), field("prefix", prefix), field("limit", limit)]
+            [field("is", nameInHistory), field("minimum", minimum), field("maximum", maximum)]
+        case .partitionCountMismatch(let count): [field("is", nameInHistory), field("partitions", UInt64(count))]
+        case .quotaExceeded(let prefix, let limit):
+            [field("is", nameInHistory), field("prefix", prefix), field("limit", limit)]
         case .budgetExceeded(let service, let available, let expected):
             [
-                field("is", code), field("service", service), field("available", UInt64(available)),
+                field("is", nameInHistory), field("service", service), field("available", UInt64(available)),
                 field("expected", UInt64(expected)),
             ]
-        default: [field("is", code)]
+        default: [field("is", nameInHistory)]
         }
     }
 }

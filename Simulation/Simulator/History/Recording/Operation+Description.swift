@@ -95,7 +95,7 @@ extension Operation.Output: CustomStringConvertible {
         case .refused(.ended(let reason)): "refused, \(reason)"
         case .refused(.alreadyDone(let completion)):
             "refused, done by \(completion.holder) with \(completion.token)"
-        case .refused(let error): "refused, \(error.code)"
+        case .refused(let error): "refused, \(error.nameInHistory)"
         case .renewed: "renewed"
         case .settingsChanged: "settings changed"
         case .endForced(let claim, let status): "\(claim) \(describe(status))"

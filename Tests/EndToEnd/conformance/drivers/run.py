@@ -70,7 +70,7 @@ class Call(threading.Thread):
             report = json.loads(output) if self.command["op"] == "job" else None
             return write("done", id=self.command["id"], result=report and {"ran": not report.get("already_done"), **report})
         if error:
-            code = "lost" if error["error"] == "ended" else error["error"]
+            code = error["error"]
         else:
             code = {FAILURE_STATUS: "work_failed", 128 + signal.SIGTERM: "cancelled"}.get(status, "driver_failed")
         write("done", id=self.command["id"], error={"message": "", **(error or {}), "code": code, "exit_status": status})

@@ -49,7 +49,7 @@ def check_value(value: Any) -> bytes:
     """Returns the value of a lease. Its length is checked here, because a registration sends it later."""
     data = check_bytes(value, "value")
     if len(data) > _MAX_VALUE_BYTES:
-        raise LeaseholdError("value_too_long", f"a value has at most {_MAX_VALUE_BYTES} bytes, not {len(data)}")
+        raise LeaseholdError("too_large", f"a value has at most {_MAX_VALUE_BYTES} bytes, not {len(data)}")
     return data
 
 

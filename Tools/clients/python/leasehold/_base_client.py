@@ -141,7 +141,7 @@ class BaseClient:
         if not listed:
             raise ValueError("names must not be empty")
         if len(set(listed)) > _MAX_NAMES:
-            raise LeaseholdError("too_many_names", f"one call holds at most {_MAX_NAMES} leases")
+            raise LeaseholdError("usage", f"one call holds at most {_MAX_NAMES} leases")
         work = work_options(grace, progress_timeout, on_loss, on_loss_after)
         options = lease_options(listed[0], ttl, wait, work, value, capacity_of(capacity, shared), lock_delay)
         return LeasesBlock(self._hold(listed, options), self._allows_blocking, listed)

@@ -11,7 +11,7 @@ from ._arguments import WrongFunctionError, check_awaitable, refuse_unfinished_r
 from ._blocks import HoldBlock, LeaseBlock
 from ._callers import start_child
 from ._core.claim import Options
-from ._core.errors import LeaseholdError
+from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.hold import Hold
 from ._core.messages import PARSE_ERRORS
 from ._core.results import JobResult, parse_job_run
@@ -27,15 +27,19 @@ LEAD = "the function for lead()"
 JOB = "the function for run_job()"
 
 
-def _has_code(error: BaseException | None, *codes: str) -> bool:
-    return isinstance(error, LeaseholdError) and error.code in codes
+def _is_stop(error: BaseException | None) -> bool:
+    return isinstance(error, LeaseholdError) and error.code == "stopped"
+
+
+def _is_loss_or_stop(error: BaseException) -> bool:
+    return isinstance(error, LeaseLostError) or _is_stop(error)
 
 
 def ends_call(block: AnyBlock, options: Options, error: BaseException) -> bool:
     """Whether an error from a block ends `lead` or a partition worker. Otherwise, a failure of the work is logged."""
     is_cancellation = isinstance(error, asyncio.CancelledError)
     if not block._has_begun:
-        return not (is_cancellation or _has_code(error, "lost", "stopped"))
+        return not (is_cancellation or _is_loss_or_stop(error))
     if isinstance(error, WrongFunctionError) or not (is_cancellation or isinstance(error, Exception)):
         return True
     # Only the parent process waits for the lease again.
@@ -46,7 +50,7 @@ def ends_call(block: AnyBlock, options: Options, error: BaseException) -> bool:
         current_runtime().log.add(
             logging.WARNING, f"the work of {options.name} failed, and runs again: {cause!r}", cause
         )
-    elif isinstance(cause, Exception) and not _has_code(cause, "lost", "stopped"):
+    elif isinstance(cause, Exception) and not _is_loss_or_stop(cause):
         current_runtime().log.add(logging.WARNING, f"the work of {options.name} failed at its end: {cause!r}")
     return False
 
@@ -76,7 +80,7 @@ async def _run_in_child(block: AnyBlock, coroutine: Coroutine[Any, Any, Result],
     block._run_as_child()
     task = start_child(coroutine, name)
     cancellation = await await_tasks([task], lambda: block._stop_work() or task.cancel())
-    if cancellation and (task.cancelled() or task.exception() is None or _has_code(task.exception(), "stopped")):
+    if cancellation and (task.cancelled() or task.exception() is None or _is_stop(task.exception())):
         raise cancellation
     return task.result()
 

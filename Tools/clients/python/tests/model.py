@@ -22,7 +22,7 @@ CLASSES = {
     "access": ("unauthenticated", "denied", "host_unknown"),
     "busy": ("held", "request_expired", "quota_exceeded"),
     "unavailable": ("unreachable", "not_ready", "overloaded", "wrong_cluster"),
-    "ended": ("ended", "claim_unknown"),
+    "ended": ("lost", "claim_unknown"),
 }
 
 
@@ -109,7 +109,7 @@ class Cluster:
 
     def status_of(self, claim, has_record):
         if claim.reason:
-            return error(410, "ended", reason=claim.reason, **claim.details)
+            return error(410, "lost", reason=claim.reason, **claim.details)
         answer = {"name": claim.name, "claim": claim.id}
         if not claim.token:
             return 202, {**answer, "position": 1}
@@ -179,7 +179,7 @@ class Cluster:
 
     def transfer(self, name, claim, to):
         if self.claims[claim].reason or to not in self.claims:
-            return error(409, "not_waiting")
+            return error(409, "transfer_refused")
         self.claims[claim].reason, self.claims[to].token = "transferred", next(self._numbers)
         return 200, {}
 
@@ -188,7 +188,7 @@ class Cluster:
         return 200, {"claim": claim}
 
     def cancel(self, name, request):
-        answer = self._answers.setdefault(request, error(410, "ended", reason="cancelled"))
+        answer = self._answers.setdefault(request, error(410, "lost", reason="cancelled"))
         if not isinstance(answer, tuple):
             answer.reason = answer.reason or "cancelled"
         return 200, {}

@@ -111,8 +111,7 @@ export class ClusterClient {
     const [options, work] = splitArguments(rest);
     checkOptions(options, LEASE_KEYS);
     if (!Array.isArray(names) || names.length === 0) throw new TypeError("names must be an array with a name");
-    if (names.length > MAX_NAMES)
-      throw new LeaseholdError("too_many_names", `a call holds at most ${MAX_NAMES} leases`);
+    if (names.length > MAX_NAMES) throw new LeaseholdError("usage", `a call holds at most ${MAX_NAMES} leases`);
     return await this.#call(options, (signal) =>
       hold(this.#session, names.map(checkName), holdOptions(options), signal, work as (leases: unknown) => T),
     );

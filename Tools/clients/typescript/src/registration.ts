@@ -1,6 +1,6 @@
 import type { ClaimOptions } from "./acquire.js";
-import { LeaseholdError } from "./errors.js";
-import { backoff, codeOf, endsStandby } from "./policy.js";
+import { LeaseholdError, LeaseLostError } from "./errors.js";
+import { backoff, endsStandby } from "./policy.js";
 import { holdOne } from "./scope.js";
 import type { Session } from "./session.js";
 import { Alarm, ChildController, isAbortOf, pause } from "./signals.js";
@@ -32,7 +32,7 @@ export async function stayRegistered(
     } catch (error) {
       if (signal.aborted) return;
       if (endsStandby(error, wasRegistered) && (!wasRegistered || options.worker)) throw error;
-      if (codeOf(error) !== "lost") session.warn("request_failed", name, `cannot register in ${name}`, error);
+      if (!(error instanceof LeaseLostError)) session.warn("request_failed", name, `cannot register in ${name}`, error);
       await pause(session.clock, backoff(++failures, 100, MAX_PAUSE_MS), signal);
     }
   }

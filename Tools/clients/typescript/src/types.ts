@@ -210,7 +210,7 @@ export interface Lease {
   /**
    * Gives the lease to a claim in its queue, and returns the new token. Both signals abort first, and the lease stays
    * unusable even if the transfer fails.
-   * @throws `not_waiting`; `transfer_blocked`; `LeaseLostError`
+   * @throws `transfer_refused`; `LeaseLostError`
    */
   transfer(claimID: bigint): Promise<bigint>;
 }

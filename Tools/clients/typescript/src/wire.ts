@@ -159,7 +159,7 @@ function toBytes(data: Data, what: "value" | "record", maxBytes: number): Uint8A
   const bytes =
     typeof data === "string" ? encoder.encode(data) : new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
   if (bytes.length > maxBytes) {
-    throw new LeaseholdError(`${what}_too_long`, `a ${what} has at most ${maxBytes} bytes, not ${bytes.length}`);
+    throw new LeaseholdError("too_large", `a ${what} has at most ${maxBytes} bytes, not ${bytes.length}`);
   }
   return bytes.slice();
 }

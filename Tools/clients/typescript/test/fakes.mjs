@@ -40,7 +40,7 @@ const CLASSES = {
   access: ["denied", "host_unknown", "tls_required", "unauthenticated"],
   busy: ["disk_low", "held", "request_expired"],
   unavailable: ["not_ready", "unreachable"],
-  ended: ["ended"],
+  ended: ["lost"],
 };
 
 export function refusal(status, error, details) {

@@ -28,7 +28,7 @@ test("a job that was stopped is no success, even if it returns normally", async 
 
 test("a success that cannot be recorded is a warning", async () => {
   const { clock, sent, session, warnings } = fakeSession((attempt) =>
-    attempt.path === "release" ? refusal(410, "ended", { reason: "revoked" }) : healthy(attempt),
+    attempt.path === "release" ? refusal(410, "lost", { reason: "revoked" }) : healthy(attempt),
   );
   const result = await runJob(session, "a", jobOptions, never, (lease) => lease.occurrence);
   await clock.advance(0);

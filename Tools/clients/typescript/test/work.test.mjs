@@ -83,7 +83,7 @@ test("a save retries for one TTL", async () => {
 
 test("no release overtakes a transfer, and a refused transfer leaves the lease unusable", async () => {
   const { clock, sent, lease, finish, outcome } = await startWork({}, (attempt) =>
-    attempt.path === "transfer" ? pause(clock, 100).then(() => refusal(409, "not_waiting")) : healthy(attempt),
+    attempt.path === "transfer" ? pause(clock, 100).then(() => refusal(409, "transfer_refused")) : healthy(attempt),
   );
   const transfer = observe(lease.transfer(5n));
   assert.throws(lease.check, { reason: "transferred" });
@@ -91,7 +91,7 @@ test("no release overtakes a transfer, and a refused transfer leaves the lease u
   await clock.advance(99);
   assert.equal(count(sent, "release"), 0);
   await clock.advance(1);
-  assert.deepEqual([transfer.error.code, outcome, count(sent, "release")], ["not_waiting", { value: 7 }, 1]);
+  assert.deepEqual([transfer.error.code, outcome, count(sent, "release")], ["transfer_refused", { value: 7 }, 1]);
 });
 
 test("a failing leader releases, and backs off up to 30 s", async () => {

@@ -22,7 +22,7 @@ extension FuzzTarget {
             }
             switch Place.allCases[Int(first) % Place.allCases.count] {
             case .acquire: serve(request("POST /leasehold/v1/acquire"))
-            case .renewal: serve(request("POST /leasehold/v1/renew"))
+            case .renewal: serve(request("POST /leasehold/v1/renew-batch"))
             case .object: serve(request("PUT \(leases)/a"))
             case .protobuf: serve(request("PUT \(leases)/a", "vnd.kubernetes.protobuf"))
             case .patch: serve(request("PATCH \(leases)/a", "merge-patch+json"))

@@ -75,8 +75,9 @@ struct LeaseReportTests {
                 == #"{"name": "jobs/a", "claim": "5", "token": "7", "holder": "h:1", "ttl_ms": 15000, "#
                 + #""valid_for_ms": 14690}"#)
         tenure = HeldLeaseReport(
-            name: "jobs/a", claim: ClaimID(5), token: FencingToken(7), holder: nil, ttl: nil, validFor: .seconds(1))
-        #expect(tenure.json.text.contains(#""holder": null, "ttl_ms": null, "valid_for_ms": 1000}"#))
+            name: "jobs/a", claim: ClaimID(5), token: FencingToken(7), holder: nil, ttl: .seconds(2),
+            validFor: .seconds(1))
+        #expect(tenure.json.text.contains(#""token": "7", "ttl_ms": 2000, "valid_for_ms": 1000}"#))
     }
 
     @Test(arguments: ["", "1", "ff-1", "00000000000000ff", "00000000000000ff-0", "0000000000000000-1", "x-1-2"])

@@ -41,7 +41,7 @@ import Testing
                 == .renew(RenewRequest([ClaimReference(id: ClaimID(.max), name: "a")], isList: false)))
         let many = #"{"claims": [{"name": "a", "claim": "1"}, {"claim": "2", "name": "b"}]}"#
         let renewals = [ClaimReference(id: ClaimID(1), name: "a"), ClaimReference(id: ClaimID(2), name: "b")]
-        #expect(try Self.post("renew", many) == .renew(RenewRequest(renewals, isList: true)))
+        #expect(try Self.post("renew-batch", many) == .renew(RenewRequest(renewals, isList: true)))
     }
 
     @Test func onlyTheRootIsThePage() throws {
@@ -52,7 +52,7 @@ import Testing
     @Test func namesInPathsCanHaveSlashes() throws {
         for path in ["jobs/a%20b", "jobs%2Fa%20b"] {
             #expect(
-                try Self.request("GET /leasehold/v1/leases/\(path)?stale=true")
+                try Self.request("GET /leasehold/v1/lease/\(path)?stale=true")
                     == .lease(name: "jobs/a b", after: ClaimID(0), stale: true, details: false))
         }
         #expect(
@@ -74,10 +74,14 @@ import Testing
         ("acquire", #"{"name": "a", "value": "x", "value_base64": "eA=="}"#, "usage"),
         ("acquire", #"{"name": "a", "value_base64": "e"}"#, "usage"),
         ("acquire", #"{"name": "a", "wait": "soon"}"#, "usage"),
+        ("acquire", #"{"name": "a", "ttl": "5s", "ttl_ms": 5000}"#, "usage"),
+        ("acquire", #"{"name": "a", "wait": "forever", "wait_ms": 1}"#, "usage"),
+        ("acquire", #"{"name": "a", "ttl_ms": 9223372036855}"#, "usage"),
+        ("acquire", #"{"name": "a", "capacity": 4294967294}"#, "usage"),
         ("release", #"{"name": "a", "claim": 5}"#, "usage"), ("release", #"{"name": "a", "claim": "+5"}"#, "usage"),
         ("release", #"{"name": "a"}"#, "usage"), ("renew", #"{"name": "a"}"#, "usage"),
-        ("renew", #"{"claims": []}"#, "usage"),
-        ("renew", #"{"claims": [{"claim": "5"}]}"#, "usage"), ("acquire?name=a", "{}", "usage"),
+        ("renew-batch", #"{"claims": []}"#, "usage"),
+        ("renew-batch", #"{"claims": [{"claim": "5"}]}"#, "usage"), ("acquire?name=a", "{}", "usage"),
         ("cancel", #"{"name": "a", "request": "1"}"#, "usage"), ("nothing", "{}", "not_found"),
         ("leases", "{}", "usage"),
     ])
@@ -96,7 +100,7 @@ import Testing
     }
 
     @Test func otherMethodsAreListed() {
-        let error = #expect(throws: HTTPError.self) { try Self.request("DELETE /leasehold/v1/leases/a") }
+        let error = #expect(throws: HTTPError.self) { try Self.request("DELETE /leasehold/v1/lease/a") }
         #expect(error?.allowedMethods == [.get, .head])
     }
 

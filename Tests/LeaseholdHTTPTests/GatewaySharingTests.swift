@@ -35,7 +35,7 @@ struct GatewaySharingTests {
 
     @Test func newCallerReplacesOnlyAnIdleOne() {
         let gateway = GatewayHarness(maxIdentities: 2)
-        let read = GatewayHarness.request("GET /leasehold/v1/leases/a")
+        let read = GatewayHarness.request("GET /leasehold/v1/lease/a")
         gateway.introduce("client/busy", "client/idle")
         let callers = ["client/busy", "client/second", "client/third"].map { name in
             let caller = gateway.connect(name, sending: read)

@@ -176,7 +176,7 @@ final class LibraryClient: HTTPProgram {
     /// Reads the record, which no late write may have set back (property 35), and continues to count.
     private func count(under claim: String) {
         let saved = savedValue
-        attempt("GET records?name=\(Self.name)") { [unowned self] response, _ in
+        attempt("GET record?name=\(Self.name)") { [unowned self] response, _ in
             guard let response, response.status == 200 || response.status == 404 else {
                 return after(.seconds(1)) { [unowned self] in count(under: claim) }
             }
@@ -191,7 +191,7 @@ final class LibraryClient: HTTPProgram {
         after(random.duration(in: .milliseconds(100)...(.milliseconds(1_500)))) { [unowned self] in
             let condition = version.map { "If-Match: \($0)" } ?? "If-None-Match: *"
             let fields = ["Leasehold-Claim: \(claim)"] + (omitsVersion ? [] : [condition])
-            attempt("PUT records?name=\(Self.name)", "\(value)", fields: fields) { [unowned self] response, _ in
+            attempt("PUT record?name=\(Self.name)", "\(value)", fields: fields) { [unowned self] response, _ in
                 if response?.status == 428 { omitsVersion = false }
                 guard let response, response.status == 200 else { return count(under: claim) }
                 savedValue = value

@@ -173,7 +173,7 @@ struct DevCluster: ~Copyable {
             ? "curl "
             : #"curl --cacert "$LEASEHOLD_TLS/ca.crt" --cert "$LEASEHOLD_TLS/tls.crt" --key "$LEASEHOLD_TLS/tls.key" https://"#
         let api = "\n  \(curl)\(plan.httpEndpoint(1))/leasehold/v1/"
-        let http = api + #"acquire -d '{"name": "jobs/http", "ttl": "60s"}'"# + api + "leases/jobs/http"
+        let http = api + #"acquire -d '{"name": "jobs/http", "ttl": "60s"}'"# + api + "lease/jobs/http"
         return """
             ready leader=\(leader) endpoints=\(plan.endpoints)
 

@@ -187,7 +187,7 @@ extension Arguments {
         guard !has("shared") else { throw CommandError(.usage, "give either --capacity or --shared") }
         if text == "shared" { return Limits.shared }
         if text == "unlimited" { return Limits.unlimited }
-        guard let count = UInt32(text), count > 0, count < Limits.unlimited else {
+        guard let count = UInt32(text), count > 0, count < Limits.shared else {
             throw CommandError(.usage, "--capacity takes a whole number from 1, or unlimited, not '\(text)'")
         }
         return count

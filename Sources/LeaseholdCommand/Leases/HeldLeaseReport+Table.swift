@@ -5,10 +5,9 @@ package import LeaseholdReports
 extension HeldLeaseReport {
     package var table: String {
         let recordRow = (record ?? nil).map { [("record", $0.contentText)] } ?? []
-        let rows = [
-            ("name", name), ("claim", "\(claim)"), ("token", "\(token)"), ("holder", holder ?? ""),
-            ("ttl", ttl.map(formatDuration) ?? ""), ("valid for", formatRemaining(validFor)),
-        ]
+        var rows = [("name", name), ("claim", "\(claim)"), ("token", "\(token)")]
+        if let holder { rows.append(("holder", holder)) }
+        rows += [("ttl", formatDuration(ttl)), ("valid for", formatRemaining(validFor))]
         return fieldTable(rows + recordRow)
     }
 }

@@ -33,7 +33,6 @@ extension Subcommand {
 }
 
 extension ClientSession {
-    /// Renews a claim, and reads its label.
     mutating func renew(_ name: String, _ claim: ClaimID) throws(CommandError) -> HeldLeaseReport {
         let timeout = remaining
         let answer = try perform { (core, now) throws(SubmissionError) in
@@ -46,17 +45,9 @@ extension ClientSession {
             throw ErrorReport(notExtended: renewed.status, claim, of: name, describe: LeaseholdError.describe)
                 .map { CommandError($0) } ?? CommandError.ended(.expired)
         }
-        // The answer says how long the claim is valid from its log entry on: that is its TTL.
-        let holder = try? holder(of: name, claim)
         let left = renewed.heldUntil - SystemClocks.monotonic
         guard left > .zero else { throw CommandError.ended(.expired) }
-        return HeldLeaseReport(
-            name: name, claim: claim, token: token, holder: holder?.label, ttl: holder?.ttl ?? validFor,
-            validFor: left)
-    }
-
-    /// The claim as a reader sees it.
-    private mutating func holder(of name: String, _ claim: ClaimID) throws(CommandError) -> LeaseView.Holder? {
-        try get(name, stale: false).lease.holders.first { $0.claimID == claim }
+        // The answer says how long the claim is valid from its log entry on: that is its TTL.
+        return HeldLeaseReport(name: name, claim: claim, token: token, holder: nil, ttl: validFor, validFor: left)
     }
 }

@@ -89,9 +89,9 @@ struct APICall: HTTPCall {
     private func answer(_ result: RequestResult) throws(HTTPError) -> RequestAnswer {
         let path =
             switch request {
-            case .writeRecord: "records/NAME"
+            case .writeRecord: "record/NAME"
             case .forgetJob: "jobs"
-            default: "leases/NAME"
+            default: "lease/NAME"
             }
         return try channel.answer(result, advice: "it may or may not take effect: check with GET /leasehold/v1/\(path)")
     }

@@ -36,6 +36,15 @@ package struct APIParameter: Sendable {
         self.isRequired = isRequired
     }
 
+    /// The milliseconds that fit into ``Nanoseconds``.
+    static let milliseconds = 0...Int(Int64.max / 1_000_000)
+
+    /// The second form of a duration, in which responses have it.
+    var inMilliseconds: APIParameter? {
+        guard case .duration = kind else { return nil }
+        return APIParameter(name + "_ms", .number(Self.milliseconds), "instead of \(name), in milliseconds")
+    }
+
     /// Whether the parameter is a field of the header. Only their names begin with a capital letter.
     var isField: Bool { name.utf8.first != name.utf8.first?.asciiLowercased }
 
@@ -137,6 +146,10 @@ struct APIArguments {
     }
 
     func duration(_ name: String) throws(HTTPError) -> Nanoseconds? {
+        if let count = try number(name + "_ms", in: APIParameter.milliseconds) {
+            guard value(name) == nil else { throw .usage("give either '\(name)' or '\(name)_ms'") }
+            return .milliseconds(Int64(count))
+        }
         guard let value = value(name) else { return nil }
         guard case .string(let text) = value, let duration = parseDuration(text) else {
             throw .usage(

@@ -48,15 +48,16 @@ package enum APIRequest: Hashable, Sendable {
         let name = given ?? inPath
         let claim = ClaimID(try arguments.identifier("claim") ?? 0)
         let reference = ClaimReference(id: claim, name: name)
-        let needsName = arguments.value("name") != nil || !route.method.isSafe && arguments.value("claims") == nil
-        if needsName { try Self.validate(name: name) }
+        if given != nil || route.hasName { try Self.validate(name: name) }
         switch route.operation {
         case .acquire:
             let blocks = arguments.value("block") == nil ? true : try arguments.boolean("block")
             var acquire = try Self.acquire(name, arguments, caller: caller)
             acquire.worker = try Self.worker(of: acquire, arguments)
             self = .acquire(acquire, blocks: blocks)
-        case .renew: self = try Self.renew(reference, arguments)
+        case .renew: self = .renew(RenewRequest([reference], isList: false, wait: try arguments.duration("wait")))
+        case .renewBatch:
+            self = .renew(RenewRequest(try Self.claims(arguments), isList: true, wait: try arguments.duration("wait")))
         case .release: self = .release(reference, hasSucceeded: try arguments.boolean("succeeded"))
         case .transfer: self = .transfer(reference, to: ClaimID(try arguments.identifier("to") ?? 0))
         case .cancel:
@@ -137,7 +138,7 @@ package enum APIRequest: Hashable, Sendable {
         _ name: String, _ arguments: APIArguments, caller: String
     ) throws(HTTPError) -> Acquire {
         var wait = Wait.none
-        if arguments.value("wait")?.stringValue == "forever" {
+        if arguments.value("wait")?.stringValue == "forever", arguments.value("wait_ms") == nil {
             wait = .forever
         } else if let time = try arguments.duration("wait"), time > .zero {
             wait = .upTo(time)
@@ -147,7 +148,7 @@ package enum APIRequest: Hashable, Sendable {
             capacity = Limits.unlimited
         } else if arguments.value("capacity")?.stringValue == "shared" {
             capacity = Limits.shared
-        } else if let number = try arguments.number("capacity", in: 1...Int(Limits.unlimited) - 1) {
+        } else if let number = try arguments.number("capacity", in: 1...Int(Limits.shared) - 1) {
             capacity = UInt32(number)
         }
         let lockDelay = try arguments.duration("lock_delay") ?? .zero
@@ -204,16 +205,11 @@ package enum APIRequest: Hashable, Sendable {
         return value
     }
 
-    private static func renew(_ claim: ClaimReference, _ arguments: APIArguments) throws(HTTPError) -> APIRequest {
-        let wait = try arguments.duration("wait")
-        guard let list = arguments.value("claims") else {
-            guard claim.id.rawValue > 0 else { throw .usage("'claim' is missing: the claim ID from acquire") }
-            return .renew(RenewRequest([claim], isList: false, wait: wait))
-        }
-        guard claim.name.isEmpty, claim.id.rawValue == 0, case .array(let elements) = list,
+    private static func claims(_ arguments: APIArguments) throws(HTTPError) -> [ClaimReference] {
+        guard case .array(let elements)? = arguments.value("claims"),
             (1...Limits.claimsPerRenewal).contains(elements.count)
         else {
-            throw .usage("'claims' takes 1 to \(Limits.claimsPerRenewal) objects with name and claim, and no other key")
+            throw .usage("'claims' takes 1 to \(Limits.claimsPerRenewal) objects with name and claim")
         }
         var claims: [ClaimReference] = []
         for element in elements {
@@ -224,7 +220,7 @@ package enum APIRequest: Hashable, Sendable {
             try validate(name: name)
             claims.append(ClaimReference(id: ClaimID(try APIArguments.identifier(id, "claim")), name: name))
         }
-        return .renew(RenewRequest(claims, isList: true, wait: wait))
+        return claims
     }
 
     private static func write(

@@ -2,7 +2,7 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 package enum APIOperation: String, Hashable, Sendable, CaseIterable {
-    case acquire, renew, release, transfer, cancel, update, check
+    case acquire, renew, renewBatch, release, transfer, cancel, update, check
     case lease, leases, history, service, watch, status, cluster
     case record, records, putRecord, deleteRecord
     case partitions, assignment
@@ -31,7 +31,7 @@ package struct APIRoute: Sendable {
     /// The keys of the response, separated by spaces. Empty if it is not JSON.
     package let result: String
 
-    /// Whether a lease name follows the path.
+    /// Whether a lease name follows the path. It can be in the query instead, because proxies merge slashes in a path.
     package let hasName: Bool
 
     /// Whether the parameters are a JSON object in the body. Otherwise they are in the query or in the header.
@@ -46,7 +46,7 @@ package struct APIRoute: Sendable {
         hasName = path.hasSuffix("/") && path != "/"
         self.operation = operation
         self.summary = summary
-        self.parameters = parameters
+        self.parameters = parameters + parameters.compactMap(\.inMilliseconds)
         self.result = result
     }
 
@@ -72,6 +72,9 @@ package struct APIRoute: Sendable {
         APIParameter("release", .boolean, "release the claim in the same step"),
         succeeded,
     ]
+    private static let renewalWait = APIParameter(
+        "wait", .duration(), "while all claims wait, hold the response this long: at most a third of their TTL, and 20s"
+    )
     private static let groupChange = [
         APIParameter("version", .identifier, "the version from an earlier response"),
         APIParameter("wait", .duration(), "hold the response this long while that version is current: at most 20s"),
@@ -93,7 +96,7 @@ package struct APIRoute: Sendable {
                 APIParameter("wait", .duration(or: "forever"), "how long to wait in the queue (default 0s)"),
                 APIParameter("block", .boolean, "false: answer 202 at once if the claim waits (default true)"),
                 APIParameter(
-                    "capacity", .number(1...Int(UInt32.max) - 1, or: ["shared", "unlimited"]),
+                    "capacity", .number(1...Int(Limits.shared) - 1, or: ["shared", "unlimited"]),
                     "how many holders this claim allows at once; shared for a reader, unlimited for a member (default 1)"
                 ),
                 APIParameter("lock_delay", .duration(), "how long an expired lease stays blocked for others"),
@@ -108,15 +111,11 @@ package struct APIRoute: Sendable {
                     "partition_count", .number(1...Limits.partitionsPerGroup), "with worker: the size of its group"),
             ] + value, result: heldLease + " record"),
         APIRoute(
-            .post, prefix + "renew", .renew, "Extend a claim by another TTL, or many at once",
-            [
-                APIParameter("name", .name, "the lease"),
-                APIParameter("claim", .identifier, "the claim ID from acquire"),
-                APIParameter("claims", .claims, "instead of name and claim: up to 1000 claims"),
-                APIParameter(
-                    "wait", .duration(),
-                    "while all claims wait, hold the response this long: at most a third of their TTL, and 20s"),
-            ], result: heldLease),
+            .post, prefix + "renew", .renew, "Extend a claim by another TTL", [name, claim, renewalWait],
+            result: "name claim token ttl_ms valid_ms_from_request"),
+        APIRoute(
+            .post, prefix + "renew-batch", .renewBatch, "Extend many claims at once",
+            [APIParameter("claims", .claims, "up to 1000 claims", isRequired: true), renewalWait], result: "claims"),
         APIRoute(
             .post, prefix + "release", .release, "Release a lease, or leave its queue", [name, claim, succeeded],
             result: "name claim released reason"),
@@ -147,13 +146,13 @@ package struct APIRoute: Sendable {
                 APIParameter("limit", .number(1...1_000), "the most leases to return (default 1000)"), stale,
             ], result: "leases next"),
         APIRoute(
-            .get, prefix + "leases/", .lease, "Read who holds a lease",
+            .get, prefix + "lease/", .lease, "Read who holds a lease",
             [
                 stale, APIParameter("details", .boolean, "include the queue; not with stale"),
                 APIParameter("after", .identifier, "continue after this claim, from next"),
             ], result: leaseKeys + " last_success next"),
         APIRoute(
-            .get, prefix + "services/", .service, "Read the members of a service, the longest registered first",
+            .get, prefix + "members/", .service, "Read the members of a service, the longest registered first",
             [stale, APIParameter("after", .identifier, "continue after this claim, from next")], result: "members next"),
         APIRoute(.get, prefix + "history/", .history, "Read past holders of a lease, newest first", result: "tenures"),
         APIRoute(
@@ -172,12 +171,12 @@ package struct APIRoute: Sendable {
                 APIParameter("after", .text, "continue after this name, from next"),
                 APIParameter("limit", .number(1...1_000), "the most records to return (default 1000)"), content, stale,
             ], result: "records next"),
-        APIRoute(.get, prefix + "records/", .record, "Read the content of a record; ETag has its version", [stale]),
+        APIRoute(.get, prefix + "record/", .record, "Read the content of a record; ETag has its version", [stale]),
         APIRoute(
-            .put, prefix + "records/", .putRecord, "Write a record: the body is its content, at most 16 KiB",
+            .put, prefix + "record/", .putRecord, "Write a record: the body is its content, at most 16 KiB",
             recordWrite + [APIParameter("ttl", .duration(), "delete it after this long without a holder; 0s: never")],
             result: "name version"),
-        APIRoute(.delete, prefix + "records/", .deleteRecord, "Delete a record", recordWrite, result: "name version"),
+        APIRoute(.delete, prefix + "record/", .deleteRecord, "Delete a record", recordWrite, result: "name version"),
         APIRoute(
             .get, prefix + "jobs", .jobs, "List scheduled jobs with their last success and last failure",
             [
@@ -186,7 +185,7 @@ package struct APIRoute: Sendable {
                 APIParameter("limit", .number(1...1_000), "the most jobs to return (default 1000)"),
             ], result: "jobs next"),
         APIRoute(
-            .post, prefix + "forget-job", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name],
+            .post, prefix + "job/forget", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name],
             result: "name"),
         APIRoute(
             .get, prefix + "partitions/", .partitions, "Read the workers of a partition group, and who owns what",
@@ -220,13 +219,12 @@ package struct APIRoute: Sendable {
     ]
 
     package static func find(_ request: HTTPRequest) throws(HTTPError) -> APIRoute {
-        // Proxies merge slashes in a path, so a name can be in the query instead.
-        if !request.query.isEmpty, parseQuery(request.query)?.contains(where: { $0.name == "name" }) == true {
-            let path = String(bytes: request.pathBytes) + "/"
-            if let route = try find(request.method, where: { $0.hasName && $0.path == path }) { return route }
-        }
         let path = request.pathBytes
-        let route = try find(request.method) { $0.hasName ? path.hasPrefix(text: $0.path) : path.equals(text: $0.path) }
+        let route = try find(request.method) { route in
+            guard route.hasName else { return path.equals(text: route.path) }
+            return path.hasPrefix(text: route.path)
+                || route.path.withBytes { $0.extracting(droppingLast: 1).hasSameBytes(as: path) }
+        }
         guard let route else {
             throw HTTPError(.notFound, "there is nothing here; GET \(prefix)openapi.json describes all paths")
         }

@@ -53,7 +53,7 @@ extension JSON {
         return .object([
             ("name", .string(name)), ("token", .decimalString(token.rawValue)), ("current", .bool(validFor != nil)),
             (validityKey, .nullable(validFor.map { .number($0.milliseconds) })),
-            ("capacity", .nullable(capacity.map { .number($0) })),
+            ("capacity", .nullable(capacity.map(JSON.capacity))),
             ("newest", .nullable(newest.map { .decimalString($0.rawValue) })),
             ("index", .number(response.metadata.index.rawValue)),
         ])

@@ -8,17 +8,16 @@ package struct HeldLeaseReport: Hashable, Sendable {
     package let claim: ClaimID
     /// The fencing token for the resource.
     package let token: FencingToken
-    /// The label; nil if it is unknown.
+    /// The label; nil after a renewal.
     package let holder: String?
-    /// The TTL; nil if it is unknown.
-    package let ttl: Nanoseconds?
+    package let ttl: Nanoseconds
     /// How long the lease is certainly held, from now on.
     package let validFor: Nanoseconds
     /// The record of the lease at its grant; nil after a renewal.
     package var record: StoredRecord??
 
     package init(
-        name: String, claim: ClaimID, token: FencingToken, holder: String?, ttl: Nanoseconds?, validFor: Nanoseconds
+        name: String, claim: ClaimID, token: FencingToken, holder: String?, ttl: Nanoseconds, validFor: Nanoseconds
     ) {
         self.name = name
         self.claim = claim
@@ -32,14 +31,13 @@ package struct HeldLeaseReport: Hashable, Sendable {
 
     /// The form for scripts, with another name for the validity.
     package func json(validityKey: String) -> JSON {
-        var members: [JSON.Member] = [
+        .object(omittingNil: [
             ("name", .string(name)), ("claim", .decimalString(claim.rawValue)),
             ("token", .decimalString(token.rawValue)),
-            ("holder", .nullable(holder.map(JSON.string))), ("ttl_ms", .nullable(ttl.map { .number($0.milliseconds) })),
+            ("holder", holder.map(JSON.string)), ("ttl_ms", .number(ttl.milliseconds)),
             (validityKey, .number(validFor.milliseconds)),
-        ]
-        if let record { members.append(("record", .nullable(record.map { .record($0) }))) }
-        return .object(members)
+            ("record", record.map { JSON.nullable($0.map { JSON.record($0) }) }),
+        ])
     }
 
     /// A sentence for an error that replaces the result.

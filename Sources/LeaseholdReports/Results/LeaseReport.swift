@@ -22,7 +22,7 @@ package struct LeaseReport: Hashable, Sendable {
 
     package var json: JSON {
         var members: [JSON.Member] = [
-            ("name", .string(lease.name)), ("capacity", .number(lease.capacity)),
+            ("name", .string(lease.name)), ("capacity", .capacity(lease.capacity)),
             ("holders", .array(lease.holders.map { Self.json($0, showsCapacity: true) })),
             ("waiter_count", .number(lease.waiterCount)),
             ("record_version", lease.recordVersion > 0 ? .decimalString(lease.recordVersion) : .null),
@@ -34,7 +34,7 @@ package struct LeaseReport: Hashable, Sendable {
             let waiters = queue.map { waiter in
                 JSON.object([
                     ("claim", .decimalString(waiter.claimID.rawValue)), ("holder", .string(waiter.label)),
-                    ("capacity", .number(waiter.capacity)),
+                    ("capacity", .capacity(waiter.capacity)),
                     ("remaining_ms", .number(waiter.remaining.milliseconds)),
                 ])
             }
@@ -53,7 +53,7 @@ package struct LeaseReport: Hashable, Sendable {
             ("claim", .decimalString(holder.claimID.rawValue)), ("token", .decimalString(holder.token.rawValue)),
             ("holder", .string(holder.label)),
         ]
-        if showsCapacity { members.append(("capacity", .number(holder.capacity))) }
+        if showsCapacity { members.append(("capacity", .capacity(holder.capacity))) }
         members += [
             ("value", holder.value.isEmpty ? .null : .nullable(text.map(JSON.string))),
             ("remaining_ms", .number(max(0, holder.remaining.milliseconds))),
@@ -70,4 +70,11 @@ package struct LeaseReport: Hashable, Sendable {
 
     /// A value as text. Nil if it is not UTF-8.
     package static func text(_ value: [UInt8]) -> String? { String(validating: value, as: UTF8.self) }
+}
+
+extension JSON {
+    /// A capacity in the form that an acquire accepts: a number, `shared` or `unlimited`.
+    static func capacity(_ value: UInt32) -> JSON {
+        value < Limits.shared ? .number(value) : .string(LeaseReport.text(capacity: value))
+    }
 }

@@ -192,7 +192,7 @@ def ask_over_http(node, context, source):
         node.http_address, timeout=CONNECT_LIMIT, source_address=(source, 0), context=context
     )
     with contextlib.closing(connection):
-        connection.request("GET", f"{API}leases/victim/native")
+        connection.request("GET", f"{API}lease/victim/native")
         assert connection.getresponse().status == 200, "status of a read"
 
 

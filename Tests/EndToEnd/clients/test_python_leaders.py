@@ -80,7 +80,7 @@ class Worker:
 
 
 def lease(node):
-    return Caller(node.http_address).get(API + "leases/python/leader")
+    return Caller(node.http_address).get(API + "lease/python/leader")
 
 
 def leading_process(node):

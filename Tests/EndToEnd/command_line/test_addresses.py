@@ -65,13 +65,13 @@ def test_gateway_names_a_missing_address_and_keeps_a_known_one(stage, namespace)
     endpoint = cluster.endpoints.replace("127.0.0.1", "node.example")
     processes.start([*names.prefix, stage.binary, "gateway", "--endpoints", endpoint, "--listen-http", address])
     wait_for(lambda: reachable(address), 10, "the gateway")
-    assert "node.example does not resolve" in Caller(address).get(f"{API}leases/a", 503)["message"]
+    assert "node.example does not resolve" in Caller(address).get(f"{API}lease/a", 503)["message"]
     names.set("127.0.0.1 node.example")
-    Caller(address).get(f"{API}leases/a")
+    Caller(address).get(f"{API}lease/a")
     with names.outage(is_silent=True):
         cluster.stop()
         cluster.start()
-        Caller(address).get(f"{API}leases/a")
+        Caller(address).get(f"{API}lease/a")
 
 
 @pytest.mark.parametrize("second", ["drop", "reject with tcp reset"])

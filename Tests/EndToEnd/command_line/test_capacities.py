@@ -11,8 +11,6 @@ from harness.cluster import Cluster
 from harness.deployment import block, succeed
 from harness.timing import wait_for
 
-SHARED = 2**32 - 2
-
 
 @pytest.fixture(scope="module")
 def cluster(module_stage):
@@ -37,7 +35,7 @@ def test_readers_hold_together_and_exclude_a_writer(line, run_example):
     output = run_example("leasehold get catalog")
     assert re.findall(r"^(\w+) +\d+ +\d+ +shared ", output, re.MULTILINE) == ["report", "export"], output
     assert output.endswith("exit 75\n"), output
-    assert capacities(line, "catalog") == [SHARED, SHARED]
+    assert capacities(line, "catalog") == ["shared", "shared"]
 
 
 def test_semaphore_grows_when_the_last_old_claim_has_ended(line, run_example):
@@ -46,7 +44,7 @@ def test_semaphore_grows_when_the_last_old_claim_has_ended(line, run_example):
 
 
 def test_check_reports_the_capacity_of_a_current_token(line):
-    for flags, capacity in ((["--shared"], SHARED), ([], 1)):
+    for flags, capacity in ((["--shared"], "shared"), ([], 1)):
         tenure = line.value(None, "acquire", "checked", "--ttl", "10m", *flags)
         assert line.value(None, "check", "checked", "--token", tenure["token"])["capacity"] == capacity
         line.value(None, "release", "checked", "--claim", tenure["claim"])

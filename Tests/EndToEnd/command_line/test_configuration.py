@@ -45,7 +45,7 @@ def test_gateway_reads_its_file(stage):
     path = write_file(stage, endpoints=cluster.endpoints, listen_http=address)
     processes.start([stage.binary, "gateway", "--config", path])
     wait_for(lambda: reachable(address), 30, "the gateway")
-    assert Caller(address).get(API + "leases/a")["holders"] == []
+    assert Caller(address).get(API + "lease/a")["holders"] == []
 
 
 def test_tls_in_the_file_is_never_ignored(stage):

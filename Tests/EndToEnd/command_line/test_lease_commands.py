@@ -41,10 +41,10 @@ def test_acquire_of_a_held_lease_names_the_holder(line):
     assert (held["holder"], held["token"]) == ("me", tenure["token"]), "holder and token in the error"
 
 
-def test_renewal_keeps_token_and_holder(line):
+def test_renewal_keeps_token_and_ttl(line):
     tenure = acquire(line, "renewed")
-    renewed = line.value(TENURE, "renew", "renewed", "--claim", tenure["claim"])
-    assert (renewed["token"], renewed["holder"]) == (tenure["token"], "me"), "token and holder after a renewal"
+    renewed = line.value([key for key in TENURE if key != "holder"], "renew", "renewed", "--claim", tenure["claim"])
+    assert (renewed["token"], renewed["ttl_ms"]) == (tenure["token"], tenure["ttl_ms"])
 
 
 def test_get_shows_claim_and_value(line):

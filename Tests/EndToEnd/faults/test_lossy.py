@@ -39,7 +39,7 @@ def test_client_replaces_a_connection_that_is_stalled_in_one_direction(namespace
     watcher, caller = Caller(address), Caller(address)
     watcher.send("GET", f"{API}watch?prefix=quiet/")
     wait_for(lambda: metrics_of(Caller(node.http_address))["leasehold_watches"], 5, "the watch")
-    caller.get(f"{API}leases/a")
+    caller.get(f"{API}lease/a")
     port = node.client_address.split(":")[1]
     connections = processes.run(["ss", "-Htn", "state", "established", "dport", f":{port}"], 10)[1].splitlines()
     ports = ", ".join(line.split()[2].split(":")[1] for line in connections)
@@ -48,5 +48,5 @@ def test_client_replaces_a_connection_that_is_stalled_in_one_direction(namespace
     rule = f"tcp sport {{ {ports} }} tcp dport {port} tcp flags & psh != 0 drop"
     network.configure("nft", f"table ip stall {{ chain input {{ type filter hook input priority 0; {rule}; }}; }}")
     began = boot_time()
-    caller.get(f"{API}leases/a")
+    caller.get(f"{API}lease/a")
     say(f"a read got past a connection that was stalled in one direction after {milliseconds(boot_time() - began)}")

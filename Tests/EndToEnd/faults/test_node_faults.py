@@ -188,7 +188,7 @@ class Site:
         node = random.choice([node for node in self.cluster.running if node is not self.victim])
         caller = Caller(node.http_address, timeout=0.5)
         with contextlib.closing(caller.connection), contextlib.suppress(OSError, http.client.HTTPException):
-            return [holder["claim"] for holder in caller.ask("GET", f"{API}leases/{lease}")[1].get("holders", [])]
+            return [holder["claim"] for holder in caller.ask("GET", f"{API}lease/{lease}")[1].get("holders", [])]
         return []
 
     def fault_at(self, moment):

@@ -50,7 +50,7 @@ def test_page_of_another_origin_can_neither_acquire_nor_read(browser, other_site
         page.evaluate(FETCH, [f"http://{address}{API}acquire", {"method": "POST", "mode": "no-cors", "body": '{"name":"csrf"}'}])
     assert sent.value.status == 403, f"status of a POST from {host}:{port}"
     assert page.evaluate(FETCH, [f"http://{address}{API}leases", {}]) == "blocked", f"a read from {host}:{port}"
-    assert caller.get(API + "leases/csrf")["holders"] == [], "holders after requests of foreign pages"
+    assert caller.get(API + "lease/csrf")["holders"] == [], "holders after requests of foreign pages"
 
 
 def test_rebound_name_gets_421(browser, address):

@@ -60,7 +60,7 @@ def test_list_has_the_sessions_that_exist(stage):
 
 
 def remaining_ms(caller, session):
-    return caller.get(f"{API}leases/consul-session/{session}")["holders"][0]["remaining_ms"]
+    return caller.get(f"{API}lease/consul-session/{session}")["holders"][0]["remaining_ms"]
 
 
 def test_session_without_a_ttl_lasts_a_day(agent, caller):
@@ -219,7 +219,7 @@ def test_write_keeps_the_lock(agent, name, lock, query):
 
 def test_native_clients_cannot_acquire_or_transfer_below_consul(caller, name, lock):
     assert caller.post("acquire", 400, name="consul/free")["error"] == "name_invalid", "error of an acquire"
-    (holder,) = caller.get(f"{API}leases/consul/{name}")["holders"]
+    (holder,) = caller.get(f"{API}lease/consul/{name}")["holders"]
     refusal = caller.post("transfer", 400, name=f"consul/{name}", claim=holder["claim"], to="1")
     assert refusal["error"] == "name_invalid", "error of a transfer"
 

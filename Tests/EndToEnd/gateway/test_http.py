@@ -42,17 +42,19 @@ def test_acquire_of_a_held_lease_names_the_holder(caller, lease):
 
 def test_renewal_keeps_the_token(caller, lease, claim):
     renewed = caller.post("renew", **claim)
-    assert (list(renewed), renewed["token"]) == (LEASE, lease["token"]), "keys and token of a renewal"
+    assert (list(renewed), renewed["token"]) == ([key for key in LEASE if key != "holder"], lease["token"]), (
+        "keys and token of a renewal"
+    )
 
 
 def test_renewal_of_several_claims_has_a_result_for_each(caller, lease, claim):
-    many = caller.post("renew", claims=[claim, claim | {"claim": "999999"}])["claims"]
+    many = caller.post("renew-batch", claims=[claim, claim | {"claim": "999999"}])["claims"]
     assert (many[0]["token"], many[1]["error"]) == (lease["token"], "claim_unknown"), "results of a list"
 
 
 @pytest.mark.parametrize("slash", ["/", "%2F"], ids=["plain", "encoded"])
 def test_name_in_a_path_can_contain_a_slash(caller, name, lease, slash):
-    holder = caller.get(f"{API}leases/{name}{slash}a%20b")["holders"][0]
+    holder = caller.get(f"{API}lease/{name}{slash}a%20b")["holders"][0]
     assert (holder["claim"], holder["value"]) == (lease["claim"], "é🙂"), "claim and value"
 
 
@@ -68,7 +70,7 @@ def test_check_confirms_the_current_token(caller, lease):
 
 def test_readers_share_a_lease_and_check_reports_their_capacity(caller, name):
     tokens = [caller.post("acquire", name=name, ttl="10m", capacity="shared")["token"] for _ in range(2)]
-    assert [caller.post("check", name=name, token=token)["capacity"] for token in tokens] == [2**32 - 2] * 2
+    assert [caller.post("check", name=name, token=token)["capacity"] for token in tokens] == ["shared"] * 2
     assert caller.post("acquire", 409, name=name)["error"] == "held", "a writer"
     assert caller.post("acquire", 409, name=name, capacity="unlimited")["error"] == "capacity_mismatch", "a member"
 
@@ -94,11 +96,11 @@ def test_every_route_takes_the_name_as_a_parameter(caller):
     name = "/odd//../a?b&c=d+e%"
     query = "?name=" + urllib.parse.quote(name, safe="")
     claim = caller.post("acquire", name=name, ttl="10m", value="here")["claim"]
-    assert caller.get(f"{API}leases{query}")["holders"][0]["claim"] == claim, "holder"
-    assert [member["value"] for member in caller.get(f"{API}services{query}")["members"]] == ["here"], "members"
-    written = caller.ask("PUT", f"{API}records{query}", 1, Leasehold_Claim=claim, If_None_Match="*")[1]
-    assert (written["name"], caller.get(f"{API}records{query}")) == (name, "1"), "name and content of the record"
-    assert caller.ask("DELETE", f"{API}records{query}", Leasehold_Claim=claim, If_Match="*")[0] == 200, "deletion"
+    assert caller.get(f"{API}lease{query}")["holders"][0]["claim"] == claim, "holder"
+    assert [member["value"] for member in caller.get(f"{API}members{query}")["members"]] == ["here"], "members"
+    written = caller.ask("PUT", f"{API}record{query}", 1, Leasehold_Claim=claim, If_None_Match="*")[1]
+    assert (written["name"], caller.get(f"{API}record{query}")) == (name, "1"), "name and content of the record"
+    assert caller.ask("DELETE", f"{API}record{query}", Leasehold_Claim=claim, If_Match="*")[0] == 200, "deletion"
     caller.post("release", name=name, claim=claim)
     assert caller.get(f"{API}history{query}")["tenures"][0]["claim"] == claim, "past holder"
 
@@ -108,13 +110,24 @@ def test_duration_can_have_several_units(caller, name):
     assert caller.post("renew", name=name, claim=claim)["ttl_ms"] == 90_000, "TTL of 1m30s"
 
 
+def test_duration_is_accepted_as_responses_have_it(caller, name):
+    assert caller.post("acquire", name=name, ttl_ms=61_500)["ttl_ms"] == 61_500
+    assert caller.ask("PUT", f"{API}record/{name}-free?ttl_ms=90000", 1, If_None_Match="*")[0] == 200
+    assert caller.get(f"{API}records?prefix={name}")["records"][0]["ttl_ms"] == 90_000
+
+
+@pytest.mark.parametrize("path", ["leases", "records"])
+def test_list_takes_no_name(caller, path):
+    assert caller.get(f"{API}{path}?name=a", 400)["error"] == "usage"
+
+
 def test_duration_can_have_a_fraction(caller, name):
     assert caller.post("acquire", name=name, ttl="61.5s")["ttl_ms"] == 61_500, "TTL of 61.5s"
 
 
 def test_concurrent_requests_all_get_their_answers(address):
     """The requests need one, two and three answers of the cluster."""
-    paths = ["history/a", "leases/a?details=true", "leases?stale=true", "status"]
+    paths = ["history/a", "lease/a?details=true", "leases?stale=true", "status"]
 
     def ask(path):
         caller = Caller(address)
@@ -128,7 +141,7 @@ def test_concurrent_requests_all_get_their_answers(address):
 
 def test_pipelined_requests_are_answered_in_order(address):
     count = 200
-    one = "GET {}leases/n{} HTTP/1.1\r\nHost: localhost\r\n{}\r\n"
+    one = "GET {}lease/n{} HTTP/1.1\r\nHost: localhost\r\n{}\r\n"
     data = "".join(one.format(API, number, "" if number + 1 < count else "Connection: close\r\n") for number in range(count))
     answer = exchange(address, data.encode(), 20).decode()
     names = [json.loads(part.splitlines()[0])["name"] for part in answer.split("\r\n\r\n")[1:]]

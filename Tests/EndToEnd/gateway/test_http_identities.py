@@ -154,11 +154,11 @@ def test_claim_id_of_another_identity_has_no_effect(shared_cluster, address, job
     other, waiting = Caller(address, **rival), Caller(address, **rival)
     lease = owner.post("acquire", name=job, ttl="10m")
     waiting.send("POST", API + "acquire", {"name": job, "wait": "forever"})
-    [waiter] = wait_for(lambda: other.get(f"{API}leases/{job}?details=true")["queue"], 20, "the waiting caller")
+    [waiter] = wait_for(lambda: other.get(f"{API}lease/{job}?details=true")["queue"], 20, "the waiting caller")
     claim = {"name": job, "claim": lease["claim"]}
     for path, more in (("release", {}), ("renew", {}), ("update", {"value": "stolen"}), ("transfer", {"to": waiter["claim"]})):
         refused(other, "POST", API + path, 404, "claim_unknown", body=claim | more)
-    [holder] = owner.get(f"{API}leases/{job}")["holders"]
+    [holder] = owner.get(f"{API}lease/{job}")["holders"]
     assert holder["claim"] == lease["claim"] and not holder["value"], f"another identity has changed the holder: {holder}"
 
 
@@ -308,7 +308,7 @@ def test_lagging_follower_accepts_a_new_credential_and_refuses_a_revoked_one(sta
     admin = CommandLine(stage.binary, others, LEASEHOLD_TLS=cluster.identity)
     identifier, secret = new_credential(admin)
     old, new = (Caller(follower.http_address, tls=cluster.trust, credential=credential) for credential in (secret, None))
-    old.get(API + "leases/jobs/a")
+    old.get(API + "lease/jobs/a")
     new.get("/livez")
     with paused(follower.process):
         _, secret = new_credential(admin)
@@ -381,7 +381,7 @@ def test_callers_of_a_gateway_do_not_depend_on_its_files(gateway, workers, job):
 
 def test_strangers_do_not_displace_the_connection_of_a_known_caller(shared_cluster, gateway, workers):
     known = Caller(gateway, **workers[0])
-    known.get(API + "leases/jobs/a")
+    known.get(API + "lease/jobs/a")
     strangers = [Caller(gateway, tls=shared_cluster.trust) for _ in range(60)]
     for stranger in strangers:
         stranger.get("/livez")

@@ -70,11 +70,11 @@ def test_malformed_request_gets_its_own_status(address, status, text):
 )
 def test_refused_acquire_has_no_effect(caller, name, status, fields):
     assert caller.ask("POST", API + "acquire", {"name": name}, **fields)[0] == status, f"status with {fields}"
-    assert caller.get(f"{API}leases/{name}")["holders"] == [], "holders after refused requests"
+    assert caller.get(f"{API}lease/{name}")["holders"] == [], "holders after refused requests"
 
 
 def test_wrong_method_gets_405(caller):
-    assert caller.ask("DELETE", API + "leases/a")[0] == 405, "status of DELETE"
+    assert caller.ask("DELETE", API + "lease/a")[0] == 405, "status of DELETE"
 
 
 def handshake_error(address, context):
@@ -235,7 +235,7 @@ def test_node_warns_if_its_certificate_lacks_its_http_address(stage):
 
 @pytest.mark.parametrize(
     "path, query, fields",
-    [(API + "records/a.html", "", {"If_None_Match": "*"}), ("/v1/kv/a.html", "?raw", {})],
+    [(API + "record/a.html", "", {"If_None_Match": "*"}), ("/v1/kv/a.html", "?raw", {})],
     ids=["native", "consul"],
 )
 def test_record_is_never_served_as_a_page(caller, path, query, fields):

@@ -21,7 +21,7 @@ def body(name):
 
 
 def holders(caller, name):
-    return caller.get(f"{API}leases/{name}")["holders"]
+    return caller.get(f"{API}lease/{name}")["holders"]
 
 
 def test_any_node_answers_a_repetition_without_an_idempotency_key(address, other_address, caller, library, body):

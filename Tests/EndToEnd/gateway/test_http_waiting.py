@@ -80,7 +80,7 @@ def test_waiter_that_disconnects_leaves_the_queue(caller, other_address, name):
     block(other_address, name).connection.close()
     wait_for(lambda: queue_length(caller, name) == 0, 20, "the end of its claim")
     caller.post("release", name=name, claim=lease["claim"])
-    assert caller.get(f"{API}leases/{name}")["holders"] == [], "holders after the release"
+    assert caller.get(f"{API}lease/{name}")["holders"] == [], "holders after the release"
 
 
 def test_gateway_that_stops_takes_its_waiters_out_of_the_queue(stage, shared_cluster, caller, name):
@@ -164,7 +164,7 @@ def test_renewal_at_another_node_is_held_until_the_grant(address, other_address,
 
 
 def test_renewal_is_not_held_if_one_of_its_claims_holds(address, other_address, name):
-    results = Caller(other_address, timeout=15).post("renew", claims=queue_up(address, name), wait="20s")["claims"]
+    results = Caller(other_address, timeout=15).post("renew-batch", claims=queue_up(address, name), wait="20s")["claims"]
     assert [("token" in result, "position" in result) for result in results] == [(True, False), (False, True)], "results"
 
 

@@ -15,7 +15,7 @@ def test_waiter_keeps_its_queue_position_and_continues_at_another_node(cluster):
     holder = caller.post("acquire", name="queue", ttl="60s")
     lost.send("POST", API + "acquire", body, Idempotency_Key="wait")
     wait_for(lambda: queue_length(caller, "queue") == 1, 10, "a waiter")
-    waiter = caller.get(API + "leases/queue?details=true")["queue"][0]["claim"]
+    waiter = caller.get(API + "lease/queue?details=true")["queue"][0]["claim"]
     lost.connection.close()
     again = Caller(two)
     again.send("POST", API + "acquire", body, Idempotency_Key="wait")
@@ -45,7 +45,7 @@ def test_repeated_request_has_one_effect_under_a_new_leader(cluster):
     leader = cluster.leader()
     caller, body = Caller(leader.http_address), {"name": "keyed", "ttl": "60s"}
     first = caller.ask("POST", API + "acquire", body, Idempotency_Key="one")[1]
-    write = ("PUT", API + "records/once", 1)
+    write = ("PUT", API + "record/once", 1)
     written = caller.ask(*write, If_None_Match="*", Idempotency_Key="two")
     leader.kill()
     caller = Caller(cluster.leader().http_address)

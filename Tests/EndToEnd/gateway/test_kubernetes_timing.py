@@ -56,7 +56,7 @@ def idle_holder(address, background):
     """The future numbers of holders before and after a release on a connection that is idle while the other tests run."""
 
     def holder_count():
-        return len(Caller(address).get(f"{API}leases/k8s/default/idle")["holders"])
+        return len(Caller(address).get(f"{API}lease/k8s/default/idle")["holders"])
 
     def release_after_silence():
         caller = LeaseCaller(address)

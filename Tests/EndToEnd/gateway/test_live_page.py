@@ -341,7 +341,7 @@ def test_stored_scripts_are_never_executed(cluster, browser):
     for part in (name, label):
         shows(page, "#ending", part)
     assert page.locator("img").count() == 0, "elements made from stored text"
-    path = API + "records/hostile/a.html"
+    path = API + "record/hostile/a.html"
     caller.ask("PUT", path, record, If_None_Match="*", Content_Type="text/html")
     with page.expect_download() as download:
         page.evaluate("path => { location.href = path; }", path)

@@ -71,7 +71,7 @@ def test_responses_match_the_openapi_description(stage):
     cluster = Cluster(stage, "openapi", http=True)
     address = cluster.start().http_address
     caller = Caller(address)
-    caller.ask("PUT", API + "records/known", "content", If_Match="0")
+    caller.ask("PUT", API + "record/known", "content", If_Match="0")
     caller.post("release", name="known", claim=caller.post("acquire", name="known")["claim"])
     for succeeded in (False, True):
         claim = caller.post("acquire", name="job", occurrence="Q4")["claim"]

@@ -172,7 +172,7 @@ def wait_for_renewal(caller, scope):
     times = []
 
     def is_renewed():
-        times.append(caller.get(f"{API}leases/consul-session/{session}")["holders"][0]["remaining_ms"])
+        times.append(caller.get(f"{API}lease/consul-session/{session}")["holders"][0]["remaining_ms"])
         return times[-1] > min(times) + 1000
 
     wait_for(is_renewed, TIMING["ttl"], f"a renewal in {scope}", 0.2)

@@ -73,7 +73,7 @@ def test_name_in_a_parameter_passes_unchanged(proxy, name, pattern):
     caller, name = proxy.connect(), pattern.format(name)
     lease, query = caller.post("acquire", name=name, ttl="10m"), "?name=" + urllib.parse.quote(name, safe="")
     assert caller.response.getheader("Leasehold-API") == "1", "marker of a response"
-    holders = caller.get(f"{API}leases{query}")["holders"]
+    holders = caller.get(f"{API}lease{query}")["holders"]
     assert [holder["claim"] for holder in holders] == [lease["claim"]], f"holders of {name}"
 
 
@@ -166,7 +166,7 @@ def test_proxies_stop_using_a_node_that_is_cut_off(stage, lan):
     wait_for(lambda: any(end.done() for end in ends), 20, "the end of the stream from the node that is cut off")
     for proxy in proxies.values():
         wait_for(
-            lambda: all(proxy.status("GET", f"{API}leases/a") == 200 for _ in range(6)),
+            lambda: all(proxy.status("GET", f"{API}lease/a") == 200 for _ in range(6)),
             20,
             f"six reads in a row through {proxy.program}",
         )
@@ -199,10 +199,10 @@ def test_write_whose_connection_breaks_is_marked_as_forwarded_and_not_repeated(s
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), BreakingNode) as server:
         threading.Thread(target=server.serve_forever, args=[0.05], daemon=True).start()
         try:
-            status = plain_proxy(stage, program, f"127.0.0.1:{server.server_port}").status("PUT", API + "records/a")
+            status = plain_proxy(stage, program, f"127.0.0.1:{server.server_port}").status("PUT", API + "record/a")
         finally:
             server.shutdown()
-    assert (status, received) == (502, [(API + "records/a", "127.0.0.1")]), f"status and attempts of a write through {program}"
+    assert (status, received) == (502, [(API + "record/a", "127.0.0.1")]), f"status and attempts of a write through {program}"
 
 
 @pytest.mark.parametrize("program", PROGRAMS)

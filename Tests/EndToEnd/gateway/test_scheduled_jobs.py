@@ -101,7 +101,7 @@ def test_waiters_learn_of_a_success_with_a_record(address, caller):
     command, variables = python(address, "exit(client.run_job('waited', lambda lease: 1, once_for='Q4', ttl=6).ran)")
     program = processes.start(command, env=variables)
     wait_for(lambda: queue_length(caller, "waited") == 4, 30, "four waiters")
-    path = API + "records/waited?release=true&succeeded=true"
+    path = API + "record/waited?release=true&succeeded=true"
     assert caller.ask("PUT", path, "offset", Leasehold_Claim=claim, If_None_Match="*")[0] == 200
     errors = [json.load(other.connection.getresponse()) for other in blocked]
     errors += [caller.post("renew", 409, name="waited", claim=polling), caller.post("acquire", 409, **job)]
@@ -154,9 +154,9 @@ def test_reading_needs_the_right_to_the_prefix_and_forgetting_needs_manage(stage
         run_job(caller, name)
     for prefix in ("", "other/"):
         assert caller.get(f"{API}jobs?prefix={prefix}", 403)["error"] == "denied"
-    assert caller.post("forget-job", 403, name="own/new")["error"] == "denied"
-    assert caller.post("forget-job", name="own/old") == {"name": "own/old"}
-    assert caller.post("forget-job", 404, name="own/old")["error"] == "not_found"
+    assert caller.post("job/forget", 403, name="own/new")["error"] == "denied"
+    assert caller.post("job/forget", name="own/old") == {"name": "own/old"}
+    assert caller.post("job/forget", 404, name="own/old")["error"] == "not_found"
     assert [job["name"] for job in jobs(caller, "own/")] == ["own/new"]
 
 
@@ -175,5 +175,5 @@ def test_metric_counts_an_overdue_job_after_a_restart_until_it_is_forgotten(stag
     wait_for(lambda: overdue() == 0, 30, "the metric")
     wait_for(lambda: overdue() == 1, 150, "an overdue job", 1)
     assert jobs(Caller(node.http_address), "")[0]["overdue"]
-    Caller(node.http_address).post("forget-job", name="minutely")
+    Caller(node.http_address).post("job/forget", name="minutely")
     wait_for(lambda: overdue() == 0, 30, "the end of the alert")

@@ -66,7 +66,7 @@ class Lab:
 
     def lease(self, name=None):
         """The state of a lease in the cluster."""
-        return self.caller().get(f"{API}leases?name={urllib.parse.quote(name or self.name, safe='')}")
+        return self.caller().get(f"{API}lease?name={urllib.parse.quote(name or self.name, safe='')}")
 
     def record(self):
         """The content of the record in the cluster, or None."""

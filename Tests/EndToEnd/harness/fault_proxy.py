@@ -29,7 +29,7 @@ class Request:
     def is_command(self, name):
         """Whether it is a command of `wire.COMMAND_KINDS`."""
         if self.data.startswith(b"POST "):
-            return self.data.split()[1].partition(b"?")[0].endswith(f"/{name}".encode())
+            return self.data.split()[1].partition(b"?")[0].removesuffix(b"-batch").endswith(f"/{name}".encode())
         # The operation follows the correlation ID and the timeout. A command begins with its format and its kind.
         return self.data[wire.HEADER_BYTES + 12 :].startswith(bytes([wire.COMMAND, 1, wire.COMMAND_KINDS[name]]))
 

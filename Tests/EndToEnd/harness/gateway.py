@@ -67,7 +67,7 @@ def events_of(lines):
 
 
 def queue_length(caller, name):
-    return caller.get(f"{API}leases/{name}")["waiter_count"]
+    return caller.get(f"{API}lease/{name}")["waiter_count"]
 
 
 def exchange(address, data, timeout=5):

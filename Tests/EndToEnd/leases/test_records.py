@@ -116,7 +116,7 @@ def test_watch_of_records_has_each_version_and_no_claims(line):
 
 
 def test_http_write_needs_a_condition(caller):
-    path = API + "records/web/condition"
+    path = API + "record/web/condition"
     assert caller.ask("GET", path)[0] == 404, "status without a record"
     assert caller.ask("PUT", path, 1)[0] == 428, "status without a condition"
     status, written = caller.ask("PUT", path, 1, If_None_Match="*")
@@ -127,7 +127,7 @@ def test_http_write_needs_a_condition(caller):
 
 
 def test_http_write_of_a_held_lease_needs_the_claim_and_a_condition(caller):
-    path = API + "records/web/held"
+    path = API + "record/web/held"
     _, written = caller.ask("PUT", path, 1, If_None_Match="*")
     version = f'"{written["version"]}"'
     lease = caller.post("acquire", name="web/held", ttl="60s")
@@ -141,11 +141,11 @@ def test_http_write_of_a_held_lease_needs_the_claim_and_a_condition(caller):
 
 
 def test_http_write_can_release_the_lease(caller):
-    path = API + "records/web/released"
+    path = API + "record/web/released"
     claim = caller.post("acquire", name="web/released", ttl="60s")["claim"]
     caller.ask("PUT", path, 1, Leasehold_Claim=claim, If_None_Match="*")
     status, written = caller.ask("PUT", path + "?release=true", 2, Leasehold_Claim=claim, If_Match="*")
-    assert (status, caller.get(API + "leases/web/released")["holders"]) == (200, []), "status and holders after the release"
+    assert (status, caller.get(API + "lease/web/released")["holders"]) == (200, []), "status and holders after the release"
     listed = caller.get(API + "records?prefix=web/released&content=true")["records"]
     assert [found["content"] for found in listed] == ["2"], "list"
     assert caller.ask("DELETE", path, If_Match=f'"{written["version"]}"')[0] == 200, "status of the deletion"

@@ -391,7 +391,7 @@ def http_requests(attacker):
     """Cheap and expensive requests to all three HTTP interfaces, on many connections."""
     lease = {"metadata": {"name": "a"}, "spec": {"holderIdentity": "a", "leaseDurationSeconds": 1}}
     for batch in (
-        http("GET", "/leasehold/v1/leases/" + CROWD.decode()) * 10,
+        http("GET", "/leasehold/v1/lease/" + CROWD.decode()) * 10,
         http("GET", "/leasehold/v1/leases?prefix=tenant/") * 10,
         http("POST", "/leasehold/v1/acquire", b'{"name": "tenant/http", "ttl": "1s"}') * 100,
         (http("POST", LEASES, json.dumps(lease).encode()) + http("GET", LEASES + "/a") + http("GET", LEASES)) * 30,

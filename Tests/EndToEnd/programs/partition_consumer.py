@@ -28,7 +28,7 @@ def report(event, count):
 
 def save(content):
     """Returns whether the write was acknowledged. The version keeps a late attempt from undoing a newer one."""
-    path = f"/leasehold/v1/records/{os.environ['LEASE_NAME']}"
+    path = f"/leasehold/v1/record/{os.environ['LEASE_NAME']}"
     connection = http.client.HTTPConnection(addresses[0], timeout=1)
     try:
         connection.request("GET", path)

@@ -149,7 +149,7 @@ def records(client):
         two.save("third")
         assert error_of(client.lease("python/shared", capacity=2, wait=leasehold.FOREVER)(print)).code == "deadlock"
     with client.lease("python/read", shared=True), client.lease("python/read", shared=True):
-        assert [holder["capacity"] for holder in client.call("GET", "leases/python/read")["holders"]] == [2**32 - 2] * 2
+        assert [holder["capacity"] for holder in client.call("GET", "lease/python/read")["holders"]] == ["shared"] * 2
         assert error_of(client.lease("python/read")(print)).code == "held"
         assert error_of(client.lease("python/read", wait=leasehold.FOREVER)(print)).code == "deadlock"
 

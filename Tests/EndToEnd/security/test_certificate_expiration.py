@@ -43,7 +43,7 @@ def test_connections_of_a_client_end_with_its_certificate(stage):
         assert idle.recv(1) == b"", "input of an HTTP connection"
     # OpenSSL reads a coarse clock in whole seconds. Just after the end, it still accepts the certificate.
     time.sleep(max(0, end + 1.1 - time.time()))
-    Caller(node.http_address, tls=identity).get(f"{API}leases/a", 401)
+    Caller(node.http_address, tls=identity).get(f"{API}lease/a", 401)
 
 
 @pytest.mark.nightly

@@ -111,7 +111,7 @@ def test_credential_expires_on_open_connections_and_for_new_ones(cluster):
     node, secret = cluster.nodes[1], created["secret"]
     connection = Connection(node.client_address, tls=trust_of(cluster), credential=secret.encode(), timeout=10)
     caller = Caller(node.http_address, tls=trust_of(cluster), credential=secret)
-    caller.get(f"{API}leases/a")
+    caller.get(f"{API}lease/a")
     (listed,) = [
         credential for credential in cluster.admin.value(None, "credential", "list") if credential["id"] == created["id"]
     ]
@@ -122,7 +122,7 @@ def test_credential_expires_on_open_connections_and_for_new_ones(cluster):
     assert time.time() * 1_000 >= listed["expires_at_ms"], "the connection has ended early"
     assert "has expired" in client(cluster, secret, node.client_address).failure(77, "unauthenticated", "list")["message"]
     caller.get("/metrics", 401)
-    wait_for(lambda: caller.ask("GET", f"{API}leases/a")[0] == 401, 10, "the refusal of a read")
+    wait_for(lambda: caller.ask("GET", f"{API}lease/a")[0] == 401, 10, "the refusal of a read")
 
 
 @pytest.mark.nightly

@@ -13,7 +13,7 @@ struct JSONInterfaceTests {
 
     private func hold() -> HTTPMessage { scene.call("POST acquire", #"{"name": "a", "ttl": "1h"}"#) }
 
-    private var waiterCount: Int64? { scene.call("GET leases/a").json["waiter_count"]?.integerValue }
+    private var waiterCount: Int64? { scene.call("GET lease/a").json["waiter_count"]?.integerValue }
 
     private func id(_ sequence: Int, lowest: Int = 1, cluster: String? = nil) -> [String] {
         let known = scene.call("GET cluster").json
@@ -29,7 +29,7 @@ struct JSONInterfaceTests {
     @Test(arguments: [true, false]) func heldRenewalEndsAtTheGrant(reachesLeader: Bool) {
         let holder = hold()
         scene.call(
-            "PUT records/a", "7",
+            "PUT record/a", "7",
             fields: ["Leasehold-Claim: \(holder.json["claim"]?.stringValue ?? "")", "If-Match: *"])
         if !reachesLeader {
             scene.world.cut([scene.gateways[1].processIndex], [scene.leader.processIndex])
@@ -59,7 +59,7 @@ struct JSONInterfaceTests {
     @Test func renewalIsNotHeldIfOneOfItsClaimsHolds() {
         let claims = [reference(hold()), reference(scene.call("POST acquire", Self.queue))]
         let body = #"{"claims": [\#(claims.joined(separator: ", "))], "wait": "20s"}"#
-        let (response, milliseconds) = scene.finish(scene.begin("POST renew", body))
+        let (response, milliseconds) = scene.finish(scene.begin("POST renew-batch", body))
         #expect(milliseconds < 50 && response.text.contains("token") && response.text.contains("position"))
         #expect(scene.call("POST release", claims[1]).status == 200 && waiterCount == 0)
     }
@@ -135,20 +135,20 @@ struct JSONInterfaceTests {
 
     @Test func writeUnderAClaimNeedsAVersion() {
         let claim = "Leasehold-Claim: \(hold().json["claim"]?.stringValue ?? "")"
-        #expect(scene.call("PUT records/a", "1", fields: [claim]).status == 428)
-        #expect(scene.call("DELETE records/a", fields: [claim]).status == 428)
-        let first = "If-Match: \(scene.call("PUT records/a", "1", fields: [claim, "If-Match: *"]).field("ETag") ?? "")"
-        #expect(scene.call("PUT records/a", "2", fields: [claim, first]).status == 200)
-        #expect(scene.call("PUT records/a", "late", fields: [claim, first]).status == 412)
+        #expect(scene.call("PUT record/a", "1", fields: [claim]).status == 428)
+        #expect(scene.call("DELETE record/a", fields: [claim]).status == 428)
+        let first = "If-Match: \(scene.call("PUT record/a", "1", fields: [claim, "If-Match: *"]).field("ETag") ?? "")"
+        #expect(scene.call("PUT record/a", "2", fields: [claim, first]).status == 200)
+        #expect(scene.call("PUT record/a", "late", fields: [claim, first]).status == 412)
     }
 
     @Test func everyRouteTakesTheNameAsAParameter() {
         scene.call("POST acquire", #"{"name": "/a//b"}"#)
-        #expect(scene.call("GET leases?name=/a//b").json["holders"]?.firstElement != nil)
-        #expect(scene.call("GET services/?name=%2Fa%2F%2Fb").json["members"]?.firstElement != nil)
+        #expect(scene.call("GET lease?name=/a//b").json["holders"]?.firstElement != nil)
+        #expect(scene.call("GET members/?name=%2Fa%2F%2Fb").json["members"]?.firstElement != nil)
         #expect(scene.call("GET history?name=/a//b").status == 200)
-        #expect(scene.call("PUT records?name=x//y", "1", fields: ["If-None-Match: *"]).status == 200)
-        #expect(scene.call("GET records/x//y").text == "1")
-        #expect(scene.call("GET leases/a?name=b").status == 400)
+        #expect(scene.call("PUT record?name=x//y", "1", fields: ["If-None-Match: *"]).status == 200)
+        #expect(scene.call("GET record/x//y").text == "1")
+        #expect(scene.call("GET lease/a?name=b").status == 400)
     }
 }

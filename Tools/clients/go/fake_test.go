@@ -127,7 +127,8 @@ func (f *fakeCluster) serve(conn net.Conn) {
 		if err != nil {
 			return
 		}
-		r := fakeRequest{node: req.Host, route: path.Base(req.URL.Path), header: req.Header, query: req.URL.Query(), at: f.elapsed()}
+		route := strings.TrimSuffix(path.Base(req.URL.Path), "-batch") // Rules apply to both forms of a renewal.
+		r := fakeRequest{node: req.Host, route: route, header: req.Header, query: req.URL.Query(), at: f.elapsed()}
 		body, _ := io.ReadAll(req.Body)
 		json.Unmarshal(body, &r)
 		reply := f.reply(r)

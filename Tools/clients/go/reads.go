@@ -3,6 +3,7 @@ package leasehold
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"math"
 	"slices"
 	"strconv"
@@ -39,7 +40,7 @@ func (c *Client) Get(ctx context.Context, name string) (LeaseStatus, error) {
 		return LeaseStatus{}, err
 	}
 	var info LeaseStatus
-	err := c.readPages(ctx, "leases", []string{"name", name}, func(page *pageJSON) {
+	err := c.readPages(ctx, "lease", []string{"name", name}, func(page *pageJSON) {
 		if info.Name == "" {
 			info = page.toInfo()
 		} else {
@@ -97,7 +98,7 @@ func (c *Client) Waiters(ctx context.Context, name string) ([]Waiter, error) {
 
 func (c *Client) readFirstPage(ctx context.Context, query ...string) (lease leaseJSON, err error) {
 	isComplete := func(lease *leaseJSON) bool { return lease.Holders != nil }
-	err = c.call(ctx, &request{message: get("leases", query...), parse: decodeInto(&lease, isComplete)})
+	err = c.call(ctx, &request{message: get("lease", query...), parse: decodeInto(&lease, isComplete)})
 	return lease, err
 }
 
@@ -115,37 +116,44 @@ func (c *Client) Check(ctx context.Context, name string, token uint64) (TokenSta
 		return TokenStatus{}, err
 	}
 	type resultJSON struct {
-		Name     string `json:"name"`
-		Token    uint64 `json:"token,string"`
-		Current  bool   `json:"current"`
-		Capacity uint32 `json:"capacity"`
+		Name     string       `json:"name"`
+		Token    uint64       `json:"token,string"`
+		Current  bool         `json:"current"`
+		Capacity capacityJSON `json:"capacity"`
 	}
 	var result resultJSON
 	err := c.call(ctx, &request{
 		message: post("check", map[string]string{"name": name, "token": strconv.FormatUint(token, 10)}),
 		parse:   decodeInto(&result, func(result *resultJSON) bool { return result.Name == name && result.Token == token }),
 	})
-	return TokenStatus{result.Current, capacityFrom(result.Capacity)}, err
+	return TokenStatus{result.Current, int(result.Capacity)}, err
 }
 
-func capacityFrom(encoded uint32) int {
-	switch encoded {
-	case math.MaxUint32:
-		return Unlimited
-	case math.MaxUint32 - 1:
-		return Shared
+// A capacityJSON is a number, or the word for [Shared] or [Unlimited].
+type capacityJSON int
+
+func (c *capacityJSON) UnmarshalJSON(data []byte) (err error) {
+	switch string(data) {
+	case `"shared"`:
+		*c = Shared
+	case `"unlimited"`:
+		*c = Unlimited
+	default:
+		var count uint32
+		err = json.Unmarshal(data, &count)
+		*c = capacityJSON(min(count, math.MaxInt32))
 	}
-	return int(min(encoded, math.MaxInt32))
+	return err
 }
 
 type holderJSON struct {
-	Claim       uint64 `json:"claim,string"`
-	Label       string `json:"holder"`
-	Token       uint64 `json:"token,string"`
-	Text        string `json:"value"`
-	Bytes       []byte `json:"value_base64"`
-	Capacity    uint32 `json:"capacity"`
-	RemainingMS int64  `json:"remaining_ms"`
+	Claim       uint64       `json:"claim,string"`
+	Label       string       `json:"holder"`
+	Token       uint64       `json:"token,string"`
+	Text        string       `json:"value"`
+	Bytes       []byte       `json:"value_base64"`
+	Capacity    capacityJSON `json:"capacity"`
+	RemainingMS int64        `json:"remaining_ms"`
 }
 
 type leaseJSON struct {
@@ -165,7 +173,7 @@ func (j *leaseJSON) toInfo() LeaseStatus {
 	for _, holder := range j.Holders {
 		info.Holders = append(info.Holders, Holder{
 			Label: holder.Label, Token: holder.Token, Value: textOrBytes(holder.Text, holder.Bytes),
-			Capacity: capacityFrom(holder.Capacity), Remaining: milliseconds(holder.RemainingMS),
+			Capacity: int(holder.Capacity), Remaining: milliseconds(holder.RemainingMS),
 		})
 	}
 	return info

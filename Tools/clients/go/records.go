@@ -138,7 +138,7 @@ func (c *Client) ListRecords(ctx context.Context, prefix string) ([]Record, erro
 }
 
 func readRequest(record *Record) *request {
-	return &request{message: get("records", "name", record.Name), parse: func(resp *response) error {
+	return &request{message: get("record", "name", record.Name), parse: func(resp *response) error {
 		// A proxy may mark the tag as weak.
 		version, err := strconv.ParseUint(strings.Trim(strings.TrimPrefix(resp.Header.Get("ETag"), "W/"), `"`), 10, 64)
 		// Without a length, nothing shows that a broken connection has cut off the content.
@@ -158,7 +158,7 @@ func writeRequest(method, name string, content []byte, version uint64, result *r
 	if len(content) > maxRecordBytes {
 		return nil, newError(ErrTooLarge, "the record has %d bytes; the limit is %d", len(content), maxRecordBytes)
 	}
-	m := get("records", "name", name)
+	m := get("record", "name", name)
 	m.method, m.body, m.header = method, content, http.Header{"Content-Type": {"application/octet-stream"}}
 	if version == 0 {
 		m.header.Set("If-None-Match", "*")

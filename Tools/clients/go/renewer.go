@@ -184,7 +184,7 @@ func (r *renewer) send(batch []*renewal, claims []json.RawMessage, deadline inst
 	c := r.client
 	ttl := slices.MinFunc(batch, func(a, b *renewal) int { return cmp.Compare(a.ttl, b.ttl) }).ttl
 	req := &request{
-		message:     post("renew", map[string]any{"claims": claims}),
+		message:     post("renew-batch", map[string]any{"claims": claims}),
 		timeout:     max(minSilence, min(renewalTimeout, deadline-c.now())),
 		silence:     silenceFor(ttl),
 		ttl:         ttl,

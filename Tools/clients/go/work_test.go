@@ -124,11 +124,11 @@ func TestMoveHasACauseAndItsErrorEndsNoWorker(t *testing.T) {
 
 func TestSaveRetriesForOneTTLUnderOneID(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
-		f.on("records", noLeader)
+		f.on("record", noLeader)
 		save := func(ctx context.Context, lease Lease) error { return lease.Save(ctx, nil) }
 		expect(t, "is an outage", classOf(c.WithLease(t.Context(), "x", Options{}, save)).isOutage(), true)
 		expect(t, "time", f.elapsed(), defaultTTL)
-		saves := f.received("records")
+		saves := f.received("record")
 		expect(t, "last ID", saves[len(saves)-1].header.Get("Leasehold-Request"), saves[0].header.Get("Leasehold-Request"))
 	})
 }

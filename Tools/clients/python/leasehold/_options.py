@@ -20,18 +20,17 @@ FOREVER: Final = math.inf
 LossHandler = Optional[Callable[[LeaseLostError], object]]
 ErrorPolicy = Literal["retry", "stop"]
 
-#: The capacity of a reader.
-_SHARED = 2**32 - 2
+_MAX_CAPACITY = 2**32 - 3
 _MAX_ATTEMPTS = 65_535
 
 
-def capacity_of(capacity: int, shared: bool) -> int:
+def capacity_of(capacity: int, shared: bool) -> int | str:
     """Returns the capacity of a writer, a permit or a reader."""
     if not isinstance(shared, bool):
         raise TypeError(f"shared must be bool, not {type(shared).__name__}")
     if shared and capacity != 1:
         raise ValueError("shared cannot be combined with a capacity")
-    return _SHARED if shared else check_integer(capacity, "capacity", _SHARED)
+    return "shared" if shared else check_integer(capacity, "capacity", _MAX_CAPACITY)
 
 
 def lease_options(

@@ -90,10 +90,10 @@ class Cluster:
             return error(409, "wrong_cluster")
         route, _, query = target.partition("?")
         arguments = json.loads(body) if method == "POST" else dict(urllib.parse.parse_qsl(query))
-        if route == "records" and method == "GET":
+        if route == "record" and method == "GET":
             return self.read(**arguments)
-        if method == "GET" or route == "renew":
-            return getattr(self, route)(**arguments)
+        if method == "GET" or route.startswith("renew"):
+            return getattr(self, route.replace("-", "_"))(**arguments)
         request = fields["Leasehold-Request"]
         instance, sequence = request.split("-")
         if int(fields["Leasehold-Log-Time"]) < self.now - RETENTION or int(sequence) < self._lowest.get(instance, 0):
@@ -122,7 +122,7 @@ class Cluster:
     def cluster(self):
         return 200, {"cluster": self.id, "log_time": str(int(self.now))}
 
-    def leases(self, name):
+    def lease(self, name):
         holders = [
             {"claim": claim.id, "token": claim.token, "holder": claim.holder, "value": claim.value, "remaining_ms": 1}
             for claim in self.live(name)
@@ -140,7 +140,7 @@ class Cluster:
         return 200, {"assigned": assigned, "workers_version": version, "version": version, "index": 10**6}
 
     def acquire(self, name, ttl="15000ms", wait="0ms", capacity=1, holder="", value=None, **others):
-        capacity = math.inf if capacity == "unlimited" else capacity
+        capacity = math.inf if capacity in ("shared", "unlimited") else capacity
         if not seconds(wait) and not self.has_slot(name, capacity):
             return error(409, "held", holder=self.live(name)[0].holder)
         claim = types.SimpleNamespace(
@@ -161,10 +161,11 @@ class Cluster:
         self.claims[claim.id] = claim
         return claim
 
-    def renew(self, name=None, claim=None, claims=None, wait=None):
-        if claims:
-            assert len(claims) <= 1000
-            return 200, {"claims": [self.renew(**one)[1] for one in claims]}
+    def renew_batch(self, claims):
+        assert len(claims) <= 1000
+        return 200, {"claims": [self.renew(**one)[1] for one in claims]}
+
+    def renew(self, name, claim, wait=None):
         if claim not in self.claims:
             return error(404, "claim_unknown")
         found = self.claims[claim]
@@ -370,7 +371,7 @@ class WorldTest(unittest.TestCase):
         return self.finish(ticket)
 
     def sent(self, path):
-        return [attempt for attempt in self.world.attempts if attempt.path.partition("?")[0] == path]
+        return [attempt for attempt in self.world.attempts if attempt.path.partition("?")[0] in (path, f"{path}-batch")]
 
     def assert_held(self, held):
         self.assertIsNone(held.value.ending(self.world.now))

@@ -273,12 +273,11 @@ class WaiterTests(WorldTest):
         self.assertEqual(len(self.world.cluster.live("b")), 1)
 
     def test_reader_cannot_wait_for_its_own_lease(self):
-        shared = 2**32 - 2
-        reader = self.hold("b", owner="thread", capacity=shared)
+        reader = self.hold("b", owner="thread", capacity="shared")
         self.assertEqual(self.finish(self.start("b", owner="thread", wait=math.inf), 1).error.code, "deadlock")
         writer = self.start("b", owner="other", wait=math.inf)
         self.world.run(1)
-        second = self.start("b", owner="thread", capacity=shared, wait=math.inf)
+        second = self.start("b", owner="thread", capacity="shared", wait=math.inf)
         self.assertEqual(self.finish(second, 1).error.code, "deadlock")
         self.close(reader)
         self.assertIsNone(self.finish(writer).error)
@@ -301,7 +300,7 @@ class RecordTests(WorldTest):
         def proxy(change):
             def node(attempt, end):
                 def pass_on(response):
-                    if attempt.path.startswith("records"):
+                    if attempt.path.startswith("record"):
                         change(response.fields)
                     end(response)
 
@@ -330,7 +329,7 @@ class RecordTests(WorldTest):
         held = self.hold()
         tickets = [self.save(held, b"%d" % number) for number in range(5)]
         self.assertEqual([self.finish(ticket).error for ticket in tickets], [None] * 5)
-        self.assertEqual((self.world.cluster.records["a"][0], len(self.sent("records"))), (b"4", 5))
+        self.assertEqual((self.world.cluster.records["a"][0], len(self.sent("record"))), (b"4", 5))
 
     def test_save_with_an_unknown_outcome_neither_blocks_nor_undoes_the_next(self):
         for delay in (0, 30):
@@ -379,7 +378,7 @@ class RecordTests(WorldTest):
         self.world.cluster.live()[0].reason = "revoked"
         tickets = [self.save(held, b"1"), self.save(held, b"2")]
         self.assertEqual([self.finish(ticket).error.reason for ticket in tickets], ["revoked"] * 2)
-        self.assertEqual((self.world.losses, len(self.sent("records"))), ([("a", "revoked")], 1))
+        self.assertEqual((self.world.losses, len(self.sent("record"))), ([("a", "revoked")], 1))
 
 
 class RandomFaultTests(WorldTest):

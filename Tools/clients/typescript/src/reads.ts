@@ -53,7 +53,7 @@ function parseLease(value: unknown): LeaseStatus {
 
 export async function getLease(requests: Requests, name: string, signal?: AbortSignal): Promise<LeaseStatus> {
   const parts: LeaseStatus[] = [];
-  for await (const page of pages(requests, "leases", { name }, signal, parseLease)) parts.push(page);
+  for await (const page of pages(requests, "lease", { name }, signal, parseLease)) parts.push(page);
   // The position is that of the first page, so that a watch misses no change of any page.
   return { ...(parts[0] as LeaseStatus), holders: parts.flatMap((part) => part.holders) };
 }
@@ -68,7 +68,7 @@ export async function findHolder(
   const answer = await requests
     .send({
       method: "GET",
-      path: withQuery("leases", { name }),
+      path: withQuery("lease", { name }),
       deadline,
       signal,
       parse: (response) => parseLease(parseBody(response)),
@@ -100,7 +100,7 @@ export async function checkToken(
 export async function getMembers(requests: Requests, name: string, signal: AbortSignal): Promise<LeaseHolder[]> {
   const members: LeaseHolder[] = [];
   const parse = (body: JSONObject) => asArray(body.members).map(parseHolder);
-  for await (const page of pages(requests, "services", { name }, signal, parse)) members.push(...page);
+  for await (const page of pages(requests, "members", { name }, signal, parse)) members.push(...page);
   return members;
 }
 

@@ -20,7 +20,7 @@ export async function readRecord(requests: Requests, name: string, options: Opti
     const answer = await requests.send({
       ...options,
       method: "GET",
-      path: withQuery("records", { name }),
+      path: withQuery("record", { name }),
       parse({ headers, body }) {
         // Unlike JSON, a record does not show that a broken connection has cut it off.
         if (!headers["content-length"] && !headers["transfer-encoding"]) throw new TypeError("the length is unknown");
@@ -44,7 +44,7 @@ export async function writeRecord(requests: Requests, write: RecordWrite, option
   const answer = await requests.send({
     ...options,
     method: content ? "PUT" : "DELETE",
-    path: withQuery("records", { name, ttl }),
+    path: withQuery("record", { name, ttl }),
     headers,
     body: content,
     change: "once",

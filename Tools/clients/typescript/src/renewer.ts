@@ -40,7 +40,7 @@ export function renewal(claims: readonly Claim[], wait?: string) {
   const ttlMs = Math.min(...claims.map((claim) => claim.ttlMs));
   return {
     method: "POST",
-    path: "renew",
+    path: "renew-batch",
     body: JSON.stringify({ claims: claims.map(reference), wait }),
     lane: "none",
     isBackground: true,

@@ -59,7 +59,7 @@ export function grant(name, validMs = 3000) {
 /** The answers of a cluster in which every lease is free. */
 export function healthy({ path, body }) {
   if (path === "acquire") return grant(body.name);
-  if (path === "renew") return { claims: body.claims.map(({ name }) => grant(name)) };
+  if (path === "renew-batch") return { claims: body.claims.map(({ name }) => grant(name)) };
   return { released: true, version: "1" };
 }
 

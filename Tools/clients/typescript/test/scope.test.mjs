@@ -12,7 +12,7 @@ function holdUntilSignalled(session, name, more, signal = never) {
 test("validity counts from the send time", async () => {
   const { clock, session } = fakeSession((attempt) => {
     if (attempt.path === "acquire") return pause(clock, 200).then(() => grant("a"));
-    return attempt.path === "renew" ? SILENT : healthy(attempt);
+    return attempt.path === "renew-batch" ? SILENT : healthy(attempt);
   });
   const outcome = holdUntilSignalled(session, "a");
   await clock.advance(2999);
@@ -62,7 +62,7 @@ test("work does not start with a lease that other work has blocked for too long"
 });
 
 test("a cancellation does not hide the unknown outcome of a save", async () => {
-  const { clock, session } = fakeSession((attempt) => (attempt.path.startsWith("records") ? SILENT : healthy(attempt)));
+  const { clock, session } = fakeSession((attempt) => (attempt.path.startsWith("record") ? SILENT : healthy(attempt)));
   const controller = new AbortController();
   const outcome = observe(
     holdOne(session, "a", options, controller.signal, ({ save, signal }) => save("1", { signal })),
@@ -119,7 +119,7 @@ test("many leases share few renewals and one listener", async () => {
   const { clock, sent, session } = fakeSession();
   for (let number = 0; number < 1500; number++) holdUntilSignalled(session, `lease-${number}`);
   await clock.advance(1000);
-  assert.equal(count(sent, "renew"), 2);
+  assert.equal(count(sent, "renew-batch"), 2);
 });
 
 test("a denied renewal loses only the lease that it is about", async () => {
@@ -182,7 +182,7 @@ test("names are sorted by their bytes", () => {
 
 test("validity is at most one TTL, whatever a node reports", async () => {
   const { clock, session } = fakeSession(({ path }) =>
-    path === "renew" ? { claims: [grant("a", 99_000)] } : grant("a", 99_000),
+    path === "renew-batch" ? { claims: [grant("a", 99_000)] } : grant("a", 99_000),
   );
   const remaining = [];
   const call = holdOne(session, "a", options, never, async (lease) => {

@@ -71,7 +71,7 @@ test("hanging work is neither renewed nor released, and the loss policy acts onc
 
 test("a save retries for one TTL", async () => {
   const { clock, lease } = await startWork({ ttlMs: 15_000 }, (attempt) => {
-    if (attempt.path.startsWith("records")) return refusal(503, "unreachable");
+    if (attempt.path.startsWith("record")) return refusal(503, "unreachable");
     return { ...healthy(attempt), valid_ms_from_request: 15_000 };
   });
   const outcome = observe(lease.save("1"));

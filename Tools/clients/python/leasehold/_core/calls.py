@@ -16,7 +16,7 @@ from .results import Holder, LeaseStatus, Record, parse_holder, parse_lease, par
 Value = TypeVar("Value")
 
 #: Routes with POST that are safe to repeat, and need no request ID.
-_REPEATABLE_ROUTES = ("renew", "check")
+_REPEATABLE_ROUTES = ("renew", "renew-batch", "check")
 #: The TTL in seconds that the cancel of an acquire from `call` assumes.
 _DEFAULT_TTL = 15.0
 #: The most pages of one read. Each has the whole timeout.
@@ -47,7 +47,7 @@ def get(name: str) -> Call[LeaseStatus]:
     def combine(pages: list[LeaseStatus]) -> LeaseStatus:
         return dataclasses.replace(pages[0], holders=tuple(holder for page in pages for holder in page.holders))
 
-    return _read_pages(path_with_query("leases", name=name), parse_lease, combine)
+    return _read_pages(path_with_query("lease", name=name), parse_lease, combine)
 
 
 def list_leases(prefix: str) -> Call[list[LeaseStatus]]:
@@ -57,7 +57,7 @@ def list_leases(prefix: str) -> Call[list[LeaseStatus]]:
 
 def members(service: str) -> Call[list[Holder]]:
     """Reads the members of a service."""
-    return _read_list(path_with_query("services", name=service), "members", parse_holder)
+    return _read_list(path_with_query("members", name=service), "members", parse_holder)
 
 
 def check(name: str, token: int) -> Call[bool]:
@@ -73,20 +73,20 @@ def list_records(prefix: str) -> Call[list[Record]]:
 
 def get_record(name: str) -> Call[Record | None]:
     """Reads a record."""
-    path = path_with_query("records", name=name)
+    path = path_with_query("record", name=name)
     return Call("GET", path, lambda response: Record(name, *parse_record(response)), _only, is_optional=True)
 
 
 def put_record(name: str, content: bytes, version: int | None, ttl: float | None) -> Call[int]:
     """Writes a record without a claim."""
-    path = path_with_query("records", name=name, ttl=None if ttl is None else format_duration(ttl))
+    path = path_with_query("record", name=name, ttl=None if ttl is None else format_duration(ttl))
     return Call("PUT", path, lambda response: int(response.json()["version"]), _only, content, write_fields(version))
 
 
 def delete_record(name: str, version: int) -> Call[None]:
     """Deletes a record without a claim."""
     fields = {"If-Match": f'"{version}"'}
-    return Call("DELETE", path_with_query("records", name=name), Response.json, lambda _: None, fields=fields)
+    return Call("DELETE", path_with_query("record", name=name), Response.json, lambda _: None, fields=fields)
 
 
 def any_request(method: str, path: str, body: bytes | None) -> Call[dict[str, Any]]:
@@ -158,7 +158,7 @@ class CallTable:
         self._request_by_ticket[ticket] = self._requests.submit(
             Request(
                 "GET",
-                path_with_query("leases", name=name),
+                path_with_query("lease", name=name),
                 None,
                 now + timeout,
                 handle_holders,

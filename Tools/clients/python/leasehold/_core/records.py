@@ -47,7 +47,7 @@ def read_record(
     return requests.submit(
         Request(
             "GET",
-            path_with_query("records", name=claim.options.name),
+            path_with_query("record", name=claim.options.name),
             None,
             deadline,
             handle_result,
@@ -168,7 +168,7 @@ class HolderOperations:
         claim.operation_request = self._requests.submit(
             Request(
                 "PUT",
-                path_with_query("records", name=tenure.name),
+                path_with_query("record", name=tenure.name),
                 content,
                 operation.next_deadline(now),
                 handle_result,

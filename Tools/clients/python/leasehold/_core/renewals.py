@@ -66,7 +66,7 @@ def _send(requests: RequestTable, batch: dict[Claim, bytes], on_result: Handler,
     requests.submit(
         Request(
             "POST",
-            "renew",
+            "renew-batch",
             b'{"claims":[%b]}' % b",".join(batch.values()),
             min(now + RENEWAL_TIMEOUT, valid_until),
             handle_result,

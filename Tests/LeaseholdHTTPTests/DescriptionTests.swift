@@ -9,7 +9,7 @@ import Testing
         let value = try #require(try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any])
         let paths = try #require(value["paths"] as? [String: [String: Any]])
         #expect(paths.values.map(\.count).reduce(0, +) == APIRoute.all.count)
-        #expect(paths["/leasehold/v1/lease/{name}"]?["get"] != nil)
+        #expect(paths["/leasehold/v1/lease"]?["get"] != nil)
         #expect(Set(APIRoute.all.map(\.operation)) == Set(APIOperation.allCases))
     }
 

@@ -47,42 +47,6 @@ package struct APIParameter: Sendable {
 
     /// Whether the parameter is a field of the header. Only their names begin with a capital letter.
     var isField: Bool { name.utf8.first != name.utf8.first?.asciiLowercased }
-
-    var schema: JSON {
-        func type(_ name: String, _ more: [JSON.Member] = []) -> JSON { .object([("type", .string(name))] + more) }
-        func either(_ value: JSON, or texts: [String]) -> JSON {
-            guard !texts.isEmpty else { return value }
-            return .object([("anyOf", .array([value] + texts.map { .object([("const", .string($0))]) }))])
-        }
-        func matching(_ pattern: String) -> JSON { type("string", [("pattern", .string(pattern))]) }
-        let identifier = matching("^0*[1-9][0-9]{0,19}$")
-        let name = type(
-            "string",
-            [
-                ("minLength", .number(1)), ("maxLength", .number(Limits.nameBytes)),
-                ("pattern", .string(#"^[^\x00-\x1F\x7F-\x9F]+$"#)),
-            ])
-        let claim = type(
-            "object",
-            [
-                ("required", .array([.string("name"), .string("claim")])), ("additionalProperties", .bool(false)),
-                ("properties", .object([("name", name), ("claim", identifier)])),
-            ])
-        return switch kind {
-        case .text: type("string")
-        case .name: name
-        case .pattern(let pattern): matching(pattern)
-        case .duration(let text): either(matching(#"^([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+$"#), or: text.map { [$0] } ?? [])
-        case .identifier: identifier
-        case .number(let range, let texts):
-            either(
-                type("integer", [("minimum", .number(range.lowerBound)), ("maximum", .number(range.upperBound))]),
-                or: texts)
-        case .boolean: type("boolean")
-        case .claims:
-            type("array", [("items", claim), ("minItems", .number(1)), ("maxItems", .number(Limits.claimsPerRenewal))])
-        }
-    }
 }
 
 /// The parameters of one request.

@@ -1,3 +1,4 @@
+internal import LeaseModel
 package import LeaseholdBase
 
 extension APIRoute {
@@ -8,7 +9,7 @@ extension APIRoute {
             "info",
             .object([
                 ("title", .string("Leasehold")), ("version", .string("1")),
-                ("description", .string("Leases with fencing tokens. Claim IDs and tokens are strings.")),
+                ("description", .string(introduction)),
             ])
         ),
         // Relative to this document, so that the description also works below a path prefix.
@@ -18,9 +19,22 @@ extension APIRoute {
         ("security", .array(securitySchemes.map { .object([($0.key, .array([]))]) } + [.object([])])),
         (
             "components",
-            .object([("schemas", .object([("Error", errorSchema)])), ("securitySchemes", .object(securitySchemes))])
+            .object([
+                ("schemas", .object(schemas)), ("parameters", .object(retryFields.map { ($0.name, $0.openAPI) })),
+                ("securitySchemes", .object(securitySchemes)),
+            ])
         ),
     ])
+
+    private static let introduction = """
+        Leases with fencing tokens. A later version can add keys to responses, and words to each `x-extensible-enum`. \
+        Ignore unknown keys, and treat an unknown error by its `class`.
+        """
+
+    private static var schemas: [JSON.Member] {
+        let requests: [JSON.Member] = all.filter(\.hasJSONBody).map { ($0.requestName, $0.requestSchema.json) }
+        return APISchema.allCases.map { ($0.name, $0.definition.json) } + requests
+    }
 
     private static let securitySchemes: [JSON.Member] = [
         ("credential", .object([("type", .string("http")), ("scheme", .string("bearer"))])),
@@ -36,36 +50,26 @@ extension APIRoute {
         return paths
     }
 
-    private var template: String { hasName ? path + "{name}" : path }
+    /// The description has the name in the query, because a parameter in a path cannot contain slashes.
+    private var template: String { hasName ? path.removingSuffix("/") ?? path : path }
 
     private var openAPI: JSON {
-        var members: [JSON.Member] = [
-            ("operationId", .string(operation.rawValue)), ("summary", .string(summary)),
-        ]
-        let name = APIParameter(
-            "name", .name, "the lease. Behind a proxy, leave it out and pass the query parameter name", isRequired: true
-        )
-        var outsideBody = hasName ? [name.openAPI(in: "path")] : []
-        if !hasJSONBody { outsideBody += parameters.map { $0.openAPI(in: $0.isField ? "header" : "query") } }
-        if !method.isSafe { outsideBody += Self.retryFields.map { $0.openAPI(in: "header") } }
-        members.append(("parameters", .array(outsideBody)))
-        if hasJSONBody { members.append(("requestBody", requestBody)) }
-        if method == .put { members.append(("requestBody", .object([("content", Self.recordContent)]))) }
-        let error = JSON.object([
-            ("description", .string("Nothing was done, unless the class is unknown")),
-            ("content", Self.content("application/json", .object([("$ref", .string("#/components/schemas/Error"))]))),
-        ])
-        let waiting = JSON.object([
-            ("description", .string("The claim waits")),
-            ("content", Self.content("application/json", Self.objectSchema("name claim position"))),
-        ])
+        var outsideBody = hasName ? [APIParameter("name", .name, "the lease, service or group", isRequired: true)] : []
+        if !hasJSONBody { outsideBody += parameters }
+        let shared = (method.isSafe ? [] : Self.retryFields).map {
+            JSON.object([("$ref", .string("#/components/parameters/\($0.name)"))])
+        }
         let mayWait = operation == .acquire || operation == .renew
-        members.append(
-            (
-                "responses",
-                .object(omittingNil: [("200", success), ("202", mayWait ? waiting : nil), ("default", error)])
-            ))
-        return .object(members)
+        let responses = JSON.object(omittingNil: [
+            ("200", Self.response("Done", signature.result)),
+            ("202", mayWait ? Self.response("The claim waits", .json(.waitingClaim)) : nil),
+            ("default", Self.response("Nothing was done, unless the class is unknown", .json(.error))),
+        ])
+        return .object(omittingNil: [
+            ("operationId", .string(signature.id)), ("summary", .string(summary)),
+            ("parameters", .array(outsideBody.map(\.openAPI) + shared)), ("requestBody", requestBody),
+            ("responses", responses),
+        ])
     }
 
     private static let retryFields = [
@@ -81,144 +85,98 @@ extension APIRoute {
         APIParameter("Leasehold-Log-Time", .pattern("^[0-9]+$"), "the newest log time seen before the first attempt"),
     ]
 
-    private static var recordContent: JSON {
-        content("application/octet-stream", .object([("type", .string("string"))]))
+    private var requestName: String { APISchema.typeName(signature.id) + "Request" }
+
+    /// In a body, null means that an optional parameter is absent.
+    private var requestSchema: JSONSchema {
+        let keys = parameters.map {
+            (key: $0.name, value: ($0.isRequired ? $0.schema : $0.schema.orNull).described($0.help))
+        }
+        return .object(properties: keys, required: parameters.filter(\.isRequired).map(\.name)).withoutOtherKeys
     }
 
-    private var requestBody: JSON {
-        let required = parameters.filter(\.isRequired).map { JSON.string($0.name) }
-        let schema = JSON.object([
-            ("type", .string("object")), ("required", .array(required)),
-            ("properties", .object(parameters.map { ($0.name, $0.schemaInBody) })),
-            ("additionalProperties", .bool(false)),
-        ])
-        return .object([("required", .bool(true)), ("content", Self.content("application/json", schema))])
+    private var requestBody: JSON? {
+        guard hasJSONBody || method == .put else { return nil }
+        let content = hasJSONBody ? Content(["application/json": .reference(to: requestName)]) : .bytes
+        return .object([("required", .bool(hasJSONBody)), ("content", content.openAPI)])
     }
 
-    private var success: JSON {
-        if operation == .record { return .object([("description", .string("Done")), ("content", Self.recordContent)]) }
-        guard !result.isEmpty else { return .object([("description", .string("Done"))]) }
-        var schema = Self.objectSchema(result)
-        if operation == .renew {
-            // Many claims have a list of results, each with the keys of a lease or of an error.
-            let list = Self.objectSchema("claims")
-            schema = .object([("anyOf", .array([schema, list]))])
-        }
-        if operation == .watch {
-            schema = .object([("anyOf", .array([schema, Self.objectSchema("position event name record time_ms")]))])
-        }
-        let mediaType = operation == .watch ? "application/x-ndjson" : "application/json"
-        return .object([("description", .string("Done")), ("content", Self.content(mediaType, schema))])
+    private static func response(_ meaning: String, _ content: Content) -> JSON {
+        .object([("description", .string(meaning)), ("content", content.openAPI)])
     }
 
-    private static func content(_ mediaType: String, _ schema: JSON) -> JSON {
-        .object([(mediaType, .object([("schema", schema)]))])
-    }
-
-    private static var errorSchema: JSON { objectSchema("error class message") }
-
-    /// The codes are no `enum`, because a generated client must accept those of later versions.
-    private static var errorCodeSchema: JSON {
-        let rows = ErrorCode.allCases.compactMap { code in
-            code.traits.httpStatus.map { "| \(code.rawValue) | \(code.errorClass.name) | \($0) |\n" }
+    /// The name of the method in a generated client, and what it returns.
+    private var signature: (id: String, result: Content) {
+        switch operation {
+        case .acquire: ("acquire", .json(.grant))
+        case .renew: ("renew", .json(.renewal))
+        case .renewBatch: ("renewBatch", .json(.renewalBatch))
+        case .release: ("release", .json(.releaseResult))
+        case .transfer: ("transfer", .json(.transferResult))
+        case .cancel: ("cancel", .json(.cancelResult))
+        case .update: ("update", .json(.updateResult))
+        case .check: ("check", .json(.tokenStatus))
+        case .revoke: ("revoke", .json(.revokeResult))
+        case .breakLease: ("breakLease", .json(.revokeResult))
+        case .lease: ("getLease", .json(.lease))
+        case .leases: ("listLeases", .json(.leasePage))
+        case .history: ("getHistory", .json(.history))
+        case .service: ("listMembers", .json(.memberPage))
+        case .status: ("getStatus", .json(.clusterStatus))
+        case .cluster: ("getCluster", .json(.cluster))
+        case .records: ("listRecords", .json(.recordPage))
+        case .putRecord: ("putRecord", .json(.recordVersion))
+        case .deleteRecord: ("deleteRecord", .json(.recordVersion))
+        case .partitions: ("getPartitions", .json(.partitionGroup))
+        case .assignment: ("getAssignment", .json(.assignment))
+        case .jobs: ("listJobs", .json(.jobPage))
+        case .forgetJob: ("forgetJob", .json(.forgetResult))
+        case .record: ("getRecord", .bytes)
+        case .watch: ("watch", Content(["application/x-ndjson": .one(.watchLine), "text/event-stream": .string]))
+        case .openAPI: ("getDescription", Content(["application/json": JSONSchema(type: "object")]))
+        case .live: ("getLiveness", .text)
+        case .ready: ("getReadiness", .text)
+        case .metrics: ("getMetrics", .text)
+        case .page: ("getPage", Content(["text/html": .string]))
         }
-        let table = "| Code | Class | Status |\n|---|---|---|\n" + rows.joined()
-        return .object([("type", .string("string")), ("description", .string(table))])
-    }
-
-    // MARK: Keys of responses
-
-    /// The keys of objects in a response. A key has the same meaning everywhere.
-    package static let nestedKeys: [(key: String, keys: String)] = [
-        ("holders", "claim token holder capacity value remaining_ms"),
-        ("members", "claim token holder value remaining_ms"),
-        ("record", recordKeys), ("records", recordKeys), ("automation", "state message"),
-        ("workers", "worker holder registered state owned_count declined_count"),
-        ("partitions", "partition state owner token target declines"),
-        ("leases", leaseKeys), ("last_success", "occurrence holder token claim granted_at_ms ended_at_ms"),
-        ("jobs", "name period_ms overdue failing done last_success last_failure"),
-        ("last_failure", runKeys + " reason"), ("problems", "code node cause next_step"),
-        (
-            "tenures",
-            "token claim holder identity granted_at_ms ended_at_ms duration_ms renewed_at_ms without_leader_ms "
-                + "reason by note successor succeeded"
-        ),
-        (
-            "nodes",
-            "id role term leader last commit applied pid client_address peer_address digest clock version build_commit "
-                + "level level_known staleness_ms heartbeat_ms election_timeout_ms protection certificate_days "
-                + "certificate_expires_soon certificate_rejected plaintext_connections disk"
-        ),
-    ]
-    private static let runKeys = "occurrence holder token claim granted_at_ms ended_at_ms forced"
-    private static let recordKeys = "name version created_version bytes ttl_ms content"
-    private static let numbers = [
-        "id", "term", "leader", "last", "commit", "applied", "pid", "level", "level_known", "certificate_days",
-        "plaintext_connections", "capacity", "waiter_count", "index", "bytes", "valid_ms_from_request",
-        "level_available", "voters", "failures_tolerated", "declared", "partition", "owned_count", "node",
-        "declined_count", "declines",
-    ]
-    private static let booleans = [
-        "quorum", "released", "cancelled", "current", "ended", "succeeded", "certificate_expires_soon", "overdue",
-        "failing", "forced", "registered",
-    ]
-    private static let alwaysPresent = ["name", "claim", "message", "position", "event", "index", "capacity"]
-
-    private static func objectSchema(_ keys: String) -> JSON {
-        let names = keys.split(at: " ")
-        return .object([
-            ("type", .string("object")), ("required", .array(names.map(JSON.string))),
-            ("properties", .object(names.map { ($0, schema(of: $0, beside: names)) })),
-        ])
-    }
-
-    private static func schema(of key: String, beside keys: [String]) -> JSON {
-        if key == "error", keys.contains("class") { return errorCodeSchema }
-        if key == "class" {
-            return .object([
-                ("type", .string("string")), ("enum", .array(ErrorClass.allCases.map { .string($0.name) })),
-            ])
-        }
-        // An event has a position in the log, and a claim has one in its queue.
-        if key == "position", !keys.contains("event") { return .object([("type", .string("integer"))]) }
-        // A token that is not current has no capacity.
-        if key == "capacity", keys.contains("current") {
-            return .object([("type", .array([.string("integer"), .string("null")]))])
-        }
-        if key == "claims" { return .object([("type", .string("array")), ("items", .object([]))]) }
-        if key == "assigned" {
-            return .object([("type", .string("array")), ("items", .object([("type", .string("integer"))]))])
-        }
-        if key == "done" {
-            return .object([("type", .string("array")), ("items", .object([("type", .string("string"))]))])
-        }
-        if let nested = nestedKeys.first(where: { $0.key == key }) {
-            // Only the list of jobs tells whether a success was forced.
-            let object = objectSchema(key == "last_success" && keys.contains("period_ms") ? runKeys : nested.keys)
-            // The only objects that are not in a list.
-            if key == "last_success" || key == "last_failure" || key == "record" || key == "automation" {
-                return .object([("anyOf", .array([object, .object([("type", .string("null"))])]))])
-            }
-            return .object([("type", .string("array")), ("items", object)])
-        }
-        let type =
-            key.hasSuffix("_ms") || numbers.contains(key) ? "integer" : booleans.contains(key) ? "boolean" : "string"
-        if alwaysPresent.contains(key) || booleans.contains(key) { return .object([("type", .string(type))]) }
-        return .object([("type", .array([.string(type), .string("null")]))])
     }
 }
 
+/// The schema of a body for each of its media types.
+private struct Content {
+    let openAPI: JSON
+
+    init(_ schemas: JSONSchema.Keys) {
+        openAPI = .object(schemas.map { ($0.key, JSON.object([("schema", $0.value.json)])) })
+    }
+
+    static let text = Content(["text/plain": .string])
+    static let bytes = Content(["application/octet-stream": .string.adding("format", .string("binary"))])
+
+    static func json(_ schema: APISchema) -> Content { Content(["application/json": .one(schema)]) }
+}
+
 extension APIParameter {
-    fileprivate func openAPI(in location: String) -> JSON {
+    fileprivate var openAPI: JSON {
         .object([
-            ("name", .string(name)), ("in", .string(location)), ("required", .bool(isRequired)),
-            ("description", .string(help)), ("schema", schema),
+            ("name", .string(name)), ("in", .string(isField ? "header" : "query")), ("required", .bool(isRequired)),
+            ("description", .string(help)), ("schema", schema.json),
         ])
     }
 
-    /// In a body, null means that an optional parameter is absent.
-    fileprivate var schemaInBody: JSON {
-        let choices = isRequired ? [schema] : [schema, .object([("type", .string("null"))])]
-        return .object([("description", .string(help)), ("anyOf", .array(choices))])
+    fileprivate var schema: JSONSchema {
+        switch kind {
+        case .text: .string
+        case .name: .one(.leaseName)
+        case .pattern(let pattern): .matching(pattern)
+        case .duration(let word): .matching(#"^(([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+\#(word.map { "|" + $0 } ?? ""))$"#)
+        case .identifier: .matching("^0*[1-9][0-9]{0,19}$")
+        case .number(let range, let words) where words.isEmpty: .integer(in: range)
+        case .number(let range, let words):
+            .anyOf([.integer(in: range), .matching("^(\(words.joined(separator: "|")))$")])
+        case .boolean: .boolean
+        case .claims:
+            .list(.claimReference).adding("minItems", .number(1)).adding("maxItems", .number(Limits.claimsPerRenewal))
+        }
     }
 }

@@ -1,7 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 
-package enum APIOperation: String, Hashable, Sendable, CaseIterable {
+package enum APIOperation: Hashable, Sendable, CaseIterable {
     case acquire, renew, renewBatch, release, transfer, cancel, update, check
     case lease, leases, history, service, watch, status, cluster
     case record, records, putRecord, deleteRecord
@@ -28,8 +28,6 @@ package struct APIRoute: Sendable {
     package let summary: String
     /// The keys of the query or of the body.
     package let parameters: [APIParameter]
-    /// The keys of the response, separated by spaces. Empty if it is not JSON.
-    package let result: String
 
     /// Whether a lease name follows the path. It can be in the query instead, because proxies merge slashes in a path.
     package let hasName: Bool
@@ -39,7 +37,7 @@ package struct APIRoute: Sendable {
 
     private init(
         _ method: HTTPMethod, _ path: String, _ operation: APIOperation, _ summary: String,
-        _ parameters: [APIParameter] = [], result: String = ""
+        _ parameters: [APIParameter] = []
     ) {
         self.method = method
         self.path = path
@@ -47,7 +45,6 @@ package struct APIRoute: Sendable {
         self.operation = operation
         self.summary = summary
         self.parameters = parameters + parameters.compactMap(\.inMilliseconds)
-        self.result = result
     }
 
     private static let prefix = "/leasehold/v1/"
@@ -58,8 +55,6 @@ package struct APIRoute: Sendable {
         APIParameter("value", .text, "data that others can read, at most 4 KiB"),
         APIParameter("value_base64", .text, "the same, for data that is not text"),
     ]
-    private static let heldLease = "name claim token holder ttl_ms valid_ms_from_request"
-    static let leaseKeys = "name capacity holders waiter_count record_version index"
     private static let content = APIParameter("content", .boolean, "include the contents of records")
     private static let succeeded = APIParameter(
         "succeeded", .boolean, "with the release of a claim with an occurrence: record that its work has succeeded")
@@ -109,52 +104,46 @@ package struct APIRoute: Sendable {
                 APIParameter("worker", .identifier, "for GROUP/workers and GROUP/NUMBER: the worker's own random ID"),
                 APIParameter(
                     "partition_count", .number(1...Limits.partitionsPerGroup), "with worker: the size of its group"),
-            ] + value, result: heldLease + " record"),
+            ] + value),
         APIRoute(
-            .post, prefix + "renew", .renew, "Extend a claim by another TTL", [name, claim, renewalWait],
-            result: "name claim token ttl_ms valid_ms_from_request"),
+            .post, prefix + "renew", .renew, "Extend a claim by another TTL", [name, claim, renewalWait]),
         APIRoute(
             .post, prefix + "renew-batch", .renewBatch, "Extend many claims at once",
-            [APIParameter("claims", .claims, "up to 1000 claims", isRequired: true), renewalWait], result: "claims"),
+            [APIParameter("claims", .claims, "up to 1000 claims", isRequired: true), renewalWait]),
         APIRoute(
-            .post, prefix + "release", .release, "Release a lease, or leave its queue", [name, claim, succeeded],
-            result: "name claim released reason"),
+            .post, prefix + "release", .release, "Release a lease, or leave its queue", [name, claim, succeeded]),
         APIRoute(
             .post, prefix + "transfer", .transfer, "Transfer a lease to a client that waits for it",
-            [name, claim, APIParameter("to", .identifier, "the claim ID of the new holder", isRequired: true)],
-            result: "name claim token"),
+            [name, claim, APIParameter("to", .identifier, "the claim ID of the new holder", isRequired: true)]),
         APIRoute(
             .post, prefix + "cancel", .cancel, "Cancel an acquire whose outcome is unknown",
             [
                 name,
                 APIParameter(
                     "request", .pattern("^[0-9a-fA-F]{16}-[0-9]+$"), "the request ID of the acquire", isRequired: true),
-            ],
-            result: "name cancelled"),
+            ]),
         APIRoute(
-            .post, prefix + "update", .update, "Change the value of a lease that is held", [name, claim] + value,
-            result: "name claim"),
+            .post, prefix + "update", .update, "Change the value of a lease that is held", [name, claim] + value),
         APIRoute(
             .post, prefix + "check", .check, "Check whether a fencing token belongs to the current holder",
-            [name, APIParameter("token", .identifier, "the fencing token", isRequired: true)],
-            result: "name token current valid_ms_from_request capacity newest index"),
+            [name, APIParameter("token", .identifier, "the fencing token", isRequired: true)]),
         APIRoute(
             .get, prefix + "leases", .leases, "List held leases in the order of their names",
             [
                 APIParameter("prefix", .text, "the beginning of the names"),
                 APIParameter("after", .text, "continue after this name, from next"),
                 APIParameter("limit", .number(1...1_000), "the most leases to return (default 1000)"), stale,
-            ], result: "leases next"),
+            ]),
         APIRoute(
             .get, prefix + "lease/", .lease, "Read who holds a lease",
             [
                 stale, APIParameter("details", .boolean, "include the queue; not with stale"),
                 APIParameter("after", .identifier, "continue after this claim, from next"),
-            ], result: leaseKeys + " last_success next"),
+            ]),
         APIRoute(
             .get, prefix + "members/", .service, "Read the members of a service, the longest registered first",
-            [stale, APIParameter("after", .identifier, "continue after this claim, from next")], result: "members next"),
-        APIRoute(.get, prefix + "history/", .history, "Read past holders of a lease, newest first", result: "tenures"),
+            [stale, APIParameter("after", .identifier, "continue after this claim, from next")]),
+        APIRoute(.get, prefix + "history/", .history, "Read past holders of a lease, newest first"),
         APIRoute(
             .get, prefix + "watch", .watch,
             "Follow events of leases, as text/event-stream or as JSON lines, as the field Accept asks",
@@ -163,54 +152,46 @@ package struct APIRoute: Sendable {
                 APIParameter("name", .name, "instead of prefix: one lease"),
                 APIParameter("after", .text, "continue after this position (default: now)"),
                 APIParameter("records", .boolean, "follow records instead of claims"), content,
-            ], result: "position event name claim token holder value by note successor succeeded time_ms"),
+            ]),
         APIRoute(
             .get, prefix + "records", .records, "List records in the order of their names",
             [
                 APIParameter("prefix", .text, "the beginning of the names"),
                 APIParameter("after", .text, "continue after this name, from next"),
                 APIParameter("limit", .number(1...1_000), "the most records to return (default 1000)"), content, stale,
-            ], result: "records next"),
+            ]),
         APIRoute(.get, prefix + "record/", .record, "Read the content of a record; ETag has its version", [stale]),
         APIRoute(
             .put, prefix + "record/", .putRecord, "Write a record: the body is its content, at most 16 KiB",
-            recordWrite + [APIParameter("ttl", .duration(), "delete it after this long without a holder; 0s: never")],
-            result: "name version"),
-        APIRoute(.delete, prefix + "record/", .deleteRecord, "Delete a record", recordWrite, result: "name version"),
+            recordWrite + [APIParameter("ttl", .duration(), "delete it after this long without a holder; 0s: never")]),
+        APIRoute(.delete, prefix + "record/", .deleteRecord, "Delete a record", recordWrite),
         APIRoute(
             .get, prefix + "jobs", .jobs, "List scheduled jobs with their last success and last failure",
             [
                 APIParameter("prefix", .text, "the beginning of the names"),
                 APIParameter("after", .text, "continue after this name, from next"),
                 APIParameter("limit", .number(1...1_000), "the most jobs to return (default 1000)"),
-            ], result: "jobs next"),
+            ]),
         APIRoute(
-            .post, prefix + "job/forget", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name],
-            result: "name"),
+            .post, prefix + "job/forget", .forgetJob, "Forget a scheduled job, so that it is no longer overdue", [name]),
         APIRoute(
             .get, prefix + "partitions/", .partitions, "Read the workers of a partition group, and who owns what",
-            groupChange, result: "name workers partitions version index"),
+            groupChange),
         APIRoute(
             .get, prefix + "assignments/", .assignment, "Read which partitions of a group a worker should own",
             [APIParameter("worker", .identifier, "the ID that the worker has registered", isRequired: true)]
-                + groupChange, result: "name assigned workers_version roll_call version index"),
+                + groupChange),
         APIRoute(
-            .get, prefix + "status", .status, "Read the status of all nodes",
-            result:
-                "cluster quorum leader voters failures_tolerated declared automation level_available nodes quarantine_ms "
-                + "problems"
-        ),
+            .get, prefix + "status", .status, "Read the status of all nodes"),
         APIRoute(
-            .get, prefix + "cluster", .cluster, "Read the cluster ID and the log time, for a first request ID",
-            result: "cluster log_time"),
+            .get, prefix + "cluster", .cluster, "Read the cluster ID and the log time, for a first request ID"),
         APIRoute(
             .post, prefix + "break", .breakLease, "End another client's lease after a grace period",
-            [name, APIParameter("grace", .duration(), "the shortest time that the holder gets to stop")] + forcedEnd,
-            result: "name claim ended remaining_ms"),
+            [name, APIParameter("grace", .duration(), "the shortest time that the holder gets to stop")] + forcedEnd),
         APIRoute(
             .post, prefix + "revoke", .revoke, "End another client's lease: it is no longer renewed",
             [name, APIParameter("now", .boolean, "free the lease at once, although its holder may still work")]
-                + forcedEnd, result: "name claim ended remaining_ms"),
+                + forcedEnd),
         APIRoute(.get, prefix + "openapi.json", .openAPI, "Read this description"),
         APIRoute(.get, "/", .page, "Show the cluster to a person, in a browser"),
         APIRoute(.get, "/livez", .live, "Whether the process runs"),

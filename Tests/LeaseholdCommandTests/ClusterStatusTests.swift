@@ -55,21 +55,21 @@ struct ClusterStatusTests {
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", \
                 "version": "1.2.3", "build_commit": null, "level": 1, "level_known": 2, \
                 "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
-                "certificate_days": 9, "certificate_expires_soon": true, "certificate_rejected": "tls.crt is empty", \
+                "certificate_days": 9, "certificate_expires_soon": true, "certificate_invalid": "tls.crt is empty", \
                 "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 2, "role": "leader", "term": 7, "leader": 2, "last": 42, "commit": 40, "applied": 40, \
                 "pid": 4711, "client_address": "127.0.0.1:7402", "peer_address": "127.0.0.1:7502", \
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", \
                 "version": "1.2.3", "build_commit": "abc", "level": 1, "level_known": 2, \
                 "staleness_ms": 40, "heartbeat_ms": 50, "election_timeout_ms": 3000, "protection": "migration", \
-                "certificate_days": 9, "certificate_expires_soon": true, "certificate_rejected": "tls.crt is empty", \
+                "certificate_days": 9, "certificate_expires_soon": true, "certificate_invalid": "tls.crt is empty", \
                 "plaintext_connections": 3, "disk": "low"}, \
                 {"id": 3, "role": "unreachable", "term": null, "leader": null, "last": null, "commit": null, \
                 "applied": null, "pid": null, "client_address": "127.0.0.1:7403", "peer_address": "127.0.0.1:7503", \
                 "digest": null, "clock": null, "version": null, "build_commit": null, \
                 "level": null, "level_known": null, "staleness_ms": null, \
                 "heartbeat_ms": null, "election_timeout_ms": null, "protection": null, "certificate_days": null, \
-                "certificate_expires_soon": false, "certificate_rejected": null, "plaintext_connections": null, "disk": null}], \
+                "certificate_expires_soon": false, "certificate_invalid": null, "plaintext_connections": null, "disk": null}], \
                 "quarantine_ms": 0, "problems": [{"code": "node_unreachable", "node": 3, \
                 "cause": "no status from 127.0.0.1:7403: no answer", \
                 "next_step": "check the machine, the network and firewalls"}]}

@@ -168,7 +168,7 @@ enum APISchema: String, CaseIterable {
                 "election_timeout_ms": .integer.orNull,
                 "protection": .extensibleEnum(["tls", "migration", "local", "unprotected"]).orNull,
                 "certificate_days": .integer.orNull, "certificate_expires_soon": .boolean,
-                "certificate_rejected": .string.orNull, "plaintext_connections": .integer.orNull,
+                "certificate_invalid": .string.orNull, "plaintext_connections": .integer.orNull,
                 "disk": .extensibleEnum(["normal", "low"]).orNull,
             ])
         case .problem:

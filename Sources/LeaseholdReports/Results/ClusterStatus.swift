@@ -144,7 +144,7 @@ package struct ClusterStatus: Sendable {
             ("protection", .nullable(status?.protection.kind.map { .string($0.name) })),
             ("certificate_days", .nullable(status?.protection.certificateDays.map { .number($0) })),
             ("certificate_expires_soon", .bool(status?.protection.certificateExpiresSoon ?? false)),
-            ("certificate_rejected", .nullable(status?.protection.certificateRejection.map(JSON.string))),
+            ("certificate_invalid", .nullable(status?.protection.certificateRejection.map(JSON.string))),
             ("plaintext_connections", .nullable(status.map { .number($0.protection.plaintextConnections) })),
             ("disk", .nullable(status.map { .string($0.isDiskLow ? "low" : "normal") })),
         ])

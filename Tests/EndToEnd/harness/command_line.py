@@ -54,7 +54,7 @@ NODE = [
     "protection",
     "certificate_days",
     "certificate_expires_soon",
-    "certificate_rejected",
+    "certificate_invalid",
     "plaintext_connections",
     "disk",
 ]

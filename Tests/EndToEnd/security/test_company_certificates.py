@@ -28,7 +28,7 @@ NODE = "subjectAltName=URI:leasehold:node/127.0.0.1,IP:127.0.0.1"
 WEB = ["extendedKeyUsage=serverAuth", "subjectAltName=DNS:localhost,IP:127.0.0.1"]
 #: Python 3.13 and later refuse a CA without it.
 CA = [AUTHORITY, "keyUsage=critical,keyCertSign"]
-REJECTED = 'leasehold_certificate_rejected{folder="%s"}'
+REJECTED = 'leasehold_certificate_invalid{folder="%s"}'
 
 
 class Company:
@@ -206,7 +206,7 @@ def test_renewal_that_others_would_refuse_is_rejected_until_a_good_one_follows(c
     install(renewal, folder)
     report = reload_files(node, "certificate_invalid", known)
     assert words in report, f"the log does not say {words!r} about {renewal}: {report}"
-    rejection = line.value(None, "status")["nodes"][0]["certificate_rejected"]
+    rejection = line.value(None, "status")["nodes"][0]["certificate_invalid"]
     assert words in (rejection or ""), f"the status does not say {words!r}: {rejection}"
     wait_for(is_rejected_in_metrics, 20, "the metric", 0.1)
     assert "(certificate_invalid)" in line.table("status"), "the table of status does not show the rejection"
@@ -217,7 +217,7 @@ def test_renewal_that_others_would_refuse_is_rejected_until_a_good_one_follows(c
     renewed, loaded = company.identity(f"after-{kind}", [company.issuing], NODE), len(log_lines(node, "certificate_loaded"))
     install(renewed, folder)
     reload_files(node, "certificate_loaded", loaded)
-    assert line.value(None, "status")["nodes"][0]["certificate_rejected"] is None, "rejection after a good renewal"
+    assert line.value(None, "status")["nodes"][0]["certificate_invalid"] is None, "rejection after a good renewal"
     wait_for(lambda: shows(node.http_address, renewed), 5, "the new certificate at the HTTP port", 0.1)
 
 

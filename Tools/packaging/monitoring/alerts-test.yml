@@ -167,7 +167,7 @@ tests:
         exp_samples: [{labels: "{}", value: 2}]
   - interval: 1m
     input_series:
-      - {series: 'leasehold_certificate_rejected{job="leasehold", folder="tls"}', values: 0x19 1x20}
+      - {series: 'leasehold_certificate_invalid{job="leasehold", folder="tls"}', values: 0x19 1x20}
     alert_rule_test: [{eval_time: 19m, alertname: LeaseholdCertificateRejected, exp_alerts: []}]
     promql_expr_test:
       - expr: count(ALERTS{alertname="LeaseholdCertificateRejected", alertstate="firing"})

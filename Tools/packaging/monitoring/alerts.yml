@@ -150,7 +150,7 @@ groups:
           summary: "The certificate in --{{ $labels.folder }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           description: "Run leasehold cert renew and copy the folder to the node, or check the tool that renews it."
       - alert: LeaseholdCertificateRejected
-        expr: leasehold_certificate_rejected == 1
+        expr: leasehold_certificate_invalid == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -46,7 +46,7 @@ def secure(plain, host, identity, protocol="leasehold-client"):
 class Connection:
     """One connection to one node, without retries.
 
-    With `tls`, a certificate folder, it is encrypted. With `credential`, a credential identifies the client. `source` is
+    With `tls`, a certificate folder, it is encrypted. A `credential` identifies the client. `source` is
     the address of this side.
     """
 

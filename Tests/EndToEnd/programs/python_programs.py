@@ -112,7 +112,7 @@ def interrupts(client):
 
 def hold(client, name):
     with client.lease(name) as lease:
-        return lease.credential
+        return lease.token
 
 
 def forks(client):

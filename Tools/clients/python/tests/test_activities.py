@@ -219,7 +219,7 @@ class SubscriptionTests(WorldTest):
 
 class PageTests(WorldTest):
     def test_all_pages_are_read(self):
-        def members(name, after="0"):
+        def page(name, after="0"):
             member = {
                 "claim": after,
                 "token": "1",
@@ -230,7 +230,7 @@ class PageTests(WorldTest):
             }
             return 200, {"members": [member], "next": {"0": "a&b", "a&b": None}[after]}
 
-        self.world.cluster.members, ticket, call = services, Ticket(), calls.members("s")
+        self.world.cluster.members, ticket, call = page, Ticket(), calls.members("s")
         self.world.core.calls.start(call, 10, ticket, self.world.now)
         members = call.combine(self.finish(ticket).value)
         self.assertEqual([(member.claim, member.value) for member in members], [("0", b"\xff"), ("a&b", b"\xff")])

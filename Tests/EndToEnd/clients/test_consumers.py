@@ -144,7 +144,9 @@ class Group:
 
 def meet_poison(group):
     def view():
-        return json.loads(succeed(["leasehold", "partitions", "payments", "-o", "json"], env=group.variables))
+        status, output, error = processes.run(["leasehold", "partitions", "payments", "-o", "json"], 60, env=group.variables)
+        assert status in (0, 66), error
+        return json.loads(output) if status == 0 else {"workers": [], "partitions": []}
 
     def failing():
         return [number for number, partition in enumerate(view()["partitions"]) if partition["state"] == "failing"]

@@ -7,29 +7,29 @@ import Testing
 struct AdministrationTests {
     private let note = EndNote(by: "ops", note: "why")
 
-    @Test func brokenClaimEndsAfterItsGracePeriodAndCannotBeRenewed() {
+    @Test func revokedClaimEndsAfterItsGracePeriodAndCannotBeRenewed() {
         var log = TestLog()
         log.acquireWithOptions("a", 1)
         log.acquireWithOptions("a", 2, ttl: .seconds(60))
         log.now = .seconds(4)
-        let ending = ClaimStatus.ending(.broken, validFor: .seconds(15), note: note)
-        #expect(log.forceEnd(1, .broken(grace: .seconds(15))) == .endForced(claim: ClaimID(1), ending))
+        let ending = ClaimStatus.ending(.revoked, validFor: .seconds(15), note: note)
+        #expect(log.forceEnd(1, .afterGrace(.seconds(15))) == .endForced(claim: ClaimID(1), ending))
         #expect(log.renew(1) == [ending])
         // The first forced end decides.
-        #expect(log.forceEnd(1, .revoked) == .endForced(claim: ClaimID(1), ending))
+        #expect(log.forceEnd(1, .afterGrace(.zero)) == .endForced(claim: ClaimID(1), ending))
         log.pulse(after: .seconds(15))
-        #expect(log.events == ["broken a 1", "granted a 2"])
+        #expect(log.events == ["revoked a 1", "granted a 2"])
         #expect(log.output.events.first?.note == note)
-        #expect(log.renew(1) == [.ended(.broken, note: note)])
-        #expect(log.forceEnd(1, .revoked) == .refused(.ended(.broken)))
+        #expect(log.renew(1) == [.ended(.revoked, note: note)])
+        #expect(log.forceEnd(1, .afterGrace(.zero)) == .refused(.ended(.revoked)))
         #expect(log.violations == [])
     }
 
     @Test func shortGracePeriodDoesNotShortenTheDeadline() {
         var log = TestLog()
         log.acquireWithOptions("a", 1)
-        let answer = log.forceEnd(1, .broken(grace: .seconds(1)))
-        #expect(answer == .endForced(claim: ClaimID(1), .ending(.broken, validFor: .seconds(10), note: note)))
+        let answer = log.forceEnd(1, .afterGrace(.seconds(1)))
+        #expect(answer == .endForced(claim: ClaimID(1), .ending(.revoked, validFor: .seconds(10), note: note)))
     }
 
     @Test func revokedClaimEndsAtItsDeadlineBeforeItsLockDelay() {
@@ -37,7 +37,7 @@ struct AdministrationTests {
         log.acquireWithOptions("a", 1, lockDelay: .seconds(5))
         log.acquireWithOptions("a", 2, ttl: .seconds(60))
         log.now = .seconds(4)
-        let answer = log.forceEnd(1, .revoked, name: "a")
+        let answer = log.forceEnd(1, .afterGrace(.zero), name: "a")
         #expect(answer == .endForced(claim: ClaimID(1), .ending(.revoked, validFor: .seconds(6), note: note)))
         log.pulse(after: .seconds(6))
         #expect(log.events == ["revoked a 1"])
@@ -50,7 +50,7 @@ struct AdministrationTests {
         var log = TestLog()
         log.acquireWithOptions("a", 1, lockDelay: .seconds(50))
         log.acquireWithOptions("a", 2)
-        log.forceEnd(1, .revoked)
+        log.forceEnd(1, .afterGrace(.zero))
         #expect(log.release(1, 1) == .released(claim: ClaimID(1), .released))
         #expect(log.events == ["released a 1", "granted a 2"])
         #expect(log.violations == [])
@@ -60,8 +60,8 @@ struct AdministrationTests {
         var log = TestLog()
         log.acquireWithOptions("a", 1, lockDelay: .seconds(50))
         log.acquireWithOptions("a", 2)
-        log.forceEnd(1, .broken(grace: .seconds(100)))
-        #expect(log.forceEnd(1, .revokedNow) == .endForced(claim: ClaimID(1), .ended(.revoked, note: note)))
+        log.forceEnd(1, .afterGrace(.seconds(100)))
+        #expect(log.forceEnd(1, .now) == .endForced(claim: ClaimID(1), .ended(.revoked, note: note)))
         #expect(log.events == ["revoked a 1", "granted a 2"])
         #expect(log.violations == [])
     }
@@ -71,11 +71,11 @@ struct AdministrationTests {
         log.acquireWithOptions("a", 1)
         log.acquireWithOptions("a", 2)
         #expect(
-            log.forceEnd(2, .broken(grace: .seconds(9)))
-                == .endForced(claim: ClaimID(2), .ended(.broken, note: note)))
+            log.forceEnd(2, .afterGrace(.seconds(9)))
+                == .endForced(claim: ClaimID(2), .ended(.revoked, note: note)))
         #expect(log.machine.lease(named: "a").waiterCount == 0)
-        #expect(log.forceEnd(9, .revoked) == .refused(.claimUnknown))
-        #expect(log.forceEnd(1, .revoked, name: "b") == .refused(.claimUnknown))
+        #expect(log.forceEnd(9, .afterGrace(.zero)) == .refused(.claimUnknown))
+        #expect(log.forceEnd(1, .afterGrace(.zero), name: "b") == .refused(.claimUnknown))
         #expect(log.violations == [])
     }
 

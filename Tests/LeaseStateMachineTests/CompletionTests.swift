@@ -167,7 +167,7 @@ struct QuarantineTests {
         log.acquireWithOptions("b", 2, ttl: .seconds(20), lockDelay: .seconds(40))
         log.release(log.index, 2)
         #expect(log.machine.suggestedQuarantine == .seconds(60))
-        log.forceEnd(2, .broken(grace: .seconds(90)))
+        log.forceEnd(2, .afterGrace(.seconds(90)))
         #expect(log.machine.suggestedQuarantine == .seconds(90) && log.violations == [])
     }
 

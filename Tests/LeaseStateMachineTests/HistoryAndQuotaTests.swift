@@ -21,7 +21,7 @@ struct HistoryAndQuotaTests {
         log.acquireWithOptions("a", 2, ttl: .seconds(60))
         // The expiration is recorded late, but the first tenure ended at its deadline.
         log.pulse(after: .seconds(12))
-        log.forceEnd(2, .revokedNow)
+        log.forceEnd(2, .now)
         let past = history(log, "a")
         #expect(
             past.map(\.claimID) == [ClaimID(2), ClaimID(1)] && past.map(\.token) == [FencingToken(3), FencingToken(1)])
@@ -51,7 +51,7 @@ struct HistoryAndQuotaTests {
         log.apply(
             Command(
                 admin,
-                .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .revokedNow, by: "Ana", note: "why"))))
+                .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .now, by: "Ana", note: "why"))))
         let tenure = try #require(history(log, "a").first)
         #expect(tenure.identity == "client/worker" && tenure.note == EndNote(by: "admin/ana", note: "Ana: why"))
         let copy = try StateMachine(snapshot: log.machine.snapshotBytes())
@@ -114,6 +114,19 @@ struct HistoryAndQuotaTests {
         #expect(log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: nil)))) == .quotaChanged)
         #expect(log.acquire("jobs/11") == granted(16) && log.machine.quotas == [])
         #expect(log.violations == [])
+    }
+
+    @Test(arguments: [0, 10, 11] as [Int64]) func onlyAGraceBeyondTheDeadlineHidesTheLastRenewal(grace: Int64) throws {
+        var log = TestLog()
+        log.wallOffset = .seconds(100)
+        log.acquire("a")
+        log.forceEnd(1, .afterGrace(.seconds(grace)))
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        log.pulse(after: .seconds(11))
+        let name = Array("a".utf8)
+        let renewals = log.machine.history(ofLeaseNamed: name.span.bytes).map(\.renewedAt)
+        let expected: WallTime? = grace > 10 ? nil : WallTime(100_000_000_000)
+        #expect(renewals == [expected])
     }
 
     @Test func tenureHasItsLastRenewalAndTheTimeWithoutALeader() throws {

@@ -62,7 +62,7 @@ struct HostileClientTests {
 
     @Test func revokingAnUnknownClaimNeedsTheRightToAllLeases() throws {
         var log = log()
-        let end = ForcedEnd(claim: ClaimReference(id: ClaimID(9)), mode: .revokedNow, by: "eve")
+        let end = ForcedEnd(claim: ClaimReference(id: ClaimID(9)), mode: .now, by: "eve")
         let bytes = Command(log.header(of: "client/a"), .forceEnd(end)).bytes
         let error = log.machine.authorizationError(for: try CommandView(bytes.span.bytes))
         #expect(error == .denied(identity: "client/a", .manage, name: ""))

@@ -110,7 +110,7 @@ struct JobTests {
     @Test mutating func holderThatEndsWithoutASuccessIsAFailure() {
         for name in ["expired", "released", "revoked"] { start(name) }
         log.release(2)
-        log.forceEnd(3, .revokedNow)
+        log.forceEnd(3, .now)
         log.pulse(after: .seconds(10))
         #expect(jobs.map(\.lastFailure?.reason) == [.expired, .released, .revoked])
         #expect(jobs.map(\.lastFailure?.tenure.holder) == ["h1", "h2", "h3"])

@@ -245,10 +245,10 @@ struct QueueTests {
             log.acquireWithOptions(
                 "s", client, capacity: 3, ttl: .seconds(client < 4 ? 5 : 60), lockDelay: .seconds(client == 1 ? 9 : 0))
         }
-        log.forceEnd(2, .broken(grace: .zero))
+        log.forceEnd(2, .afterGrace(.zero))
         log.pulse(after: .seconds(5))
         // One slot has a lock-delay, one was granted, and one is free with a waiter for it.
-        #expect(log.events == ["expired s 1", "broken s 2", "granted s 4", "expired s 3"])
+        #expect(log.events == ["expired s 1", "revoked s 2", "granted s 4", "expired s 3"])
         var loaded = log
         loaded.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         #expect(loaded.machine.violations() == [] && loaded.machine.digest == log.machine.digest)

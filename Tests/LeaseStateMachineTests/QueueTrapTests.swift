@@ -46,7 +46,7 @@ struct QueueTrapTests {
             log.now = .seconds(5)
             switch way {
             case 0: log.release(1, 1)
-            case 1: log.forceEnd(1, .revokedNow)
+            case 1: log.forceEnd(1, .now)
             case 2: log.transfer(1, to: 4, 1)
             default: log.pulse()
             }
@@ -94,7 +94,7 @@ struct QueueTrapTests {
         }
         for holder in 1...40 as ClosedRange<UInt64> {
             switch holder % 4 {
-            case 0: log.forceEnd(holder, .revokedNow)
+            case 0: log.forceEnd(holder, .now)
             case 1 where holder == 9: log.pulse(after: .seconds(5))
             default: log.release(holder, holder)
             }

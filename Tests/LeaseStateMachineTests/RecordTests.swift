@@ -115,7 +115,7 @@ struct RecordTests {
         log.pulse(after: .seconds(10))
         #expect(record("k8s/n/a")?.holder == "one" && record("k8s/n/a")?.version == 1)
         write("k8s/n/a", version: 1, .acquire(holder: "two", ttl: .seconds(10)))
-        log.forceEnd(3, .revoked)
+        log.forceEnd(3, .afterGrace(.zero))
         #expect(record("k8s/n/a")?.holder == "" && record("k8s/n/a")?.token == FencingToken(3))
         #expect(write("k8s/n/a", version: 4, .renew(ClaimID(3), ttl: .seconds(10))) == .refused(.ended(.revoked)))
     }

@@ -128,7 +128,7 @@ struct RightsTests {
                 == .refused(.denied(identity: "client/worker-1", .hold, name: "other")))
         #expect(acquire("jobs/a", as: "client/worker-1", &log) == granted(3))
         let claim = ClaimReference(id: ClaimID(3))
-        let end = ForcedEnd(claim: claim, mode: .revokedNow, by: "x")
+        let end = ForcedEnd(claim: claim, mode: .now, by: "x")
         #expect(
             log.apply(Command(header(&log, "client/worker-2"), .forceEnd(end)))
                 == .refused(.denied(identity: "client/worker-2", .manage, name: "jobs/a")))

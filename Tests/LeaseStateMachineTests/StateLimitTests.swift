@@ -102,7 +102,7 @@ struct StateLimitTests {
         #expect(send(.cancel(Cancel(target: .of(2, 9), name: "c"))) == .refused(.overloaded))
         let note = EndNote(by: "ops", note: "why")
         let ending = ClaimStatus.ending(.revoked, validFor: .seconds(10), note: note)
-        #expect(log.forceEnd(3, .revoked) == .endForced(claim: ClaimID(3), ending))
+        #expect(log.forceEnd(3, .afterGrace(.zero)) == .endForced(claim: ClaimID(3), ending))
         let release = Command(log.header(7), .release(ClaimReference(id: ClaimID(1))))
         for events in [["released kept 1"], []] {
             #expect(log.apply(release) == .released(claim: ClaimID(1), .released))

@@ -49,15 +49,15 @@ struct ValidationTests {
         ("waiting forever", acquire { $0.wait = .forever }, nil),
         ("the longest lock-delay", acquire { $0.lockDelay = .seconds(86_400) }, nil),
         ("a longer lock-delay", acquire { $0.lockDelay = .seconds(86_400) + Nanoseconds(1) }, .malformed),
-        ("a break", forceEnd(.broken(grace: .seconds(86_400)), by: long, note: ""), .malformed),
-        ("a break by an administrator", forceEnd(.broken(grace: .seconds(86_400)), by: "a", note: ""), nil),
+        ("a revocation", forceEnd(.afterGrace(.seconds(86_400)), by: long, note: ""), .malformed),
+        ("a revocation by an administrator", forceEnd(.afterGrace(.seconds(86_400)), by: "a", note: ""), nil),
         (
-            "a break with too long a grace period", forceEnd(.broken(grace: .seconds(86_401)), by: "a", note: ""),
+            "a revocation with too long a grace period", forceEnd(.afterGrace(.seconds(86_401)), by: "a", note: ""),
             .malformed
         ),
-        ("a revocation without an administrator", forceEnd(.revoked, by: "", note: ""), .malformed),
-        ("a note of two lines", forceEnd(.revokedNow, by: "a", note: "b\nc"), .malformed),
-        ("a long note", forceEnd(.revokedNow, by: "a", note: long), .malformed),
+        ("a revocation without an administrator", forceEnd(.afterGrace(.zero), by: "", note: ""), .malformed),
+        ("a note of two lines", forceEnd(.now, by: "a", note: "b\nc"), .malformed),
+        ("a long note", forceEnd(.now, by: "a", note: long), .malformed),
         (
             "a hand-over",
             Command(header, .transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(1)), successor: ClaimID(2)))),

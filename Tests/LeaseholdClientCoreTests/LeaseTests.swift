@@ -239,7 +239,7 @@ struct LeaseTests {
         let table: [(ClaimStatus, LossReason)] = [
             (.ended(.expired), .expired), (.unknown, .claimUnknown),
             (.ended(.revoked, note: EndNote(by: "ann", note: "stuck")), .revoked(by: "ann", note: "stuck")),
-            (.ended(.broken), .broken(by: "", note: "")),
+            (.ended(.revoked), .revoked(by: "", note: "")),
             (.ended(.transferred, note: EndNote(successor: ClaimID(12))), .transferred(to: ClaimID(12))),
             (.ended(.restored), .restored), (.ended(.released), .released),
             (.ended(.cancelled), .cancelled),
@@ -503,13 +503,13 @@ struct LeaseTests {
         harness.requests.removeAll()
         harness.answer(
             renewal, .renewed,
-            statuses: [.ending(.broken, validFor: .seconds(12), note: EndNote(by: "ann", note: "upgrade"))])
+            statuses: [.ending(.revoked, validFor: .seconds(12), note: EndNote(by: "ann", note: "upgrade"))])
         let until = end(renewal.sentAt, .seconds(12))
-        #expect(harness.leaseChanges.last?.state == .ending(.broken(by: "ann", note: "upgrade"), until: until))
+        #expect(harness.leaseChanges.last?.state == .ending(.revoked(by: "ann", note: "upgrade"), until: until))
         harness.run(until: until - Nanoseconds(1))
         #expect(harness.requests.isEmpty && harness.core.isHeld(lease, at: harness.now))
         harness.run(.seconds(1))
-        #expect(harness.losses(of: lease) == [.broken(by: "ann", note: "upgrade")])
+        #expect(harness.losses(of: lease) == [.revoked(by: "ann", note: "upgrade")])
     }
 
     @Test func deniedRenewalIsALoss() throws {

@@ -266,14 +266,14 @@ struct QueueTests {
 
     @Test func acquireReturnsWhenAnAdministratorEndsItsQueuedClaim() throws {
         let note = EndNote(by: "ann", note: "no more of these")
-        for status in [ClaimStatus.ended(.revoked, note: note), .ending(.broken, validFor: .seconds(3), note: note)] {
+        for status in [ClaimStatus.ended(.revoked, note: note), .ending(.revoked, validFor: .seconds(3), note: note)] {
             var harness = client()
             let request = try waiting(&harness)
             harness.answer(try nextRenewal(&harness), .renewed, statuses: [status])
             #expect(answer(harness, request)?.status == status && answer(harness, request)?.lease == nil)
             // A claim that still holds the lease is released.
             let isGivenBack = harness.takeRequests().contains { if case .release = $0.command { true } else { false } }
-            #expect(isGivenBack == (status == .ending(.broken, validFor: .seconds(3), note: note)))
+            #expect(isGivenBack == (status == .ending(.revoked, validFor: .seconds(3), note: note)))
         }
     }
 

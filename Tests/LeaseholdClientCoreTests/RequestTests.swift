@@ -328,7 +328,7 @@ struct RequestTests {
         _ = try harness.acquire()
         _ = harness.lead()
         let acquire = try #require(harness.takeRequests().first)
-        harness.answer(acquire, .acquired(claim: ClaimID(7), .ending(.broken, validFor: .seconds(3_600))))
+        harness.answer(acquire, .acquired(claim: ClaimID(7), .ending(.revoked, validFor: .seconds(3_600))))
         #expect(harness.results.count == 1 && harness.core.managedLeaseCount == 0)
         guard case .release(let claim) = harness.takeRequests().first?.command else {
             Issue.record("no release")

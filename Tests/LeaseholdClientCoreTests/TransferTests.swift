@@ -69,7 +69,7 @@ struct TransferTests {
         var harness = ClientHarness(endpoints: ["n1:7401"]) { $0.connectsEagerly = true }
         _ = harness.lead()
         let forcedEnd = ForcedEnd(
-            claim: ClaimReference(id: ClaimID(10), name: "jobs/a"), mode: .broken(grace: .seconds(5)), by: "ann")
+            claim: ClaimReference(id: ClaimID(10), name: "jobs/a"), mode: .afterGrace(.seconds(5)), by: "ann")
         _ = try harness.core.submit(.forceEnd(forcedEnd), now: harness.now)
         _ = try harness.core.submit(.quota(Quota(prefix: "jobs/", maxClaims: 5)), now: harness.now)
         harness.turn()
@@ -77,7 +77,7 @@ struct TransferTests {
         guard case .forceEnd(forcedEnd) = sent.first?.command,
             case .quota(Quota(prefix: "jobs/", maxClaims: 5)) = sent.last?.command
         else { throw ByteDecodingError.invalid }
-        harness.answer(sent[0], .endForced(claim: ClaimID(10), .ending(.broken, validFor: .seconds(9))))
+        harness.answer(sent[0], .endForced(claim: ClaimID(10), .ending(.revoked, validFor: .seconds(9))))
         harness.answer(sent[1], .quotaChanged)
         #expect(harness.results.count == 2)
         #expect(throws: SubmissionError.invalid(.malformed)) {

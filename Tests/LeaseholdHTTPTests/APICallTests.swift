@@ -63,9 +63,9 @@ import Testing
     }
 
     /// The caller may have got the grant through another node, and rely on the grace period.
-    @Test func brokenClaimOfARequestWithAKeyIsNotReleased() {
+    @Test func revokedClaimOfARequestWithAKeyIsNotReleased() {
         var driver = keyedAcquire()
-        driver.answer(acquired(.ending(.broken, validFor: .seconds(3)), until: .seconds(2)), after: .zero)
+        driver.answer(acquired(.ending(.revoked, validFor: .seconds(3)), until: .seconds(2)), after: .zero)
         #expect(driver.status == 410 && driver.core.requestsInFlight == 1)
     }
 
@@ -115,7 +115,7 @@ import Testing
 
     /// Without a claim ID, the only holder is meant.
     @Test mutating func revokeFindsTheOnlyHolder() {
-        let end = ForcedEnd(claim: ClaimReference(id: ClaimID(0), name: "jobs/a"), mode: .revoked, by: "ana")
+        let end = ForcedEnd(claim: ClaimReference(id: ClaimID(0), name: "jobs/a"), mode: .afterGrace(.zero), by: "ana")
         let found = LeaseResponse(metadata: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
         let ended = Outcome.endForced(claim: ClaimID(5), .ending(.revoked, validFor: .seconds(2)))
         let response = respond(.forceEnd(end), [.done(.lease(found)), .done(.outcome(ended))])

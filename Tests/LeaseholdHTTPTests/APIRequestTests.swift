@@ -83,6 +83,8 @@ import Testing
         ("renew-batch", #"{"claims": []}"#, "usage"),
         ("renew-batch", #"{"claims": [{"claim": "5"}]}"#, "usage"), ("acquire?name=a", "{}", "usage"),
         ("cancel", #"{"name": "a", "request": "1"}"#, "usage"), ("nothing", "{}", "not_found"),
+        ("revoke", #"{"name": "a", "grace": "5s", "now": true}"#, "usage"),
+        ("revoke", #"{"name": "a", "grace": "25h"}"#, "usage"),
         ("leases", "{}", "usage"),
     ])
     func mistakesAreExplained(path: String, body: String, code: String) {

@@ -22,20 +22,31 @@ struct AdministrationTests {
         await client.close()
     }
 
-    @Test func brokenLeaseReportsTheReasonAndIsHeldForItsGracePeriod() async throws {
+    @Test func revokedLeaseReportsTheReasonAndIsHeldForItsGracePeriod() async throws {
         let client = cluster.client()
         let lease = try await client.acquire("jobs/nightly", ttl: .seconds(15))
 
         let remaining = try await client.administrator(named: "ann")
-            .breakLease(lease.name, claim: lease.claimID, grace: .seconds(60), note: "host maintenance")
+            .revoke(lease.name, claim: lease.claimID, grace: .seconds(60), note: "host maintenance")
         #expect(remaining == .seconds(60))
         await cluster.advance(by: .seconds(10))
         #expect(lease.isHeld)
-        #expect(lease.pendingEndReason == .broken(by: "ann", note: "host maintenance"))
+        #expect(lease.pendingEndReason == .revoked(by: "ann", note: "host maintenance"))
         await cluster.advance(by: .seconds(60))
 
         #expect(!lease.isHeld)
-        #expect(try await lease.waitUntilLost().reason == .broken(by: "ann", note: "host maintenance"))
+        #expect(try await lease.waitUntilLost().reason == .revoked(by: "ann", note: "host maintenance"))
+        await client.close()
+    }
+
+    @Test func immediateRevocationWithAGracePeriodIsRefused() async throws {
+        let client = cluster.client()
+        let lease = try await client.acquire("a", ttl: .seconds(60))
+        await #expect(throws: LeaseholdError.self) {
+            try await client.administrator(named: "ann")
+                .revoke("a", claim: lease.claimID, grace: .seconds(1), immediately: true)
+        }
+        #expect(try await client.get("a").holders.map(\.claimID) == [lease.claimID])
         await client.close()
     }
 
@@ -110,7 +121,8 @@ struct AdministrationTests {
         await client.close()
     }
 
-    @Test(arguments: [["a"], ["a", "b"]]) func resultOfABodyThatABreakHasCancelledIsALoss(names: [String]) async throws
+    @Test(arguments: [["a"], ["a", "b"]]) func resultOfABodyThatARevocationHasCancelledIsALoss(names: [String])
+        async throws
     {
         let (client, begun) = (cluster.client(), Signal<Lease>())
         @Sendable func body(_ lease: Lease) async {
@@ -122,14 +134,14 @@ struct AdministrationTests {
             try await client.withLeases(names, ttl: .seconds(60)) { await body($0[0]) }
         }
         let lease = try #require(await begun.next())
-        _ = try await client.administrator(named: "ann").breakLease("a", claim: lease.claimID, grace: .seconds(60))
+        _ = try await client.administrator(named: "ann").revoke("a", claim: lease.claimID, grace: .seconds(60))
         await cluster.advance(by: .seconds(25))
         let loss = await #expect(throws: LeaseLostError.self) { try await work.value }
-        #expect(loss?.reason.code == "broken")
+        #expect(loss?.reason.code == "revoked")
         await client.close()
     }
 
-    @Test(arguments: [false, true]) func endByAnAdministratorIsReportedAlthoughTheBodyStops(isRevoked: Bool)
+    @Test(arguments: [0, 60]) func endByAnAdministratorIsReportedAlthoughTheBodyStops(grace: Int)
         async throws
     {
         let events = Events()
@@ -144,15 +156,11 @@ struct AdministrationTests {
         let lease = try #require(await begun.next())
         let waiting = Task { try await lease.waitUntilLost() }
         let administrator = client.administrator(named: "ann")
-        if isRevoked {
-            _ = try await administrator.revoke(lease.name, claim: lease.claimID, note: "move")
-        } else {
-            _ = try await administrator.breakLease(lease.name, claim: lease.claimID, grace: .seconds(60), note: "move")
-        }
+        try await administrator.revoke(lease.name, claim: lease.claimID, grace: .seconds(grace), note: "move")
         await cluster.advance(by: .seconds(25))
 
         let loss = try #require(await #expect(throws: LeaseLostError.self) { try await work.value })
-        #expect(loss.reason == (isRevoked ? .revoked(by: "ann", note: "move") : .broken(by: "ann", note: "move")))
+        #expect(loss.reason == .revoked(by: "ann", note: "move"))
         #expect(try await waiting.value == loss)
         #expect(await events.first { ["lease_lost", "lease_released"].contains($0.name) } == .lost(loss))
         await client.close()

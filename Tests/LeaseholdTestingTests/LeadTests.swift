@@ -5,7 +5,7 @@ import Testing
 struct LeadTests {
     let cluster = InMemoryCluster()
 
-    @Test func trap61_leaderCampaignsAgainAfterItsLeaseWasBroken() async throws {
+    @Test func trap61_leaderCampaignsAgainAfterItsLeaseWasRevoked() async throws {
         let client = cluster.client(holder: "one")
         let (terms, continuation) = AsyncStream<Lease>.makeStream()
         let leading = Task {
@@ -18,7 +18,7 @@ struct LeadTests {
         var iterator = terms.makeAsyncIterator()
         let first = try #require(await iterator.next())
         _ = try await client.administrator(named: "ann")
-            .breakLease(first.name, claim: first.claimID, grace: .seconds(60), note: "host maintenance")
+            .revoke(first.name, claim: first.claimID, grace: .seconds(60), note: "host maintenance")
         await cluster.advance(by: .seconds(10))
 
         let second = try #require(await iterator.next())

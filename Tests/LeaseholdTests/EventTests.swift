@@ -16,7 +16,7 @@ struct EventTests {
         .acquireFailed(name: "jobs/a", .notDone(.unreachable(nil)), retryAfter: .milliseconds(1_500)),
         .renewed(name: "jobs/a", token: token, remaining: .seconds(15)),
         .atRisk(name: "jobs/a", token: token, remaining: .seconds(9)),
-        .ending(name: "jobs/a", token: token, .broken(by: "ann", note: "upgrade"), remaining: .seconds(9)),
+        .ending(name: "jobs/a", token: token, .revoked(by: "ann", note: "upgrade"), remaining: .seconds(9)),
         .dropped(name: "jobs/a", token: token, remaining: .seconds(9)), .lost(loss), .lost(release),
         .bodyFailed(name: "jobs/a", token: token, error: "SQLite error 5", retryAfter: .seconds(1)),
         .bodyStillRunning(loss), .releaseFailed(name: "jobs/a", token: token, .unknown(.timedOut)),

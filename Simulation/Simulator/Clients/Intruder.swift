@@ -135,7 +135,7 @@ final class Intruder: SimulatedProcess {
         case 6: return Command(header(), .settings([SettingChange(.ttlMaximum, 1_000_000_000)]))
         case 7:
             return reference.map {
-                Command(header(), .forceEnd(ForcedEnd(claim: $0, mode: .revokedNow, by: "intruder")))
+                Command(header(), .forceEnd(ForcedEnd(claim: $0, mode: .now, by: "intruder")))
             }
         case 8: return Command(header(), .changeRights(.block(identities.identity(ofClient: 1).description)))
         case 3: return reference.map { Command(header(), .release($0)) }

@@ -121,7 +121,7 @@ extension SimulatedClient {
         var claim = known[Int(random.below(UInt64(known.count)))]
         if random.chance(1, in: 4) { claim.name = "" }
         let grace = random.duration(in: .zero...(.seconds(4)))
-        let ends: [ForcedEndMode] = [.revoked, .revokedNow, .broken(grace: grace)]
+        let ends: [ForcedEndMode] = [.afterGrace(.zero), .now, .afterGrace(grace)]
         let expected = ForcedEnd(
             claim: claim, mode: ends[Int(random.below(3))], by: label,
             note: random.chance(1, in: 2) ? "" : "maintenance \(operationCount)")

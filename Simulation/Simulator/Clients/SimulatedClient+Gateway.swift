@@ -18,9 +18,9 @@ struct KeyedAcquire {
 extension SimulatedClient {
     private static let keyedName = "keyed"
 
-    /// Begins a new acquire, or repeats the latest one. Sometimes an operator breaks the lease instead.
+    /// Begins a new acquire, or repeats the latest one. Sometimes an operator revokes the lease instead.
     func serveKeyedAcquire(_ world: World, _ now: MonotonicTime) {
-        if random.chance(1, in: 6) { return breakKeyedLease(world, now) }
+        if random.chance(1, in: 6) { return revokeKeyedLease(world, now) }
         let latest = world.keyedAcquire.flatMap { world.now < $0.repeatedUntil && random.chance(2, in: 3) ? $0 : nil }
         let request = latest ?? makeKeyedAcquire(world)
         world.keyedAcquire = request
@@ -37,14 +37,14 @@ extension SimulatedClient {
         continueCall(call, .result(result), world)
     }
 
-    /// The holder may rely on the lease until its deadline, even if another gateway learns of the break.
-    private func breakKeyedLease(_ world: World, _ now: MonotonicTime) {
+    /// The holder may rely on the lease until its deadline, even if another gateway learns of the revocation.
+    private func revokeKeyedLease(_ world: World, _ now: MonotonicTime) {
         let claims = world.checks.claims.activeClaims
         guard let holder = claims.first(where: { $0.name == Self.keyedName && !$0.tracked.isWaiting }) else { return }
         let end = ForcedEnd(
             claim: ClaimReference(id: holder.tracked.claim, name: Self.keyedName),
-            mode: .broken(grace: random.duration(in: workload.ttl)), by: label)
-        submit("break \(Self.keyedName)", .other) { core throws(SubmissionError) in
+            mode: .afterGrace(random.duration(in: workload.ttl)), by: label)
+        submit("revoke \(Self.keyedName)", .other) { core throws(SubmissionError) in
             try core.submit(.forceEnd(end), now: now)
         }
     }

@@ -79,7 +79,6 @@ extension SimulatedClient {
         switch state {
         case .held(let until): event = .held(until: validityEnd(until, world, now))
         case .ending(.revoked, let until): event = .ending(.revoked, until: validityEnd(until, world, now))
-        case .ending(.broken, let until): event = .ending(.broken, until: validityEnd(until, world, now))
         case .lost(.expired): event = .ended(.expired)
         case .lost(.claimUnknown): event = .unknown
         default: return

@@ -89,7 +89,7 @@ extension SimulatedClient {
     private func revokeReservedLease(_ name: String, _ now: MonotonicTime) {
         guard let claim = records.claims[name] else { return }
         let end = ForcedEnd(
-            claim: ClaimReference(id: claim, name: name), mode: random.chance(1, in: 2) ? .revoked : .revokedNow,
+            claim: ClaimReference(id: claim, name: name), mode: random.chance(1, in: 2) ? .afterGrace(.zero) : .now,
             by: label)
         submit("revoke \(name)", .other) { core throws(SubmissionError) in try core.submit(.forceEnd(end), now: now) }
     }

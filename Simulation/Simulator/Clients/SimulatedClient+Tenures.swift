@@ -252,7 +252,7 @@ extension LeaseState {
     /// True if the cluster has ended the claim.
     fileprivate var isEndedByCluster: Bool {
         switch self {
-        case .lost(.expired), .lost(.claimUnknown), .lost(.revoked), .lost(.broken): true
+        case .lost(.expired), .lost(.claimUnknown), .lost(.revoked): true
         default: false
         }
     }

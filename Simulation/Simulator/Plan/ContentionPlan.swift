@@ -18,7 +18,7 @@ package struct ContentionPlan: Codable, Hashable, Sendable {
     package var lockDelayAtMost = 2_000
     /// Percentage of finished tenures that are transferred to a waiter, if there is one.
     package var transfers = 0
-    /// Of 1,000 operations, how many are an administrator's break or revocation of a claim.
+    /// Of 1,000 operations, how many are an administrator's revocation of a claim.
     package var administrations = 0
     /// Percentage of acquires that ask to drain a member of a service under a budget.
     package var budgets = 0

@@ -143,7 +143,7 @@ final class SimulatedRunner: CoreProcess {
             guard hasFaults, isUp, guardian.isUp, token == self.token else { return }
             if random.chance(1, in: 3) {
                 let grace = random.duration(in: .zero...ttl)
-                let mode: ForcedEndMode = random.chance(1, in: 2) ? .revoked : .broken(grace: grace)
+                let mode: ForcedEndMode = random.chance(1, in: 2) ? .afterGrace(.zero) : .afterGrace(grace)
                 operations.append(.forceEnd(ForcedEnd(claim: claim, mode: mode, by: "operator")))
                 world.scheduleTurn(self)
             }

@@ -290,7 +290,7 @@ extension PlantedBug {
             Trial([12, 17], "swarm", seeds: 500, "a slot is free immediately after its holder expires")
         case .grantExtends:
             Trial([17], "swarm", seeds: 500, "a grant restarts the TTL of a waiting claim")
-        case .brokenRenewed:
+        case .revokedRenewed:
             Trial([15, 17], "swarm", seeds: 500, "a claim that an administrator has ended can be renewed forever")
         case .transferKeepsToken:
             Trial([13, 17], "swarm", seeds: 500, "a transferred lease keeps its token")
@@ -384,8 +384,8 @@ extension PlantedBug {
             Trial([11], "swarm", seeds: 500, "a gateway releases a grant with a key when its caller disconnects")
         case .keyedAcquireCancelled:
             Trial([11], "swarm", seeds: 1000, "a gateway cancels an acquire with a key when the outcome is unknown")
-        case .brokenKeyedClaimReleased:
-            Trial([11], "swarm", seeds: 3000, "a waiting gateway releases a claim with a key that is being broken")
+        case .revokedKeyedClaimReleased:
+            Trial([11], "swarm", seeds: 3000, "a waiting gateway releases a claim with a key that is being revoked")
         case .blockingWaitIgnoresSilence:
             Trial([40], "http", seeds: 200, "a blocking acquire stays at a node that is cut off")
         case .serverKeepsWaiterAlive:

@@ -104,6 +104,6 @@ package enum Limits {
     /// How many completed occurrences a job remembers, and how many that have only failed. It forgets the oldest.
     package static let occurrencesPerJob = 8
     /// The range within which settings can limit TTLs. The upper bound also applies to lock-delays and to the grace
-    /// period of a break, otherwise ``LeaseError/malformed``.
+    /// period of a revocation, otherwise ``LeaseError/malformed``.
     package static let ttl: ClosedRange<Nanoseconds> = .milliseconds(500)...(.seconds(86_400))
 }

@@ -8,8 +8,6 @@ package enum EndReason: UInt8, BitwiseCopyable, Sendable, CaseIterable, CustomSt
     case cancelled = 3
     /// An administrator revoked the claim.
     case revoked = 4
-    /// An administrator broke the lease after a grace period.
-    case broken = 5
     /// The client transferred the lease to another claim.
     case transferred = 6
     /// The claim is from a cluster whose backup was restored.
@@ -22,7 +20,6 @@ package enum EndReason: UInt8, BitwiseCopyable, Sendable, CaseIterable, CustomSt
         case .expired: "expired"
         case .cancelled: "cancelled"
         case .revoked: "revoked"
-        case .broken: "broken"
         case .transferred: "transferred"
         case .restored: "restored"
         }

@@ -19,7 +19,8 @@ package struct TenureView: Hashable, Sendable {
     package var note: EndNote?
     /// The verified identity of the holder. Empty without one.
     package var identity: String
-    /// When the claim was last renewed, or else created, in wall-clock time. Nil after a break or a restore.
+    /// When the claim was last renewed, or else created, in wall-clock time.
+    /// Nil after a restore, or if the grace period of a revocation has extended the claim.
     package var renewedAt: WallTime?
     /// For how long the cluster had no active leader during the tenure. ``logTimes`` does not include it.
     package var timeWithoutLeader: Nanoseconds

@@ -103,8 +103,8 @@ package struct ApplyOutput: Sendable {
     /// Records that an administrator has ended a claim that keeps its lease for some more time. Watchers learn of the
     /// actual end.
     mutating func recordScheduledEnd(
-        _ reason: EndReason, _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote
-    ) { scheduledEnd = makeEvent(.ended(reason), slot, of: claimStore, note: note) }
+        _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote
+    ) { scheduledEnd = makeEvent(.ended(.revoked), slot, of: claimStore, note: note) }
 
     private mutating func makeEvent(
         _ kind: EventKind, _ slot: ClaimSlot, of claimStore: borrowing ClaimStore, note: EndNote?

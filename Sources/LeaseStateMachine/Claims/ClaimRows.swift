@@ -77,14 +77,22 @@ struct ClaimRow: BitwiseCopyable, Sendable {
     var phase: ClaimPhase { token.rawValue == 0 ? .waiting : ttl == .zero ? .lockDelayed : .holding }
 }
 
+/// Whether an administrator has revoked a claim that still holds its lease. Snapshots contain the numbers.
+enum Revocation: UInt8, BitwiseCopyable, Sendable {
+    case none = 0
+    /// The deadline is still a TTL after the last renewal.
+    case atDeadline = 1
+    /// A grace period has moved the deadline.
+    case afterGrace = 2
+}
+
 /// Fields that few claims need, stored separately to save memory.
 struct ClaimDetails: BitwiseCopyable, Sendable {
     /// How long the slot stays taken after an involuntary end.
     var lockDelay = Nanoseconds.zero
     /// When the claim stops waiting.
     var waitDeadline = LogTime.never
-    /// The ``EndReason`` of a forced end at the deadline, or zero.
-    var forcedEndReason: UInt8 = 0
+    var revocation = Revocation.none
     /// The encoded ``EndNote`` of the forced end.
     var noteLength: UInt16 = 0
     var noteSlot: UInt32 = 0
@@ -103,7 +111,7 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var isRun: Bool { occurrenceLength > 0 }
 
     var isEmpty: Bool {
-        lockDelay == .zero && waitDeadline == .never && forcedEndReason == 0 && budget == .none && !isRun
+        lockDelay == .zero && waitDeadline == .never && revocation == .none && budget == .none && !isRun
             && capacity == 1
             && worker.id == .none
     }

@@ -39,7 +39,7 @@ extension ClaimStore {
         hash.add(claims[slot].id.rawValue)
         hash.add(UInt64(bitPattern: details.lockDelay.rawValue))
         hash.add(details.waitDeadline.rawValue)
-        hash.add(UInt64(details.capacity) << 8 | UInt64(details.forcedEndReason))
+        hash.add(UInt64(details.capacity) << 8 | UInt64(details.revocation.rawValue))
         hash.add(texts.bytes(details.noteSlot, length: Int(details.noteLength)))
         if details.budget != .none {
             let budget = budgetStore.budgets[details.budget]

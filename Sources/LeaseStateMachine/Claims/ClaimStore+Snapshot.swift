@@ -146,7 +146,7 @@ extension ClaimStore {
             if details.isRun { details.job.encode(into: &bytes) }
             bytes.append(uint32: details.capacity)
             details.worker.encode(into: &bytes)
-            bytes.append(details.forcedEndReason)
+            bytes.append(details.revocation.rawValue)
             bytes.append(uint16: details.noteLength)
             bytes.append(bytes: texts.bytes(details.noteSlot, length: Int(details.noteLength)))
             if details.budget == .none {
@@ -296,7 +296,7 @@ extension SnapshotLoader {
             token.rawValue == 0 || token.rawValue >= id.rawValue, token.rawValue <= machine.appliedIndex.rawValue
         else { throw SnapshotItemError("invalid claim ID") }
         // A forced end or a lock-delay may last longer than the claim's TTL.
-        let isBoundedByTTL = claim.phase != .lockDelayed && details.forcedEndReason == 0
+        let isBoundedByTTL = claim.phase != .lockDelayed && details.revocation == .none
         guard claim.phase == .lockDelayed || Limits.ttl.contains(ttl),
             deadline <= machine.logTime + (isBoundedByTTL ? ttl : Limits.ttl.upperBound),
             claim.grantedAt <= machine.logTime
@@ -323,11 +323,11 @@ extension SnapshotLoader {
         try readRun(&body, into: &details)
         try readCapacity(&body, into: &details)
         details.worker = try GroupWorker(decoding: &body)
-        details.forcedEndReason = try body.byte()
+        guard let revocation = Revocation(rawValue: try body.byte()) else { throw ByteDecodingError.unsupported }
+        details.revocation = revocation
         let note = try body.slice(Int(try body.uint16()))
         guard details.lockDelay <= Limits.ttl.upperBound, note.byteCount <= Limits.storedNoteBytes,
-            details.forcedEndReason == 0
-                ? note.byteCount == 0 : [.revoked, .broken].contains(EndReason(rawValue: details.forcedEndReason))
+            revocation != .none || note.byteCount == 0
         else { throw SnapshotItemError("invalid details of a claim") }
         details.noteSlot = machine.claimStore.texts.insert(note)
         details.noteLength = UInt16(truncatingIfNeeded: note.byteCount)

@@ -87,7 +87,7 @@ extension StateMachine {
     private mutating func hasForcedEnd(_ slot: ClaimSlot) -> Bool {
         guard claimStore.forcedEndReason(ofClaim: slot) != nil else { return false }
         #if PLANTED_BUGS
-        if planted(.brokenRenewed) { return false }
+        if planted(.revokedRenewed) { return false }
         #endif
         marks.hit(.renewalOfEnding)
         return true

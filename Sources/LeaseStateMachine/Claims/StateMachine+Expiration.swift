@@ -125,7 +125,7 @@ extension EndReason {
     /// Whether the lock-delay applies after this end: the client may not know yet that it has lost the lease.
     var appliesLockDelay: Bool {
         switch self {
-        case .expired, .revoked, .broken, .restored: true
+        case .expired, .revoked, .restored: true
         case .released, .cancelled, .transferred: false
         }
     }

@@ -17,17 +17,11 @@ extension StateMachine {
         }
         if isRestored(id) { return .refused(.ended(.restored)) }
         let note = endNote(of: command, by: identity)
-        let (reason, grace): (EndReason, Nanoseconds?) =
-            switch command.mode {
-            case .broken(let grace): (.broken, grace)
-            case .revoked: (.revoked, .zero)
-            case .revokedNow: (.revoked, nil)
-            }
         if !recordStore.isEmpty { removeHolder(slot, mayDelete: true, into: &output) }
-        guard let grace, claimStore.claims[slot].phase == .holding else {
+        guard case .afterGrace(let grace) = command.mode, claimStore.claims[slot].phase == .holding else {
             marks.hit(.endForcedAtOnce)
-            endClaimAndGrantWaiters(slot, reason, note: note, into: &output)
-            return .endForced(claim: id, .ended(reason, note: note))
+            endClaimAndGrantWaiters(slot, .revoked, note: note, into: &output)
+            return .endForced(claim: id, .ended(.revoked, note: note))
         }
         // The first forced end decides when and why the claim ends. Later ones change nothing.
         if claimStore.forcedEndReason(ofClaim: slot) == nil {
@@ -35,8 +29,11 @@ extension StateMachine {
             // A full state does not prevent the end, but only the audit log gets the text of the note.
             let keepsText = hasRoom(
                 for: note.note.utf8.count, of: claimStore.identity(ofClaim: slot), within: entryState.allowance)
-            claimStore.setForcedEnd(of: slot, reason: reason, note: keepsText ? note : EndNote(by: note.by, note: ""))
-            output.recordScheduledEnd(reason, slot, of: claimStore, note: note)
+            let movesDeadline = logTime + grace > claimStore.claims[slot].deadline
+            claimStore.setForcedEnd(
+                of: slot, movesDeadline ? .afterGrace : .atDeadline,
+                note: keepsText ? note : EndNote(by: note.by, note: ""))
+            output.recordScheduledEnd(slot, of: claimStore, note: note)
             claimStore.extendDeadline(of: slot, to: logTime + grace)
             longestHold.record(grace + claimStore.details(ofClaim: slot).lockDelay, at: logTime)
         }

@@ -122,8 +122,8 @@ struct HistoryStore: Sendable {
             endedAt: min(row.deadline, stamp.logTime), grantedAtWallTime: row.grantedAtWallTime,
             endedAtWallTime: stamp.wallTime, history: .none, reason: reason)
         tenure.timeWithoutLeader = leaderlessPeriods.duration(after: LogIndex(row.token.rawValue), until: row.deadline)
-        // The deadline is a TTL after the last renewal, unless the grace of a break has moved it.
-        if claimStore.forcedEndReason(ofClaim: claim) != .broken, row.id > claimStore.restoredThrough {
+        // The deadline is a TTL after the last renewal, unless a grace period has moved it.
+        if claimStore.details(ofClaim: claim).revocation != .afterGrace, row.id > claimStore.restoredThrough {
             let renewedAt: LogTime = row.deadline - row.ttl
             let age: Nanoseconds = stamp.logTime - renewedAt
             let uncounted = leaderlessPeriods.duration(after: LogIndex(row.id.rawValue), from: renewedAt)

@@ -205,7 +205,7 @@ extension ClaimStore {
 
     /// The reason of a forced end, if an administrator has ended the claim.
     func forcedEndReason(ofClaim slot: ClaimSlot) -> EndReason? {
-        claims[slot].details == .none ? nil : EndReason(rawValue: details[claims[slot].details].forcedEndReason)
+        claims[slot].details == .none || details[claims[slot].details].revocation == .none ? nil : .revoked
     }
 
     /// The administrator's note on a forced end.
@@ -215,13 +215,13 @@ extension ClaimStore {
     }
 
     /// Makes a claim end at its deadline for an administrator's reason.
-    mutating func setForcedEnd(of slot: ClaimSlot, reason: EndReason, note: EndNote) {
+    mutating func setForcedEnd(of slot: ClaimSlot, _ revocation: Revocation, note: EndNote) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         var bytes: [UInt8] = []
         (note as EndNote?).encode(into: &bytes)
         let text = unsafe texts.insert(bytes.span.bytes)
         updateDetails(of: slot) { details in
-            details.forcedEndReason = reason.rawValue
+            details.revocation = revocation
             details.noteSlot = text
             details.noteLength = UInt16(truncatingIfNeeded: bytes.count)
         }

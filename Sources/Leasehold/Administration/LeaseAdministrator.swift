@@ -9,7 +9,7 @@ extension LeaseClient {
     /// ```swift
     /// let operators = client.administrator(named: "ann")
     /// for holder in try await client.get("jobs/nightly").holders {
-    ///     try await operators.breakLease(
+    ///     try await operators.revoke(
     ///         "jobs/nightly", claim: holder.claimID, grace: .seconds(30), note: "host maintenance")
     /// }
     /// ```
@@ -25,51 +25,35 @@ public struct LeaseAdministrator: Sendable {
     public let name: String
     let client: LeaseClient
 
-    /// Ends a claim after a grace period, so that its holder can stop in time.
+    /// Ends a claim. By default, its holder has until its deadline to stop.
     ///
     /// The claim is not renewed any more. Its holder learns of it with the next renewal (``Lease/pendingEndReason``).
-    /// Others get the lease when the holder has released it, or at the end of the grace period. A second call for the
-    /// same claim changes nothing.
+    /// Others get the lease when the holder has released it, or after its deadline and the grace period. A second call
+    /// for the same claim changes nothing, except with `immediately`.
     /// - Parameters:
     ///   - lease: The name of the lease.
     ///   - claim: The claim to end: ``LeaseHolder/claimID`` or ``LeaseWaiter/claimID``.
     ///   - grace: How long the holder may keep the lease, at most one day. A claim never ends before its current
     ///     deadline.
-    ///   - note: The reason, up to 255 bytes of plain text.
-    ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
-    /// - Returns: How long the claim can still hold the lease. Zero if it was waiting, and has ended.
-    /// - Throws: `.refused(.claimUnknown)` or `.refused(.ended)` if the claim no longer exists.
-    @discardableResult
-    public func breakLease(
-        _ lease: String, claim: Lease.ClaimID, grace: Duration, note: String = "", timeout: Duration? = nil
-    ) async throws -> Duration {
-        try await end(.broken(grace: Nanoseconds(grace)), lease, claim, note, timeout)
-    }
-
-    /// Ends a claim at its deadline, as if its holder had died.
-    /// - Parameters:
-    ///   - lease: The name of the lease.
-    ///   - claim: The claim to end: ``LeaseHolder/claimID`` or ``LeaseWaiter/claimID``.
     ///   - immediately: Others can get the lease at once. The holder may continue until it learns of it. Meanwhile only
-    ///     its token protects the resource.
+    ///     its token protects the resource. It cannot be combined with a grace period.
     ///   - note: The reason, up to 255 bytes of plain text.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
     /// - Returns: How long the claim can still hold the lease. Zero if it has ended.
     /// - Throws: `.refused(.claimUnknown)` or `.refused(.ended)` if the claim no longer exists.
     @discardableResult
     public func revoke(
-        _ lease: String, claim: Lease.ClaimID, immediately: Bool = false, note: String = "", timeout: Duration? = nil
+        _ lease: String, claim: Lease.ClaimID, grace: Duration = .zero, immediately: Bool = false, note: String = "",
+        timeout: Duration? = nil
     ) async throws -> Duration {
-        try await end(immediately ? .revokedNow : .revoked, lease, claim, note, timeout)
-    }
-
-    private func end(
-        _ end: ForcedEndMode, _ lease: String, _ claim: Lease.ClaimID, _ note: String, _ timeout: Duration?
-    ) async throws -> Duration {
+        guard grace == .zero || !immediately else {
+            throw LeaseholdError.refused(.argumentInvalid("give either a grace period or 'immediately', not both"))
+        }
+        let mode: ForcedEndMode = immediately ? .now : .afterGrace(Nanoseconds(grace))
         // An empty name would match the claim of any lease.
         guard !lease.isEmpty else { throw LeaseholdError.refused(.nameInvalid) }
         let reference = ClaimReference(id: ClaimID(claim.rawValue), name: lease)
-        let forcedEnd = ForcedEnd(claim: reference, mode: end, by: name, note: note)
+        let forcedEnd = ForcedEnd(claim: reference, mode: mode, by: name, note: note)
         let request = CoreRequest<ClaimStatus>(.administer) { core, timeout, now throws(SubmissionError) in
             try core.submit(.forceEnd(forcedEnd), timeout: timeout, now: now)
         } answer: {

@@ -62,8 +62,6 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
     case cancelled
     /// An administrator revoked the lease. Both texts are empty if the cluster reported only the reason.
     case revoked(by: String, note: String)
-    /// An administrator ended the lease after a grace period.
-    case broken(by: String, note: String)
     /// The lease was transferred to another claim, or the outcome of a transfer is unknown. The claim ID is nil if the
     /// cluster reported only the reason.
     case transferred(to: Lease.ClaimID?)
@@ -89,7 +87,6 @@ extension TenureEndReason: CustomStringConvertible {
         case .expired: "expired"
         case .cancelled: "cancelled"
         case .revoked(let administrator, let note): Self.describe("revoked", administrator, note)
-        case .broken(let administrator, let note): Self.describe("broken", administrator, note)
         case .transferred(let claim): claim.map { "transferred to claim \($0)" } ?? "transferred"
         case .restored: "the cluster was restored from a backup"
         case .claimUnknown: "the cluster does not know the claim"

@@ -186,7 +186,6 @@ extension TenureEndReason {
             case .cancelled: .cancelled
             case .expired: .expired
             case .revoked(let administrator, let note): .revoked(by: administrator, note: note)
-            case .broken(let administrator, let note): .broken(by: administrator, note: note)
             case .transferred(let claim): .transferred(to: claim.map { Lease.ClaimID($0) })
             case .restored: .restored
             case .claimUnknown: .claimUnknown

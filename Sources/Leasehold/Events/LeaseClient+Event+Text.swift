@@ -147,7 +147,6 @@ extension TenureEndReason {
         case .expired: "expired"
         case .cancelled: "cancelled"
         case .revoked: "revoked"
-        case .broken: "broken"
         case .transferred: "transferred"
         case .restored: "restored"
         case .claimUnknown: "claim_unknown"

@@ -116,7 +116,7 @@ public class Lease: @unchecked Sendable {
     /// at the beginning of this time, so that it can stop cleanly.
     ///
     /// ```swift
-    /// if let reason = lease.pendingEndReason { print("stopping: \(reason)") }   // broken by ann: host maintenance
+    /// if let reason = lease.pendingEndReason { print("stopping: \(reason)") }   // revoked by ann: host maintenance
     /// ```
     public var pendingEndReason: TenureEndReason? { tenure.pendingEndReason }
 

@@ -19,7 +19,8 @@ public struct PastTenure: Hashable, Sendable {
     public let grantedAt: WallClockTime
     /// When the tenure ended.
     public let endedAt: WallClockTime
-    /// When the cluster last renewed the claim, or else created it. Nil after a break or a restore.
+    /// When the cluster last renewed the claim, or else created it.
+    /// Nil after a restore, or if the grace period of a revocation has extended the claim.
     public let renewedAt: WallClockTime?
     /// For how long the cluster had no active leader during the tenure, by the wall clocks of its leaders.
     public let timeWithoutLeader: Duration

@@ -131,7 +131,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case lockDelayForgetsCapacity = "lock-delay-forgets-capacity"
     case lockDelayIgnored = "lock-delay-ignored"
     case grantExtends = "grant-extends"
-    case brokenRenewed = "broken-renewed"
+    case revokedRenewed = "revoked-renewed"
     case transferKeepsToken = "transfer-keeps-token"
     case transferForgetsQueue = "transfer-forgets-queue"
     case budgetIgnored = "budget-ignored"
@@ -181,7 +181,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     // Requests with an Idempotency-Key.
     case keyedGrantReleased = "keyed-grant-released"
     case keyedAcquireCancelled = "keyed-acquire-cancelled"
-    case brokenKeyedClaimReleased = "broken-keyed-claim-released"
+    case revokedKeyedClaimReleased = "revoked-keyed-claim-released"
 
     // MARK: HTTP clients
     case blockingWaitIgnoresSilence = "blocking-wait-ignores-silence"

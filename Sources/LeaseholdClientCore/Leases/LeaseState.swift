@@ -37,8 +37,6 @@ package enum LossReason: Hashable, Sendable {
     case expired
     /// An administrator revoked the lease. Both texts are empty if the cluster reported only the reason.
     case revoked(by: String, note: String)
-    /// An administrator ended the lease after a grace period.
-    case broken(by: String, note: String)
     /// The lease was transferred to this claim, or the outcome of the transfer is unknown. Nil if the cluster reported
     /// only the reason.
     case transferred(to: ClaimID?)
@@ -63,7 +61,6 @@ package enum LossReason: Hashable, Sendable {
             case .expired: .expired
             case .cancelled: .cancelled
             case .revoked: .revoked(by: note?.by ?? "", note: note?.note ?? "")
-            case .broken: .broken(by: note?.by ?? "", note: note?.note ?? "")
             case .transferred: .transferred(to: note?.successor)
             case .restored: .restored
             }

@@ -8,50 +8,35 @@ internal import LeaseholdSystem
 internal import LeaseholdWire
 
 extension Subcommand {
-    static let breakLease = Subcommand(
-        name: "break",
-        parameters: [.required("NAME")],
-        flags: [
-            .value("grace", "TIME", "the shortest time that the holder gets to stop (default 0s)")
-        ] + Flag.forcedEnd + Flag.client,
-        summary: "End another client's lease after a grace period.",
-        details: """
-            The lease is no longer renewed. It ends at its deadline, or after the grace period if that is later. The
-            holder learns who ended it and why at its next renewal, and releases it as soon as it has stopped. Until
-            then no other client gets the lease.
-            """,
-        prerequisite: "while leasehold dev runs",
-        example: """
-            leasehold acquire jobs/stuck --ttl 5s
-            leasehold break jobs/stuck --grace 2s --note "node is drained"
-            """
-    ) { (arguments) throws(CommandError) -> Int32 in
-        let grace = try arguments.duration("grace") ?? .zero
-        guard grace <= Limits.ttl.upperBound else {
-            throw CommandError(.usage, "--grace can be at most \(formatDuration(Limits.ttl.upperBound))")
-        }
-        return try forceEnd(.broken(grace: grace), arguments)
-    }
-
     static let revoke = Subcommand(
         name: "revoke",
         parameters: [.required("NAME")],
         flags: [
-            .boolean("now", "free the lease immediately, although its holder may still be working")
+            .value("grace", "TIME", "the shortest time that the holder gets to stop (default 0s)"),
+            .boolean("now", "free the lease immediately, although its holder may still be working"),
         ] + Flag.forcedEnd + Flag.client,
         summary: "End another client's lease: it is no longer renewed.",
         details: """
-            The lease ends at its deadline, and no other client gets it before. With --now it is free immediately. Until
-            the holder notices, only resources that check fencing tokens are protected, so use --now for holders that
-            are certainly gone.
+            The lease ends at its deadline, or after the grace period if that is later. The holder learns who ended it
+            and why at its next renewal, and releases it as soon as it has stopped. Until then no other client gets it.
+
+            With --now it is free immediately. Until the holder notices, only resources that check fencing tokens are
+            protected, so use --now for holders that are certainly gone.
             """,
         prerequisite: "while leasehold dev runs",
         example: """
-            leasehold acquire jobs/orphan --ttl 5m
-            leasehold revoke jobs/orphan --now --note "its machine was replaced"
+            leasehold acquire jobs/stuck --ttl 5s
+            leasehold revoke jobs/stuck --grace 10s --note "its host is drained"
             """
     ) { (arguments) throws(CommandError) -> Int32 in
-        try forceEnd(arguments.has("now") ? .revokedNow : .revoked, arguments)
+        guard arguments.text("grace") == nil || !arguments.has("now") else {
+            throw CommandError(.usage, "give either --grace or --now, not both")
+        }
+        let grace = try arguments.duration("grace") ?? .zero
+        guard grace <= Limits.ttl.upperBound else {
+            throw CommandError(.usage, "--grace can be at most \(formatDuration(Limits.ttl.upperBound))")
+        }
+        return try forceEnd(arguments.has("now") ? .now : .afterGrace(grace), arguments)
     }
 }
 

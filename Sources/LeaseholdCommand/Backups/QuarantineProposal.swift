@@ -36,7 +36,7 @@ package struct QuarantineProposal {
         """
         A quarantine of \(formatDuration(duration)) may be enough. In the 30 days before the backup, the longest TTL that clients have
         requested was \(formatDuration(longest)), including lock-delays. If a client has requested a longer one since, or
-        an operator has used a longer break --grace, two clients may hold the same lease.
+        an operator has used a longer revoke --grace, two clients may hold the same lease.
         To use the proposal, restore with --quarantine \(formatDuration(duration)), or start the node, wait that long, and run:
           leasehold backup end-quarantine --force
         """

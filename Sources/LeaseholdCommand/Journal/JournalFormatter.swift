@@ -126,7 +126,7 @@ package enum JournalFormatter {
         case .settings(let changes):
             "settings " + changes.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
         case .forceEnd(let order):
-            "administer \(order.claim.name) claim \(order.claim.id) \(order.mode) by \(order.by)"
+            "revoke \(order.claim.name) claim \(order.claim.id) \(order.mode) by \(order.by)"
         case .transfer(let order):
             "transfer \(order.claim.name) claim \(order.claim.id) to \(order.successor)"
         case .quota(let quota):

@@ -115,7 +115,7 @@ extension LossReason {
     /// The administrator who ended the lease, and their note.
     var administrator: (by: String, note: String)? {
         switch self {
-        case .revoked(let by, let note), .broken(let by, let note): (by, note)
+        case .revoked(let by, let note): (by, note)
         default: nil
         }
     }

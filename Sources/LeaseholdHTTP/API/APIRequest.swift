@@ -108,15 +108,7 @@ package enum APIRequest: Hashable, Sendable {
         case .putRecord: self = .writeRecord(try Self.write(name, request.body, arguments))
         case .deleteRecord: self = .writeRecord(try Self.write(name, nil, arguments))
         case .watch: self = try Self.watch(request, arguments)
-        case .breakLease:
-            let grace = try arguments.duration("grace") ?? .zero
-            guard grace <= Limits.ttl.upperBound else {
-                throw .usage("'grace' can be at most \(formatDuration(Limits.ttl.upperBound))")
-            }
-            self = .forceEnd(try Self.end(reference, .broken(grace: grace), arguments, caller: caller))
-        case .revoke:
-            let mode: ForcedEndMode = try arguments.boolean("now") ? .revokedNow : .revoked
-            self = .forceEnd(try Self.end(reference, mode, arguments, caller: caller))
+        case .revoke: self = .forceEnd(try Self.revoke(reference, arguments, caller: caller))
         case .status: self = .status
         case .cluster: self = .cluster
         case .openAPI: self = .openAPI
@@ -282,13 +274,18 @@ package enum APIRequest: Hashable, Sendable {
         return .watch(scope, after: position, showsContent: try arguments.boolean("content"))
     }
 
-    private static func end(
-        _ claim: ClaimReference, _ mode: ForcedEndMode, _ arguments: APIArguments, caller: String
+    private static func revoke(
+        _ claim: ClaimReference, _ arguments: APIArguments, caller: String
     ) throws(HTTPError) -> ForcedEnd {
+        let (grace, isNow) = (try arguments.duration("grace") ?? .zero, try arguments.boolean("now"))
+        guard grace == .zero || !isNow else { throw .usage("give either 'grace' or 'now'") }
+        guard grace <= Limits.ttl.upperBound else {
+            throw .usage("'grace' can be at most \(formatDuration(Limits.ttl.upperBound))")
+        }
         let (by, note) = (try arguments.text("by") ?? caller, try arguments.text("note") ?? "")
         guard (1...Limits.noteBytes).contains(by.utf8.count), note.utf8.count <= Limits.noteBytes else {
             throw .usage("'by' needs 1 to \(Limits.noteBytes) bytes, and 'note' can have at most as many")
         }
-        return ForcedEnd(claim: claim, mode: mode, by: by, note: note)
+        return ForcedEnd(claim: claim, mode: isNow ? .now : .afterGrace(grace), by: by, note: note)
     }
 }

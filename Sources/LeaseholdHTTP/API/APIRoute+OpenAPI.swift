@@ -117,7 +117,6 @@ extension APIRoute {
         case .update: ("update", .json(.updateResult))
         case .check: ("check", .json(.tokenStatus))
         case .revoke: ("revoke", .json(.revokeResult))
-        case .breakLease: ("breakLease", .json(.revokeResult))
         case .lease: ("getLease", .json(.lease))
         case .leases: ("listLeases", .json(.leasePage))
         case .history: ("getHistory", .json(.history))

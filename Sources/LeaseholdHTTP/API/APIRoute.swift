@@ -6,7 +6,7 @@ package enum APIOperation: Hashable, Sendable, CaseIterable {
     case lease, leases, history, service, watch, status, cluster
     case record, records, putRecord, deleteRecord
     case partitions, assignment
-    case breakLease, revoke
+    case revoke
     case jobs, forgetJob
     case openAPI, live, ready, metrics, page
 
@@ -76,6 +76,7 @@ package struct APIRoute: Sendable {
         APIParameter("min_index", .identifier, "read nothing older than this index of a response, or this claim ID"),
     ]
     private static let forcedEnd = [
+        APIParameter("grace", .duration(), "the shortest time that the holder gets to stop; not with now"),
         APIParameter("claim", .identifier, "the claim ID; required if several clients hold the lease"),
         APIParameter("by", .text, "the administrator (default: the address of the caller)"),
         APIParameter("note", .text, "the reason, shown to the holder and in the history"),
@@ -185,9 +186,6 @@ package struct APIRoute: Sendable {
             .get, prefix + "status", .status, "Read the status of all nodes"),
         APIRoute(
             .get, prefix + "cluster", .cluster, "Read the cluster ID and the log time, for a first request ID"),
-        APIRoute(
-            .post, prefix + "break", .breakLease, "End another client's lease after a grace period",
-            [name, APIParameter("grace", .duration(), "the shortest time that the holder gets to stop")] + forcedEnd),
         APIRoute(
             .post, prefix + "revoke", .revoke, "End another client's lease: it is no longer renewed",
             [name, APIParameter("now", .boolean, "free the lease at once, although its holder may still work")]

@@ -137,7 +137,7 @@ struct AcquireCall: HTTPCall {
             throw HTTPError(ErrorReport(.held, message, details: ErrorReport.noHolderDetails(name: acquire.name)))
         case (.ending, _):
             #if PLANTED_BUGS
-            if planted(.brokenKeyedClaimReleased) { _ = try? core.release(claim, now: now) }
+            if planted(.revokedKeyedClaimReleased) { _ = try? core.release(claim, now: now) }
             #endif
             break
         case (.ended, _), (.unknown, _): break

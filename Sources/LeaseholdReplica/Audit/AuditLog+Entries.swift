@@ -17,16 +17,16 @@ extension AuditLog {
             switch event.kind {
             case .queued, .updated, .record: continue
             case .granted: write(event, of: output, "grant", header)
-            case .ended(let reason) where event.claimID == forced:
-                write(event, of: output, reason == .broken ? "break" : "revoke", outcome: "ended", header)
+            case .ended where event.claimID == forced:
+                write(event, of: output, "revoke", outcome: "ended", header)
             // A waiter has never held the lease.
             case .ended where event.token.rawValue == 0: continue
             case .ended(.transferred): write(event, of: output, "transfer", header)
             case .ended(let reason): write(event, of: output, "end", outcome: reason.description, header)
             }
         }
-        if let event = output.scheduledEnd, case .ended(let reason) = event.kind {
-            write(event, of: output, reason == .broken ? "break" : "revoke", outcome: "ending", header)
+        if let event = output.scheduledEnd {
+            write(event, of: output, "revoke", outcome: "ending", header)
         }
     }
 

@@ -31,7 +31,7 @@ extension JSON {
         ])
     }
 
-    /// The result of `break` and `revoke`.
+    /// The result of `revoke`.
     /// - Parameter remaining: How much longer the claim holds the lease at most. Not positive if it has ended.
     package static func endForced(_ claim: ClaimReference, remaining: Nanoseconds) -> JSON {
         .object([

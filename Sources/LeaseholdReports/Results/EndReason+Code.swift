@@ -16,7 +16,6 @@ extension LossReason {
         case .cancelled: "cancelled"
         case .expired: "expired"
         case .revoked: "revoked"
-        case .broken: "broken"
         case .transferred: "transferred"
         case .restored: "restored"
         case .claimUnknown: "claim_unknown"

@@ -21,7 +21,6 @@ ARGUMENTS = {
     "check": "{name} --token {token}",
     "watch --holders": "{name} --count 1",
     "watch": "{name} --after 1 --count 1",
-    "break": "{name} --grace 30s",
     "revoke": "{name} --now",
     "release": "{name} --claim {claim}",
     "cancel": "{name} 00000000000000aa-1",

@@ -132,3 +132,16 @@ def test_bench_runs_without_errors(line, workload):
     result = line.value(BENCH, "bench", workload, f"bench-{workload}/", "--count", "1000")
     assert (result["workload"], result["errors"], result["unknown"]) == (workload, 0, 0), "bench"
     assert result["ops"] > 0, f"bench {workload} did nothing: {result}"
+
+
+@pytest.mark.parametrize(("flags", "minutes"), [("", 10), ("--grace=1s", 10), ("--grace=1h", 60)])
+def test_revoked_lease_stays_held_for_its_ttl_and_its_grace_unless_it_is_freed_now(line, flags, minutes):
+    name = f"revoked{flags}"
+    claim = acquire(line, name)["claim"]
+    result = line.value(None, "revoke", name, *flags.split())
+    assert not result["ended"] and minutes - 2 < result["remaining_ms"] / 60_000 <= minutes
+    assert line.run("renew", name, "--claim", claim)[0] == 79
+    assert line.run("acquire", name)[0] == 75
+    assert line.value(None, "revoke", name, "--now")["ended"]
+    assert [tenure["reason"] for tenure in line.value(None, "history", name)] == ["revoked"]
+    acquire(line, name)

@@ -224,7 +224,7 @@ def test_rule30_partition_that_always_fails_on_one_worker_reaches_another(lab):
     assert len(attempts([broken], f"{lab.name}/2")) == 1, "the worker has not kept its other partition"
 
 
-@pytest.mark.parametrize("cause", ["progress", "break"])
+@pytest.mark.parametrize("cause", ["progress", "revoke"])
 def test_rule30_partition_whose_work_hangs_reaches_another_worker(lab, cause):
     first = join(lab, count=4, ttl_ms=6000)
     wait_for_shares([first], [4])
@@ -234,7 +234,7 @@ def test_rule30_partition_whose_work_hangs_reaches_another_worker(lab, cause):
     if cause == "progress":
         hanging.send("stall", name=name)
     else:
-        lab.line.value(None, "break", name, "--grace", "1s")
+        lab.line.value(None, "revoke", name, "--grace", "1s")
     wait_for(lambda: name in first.working, TIMEOUT, "the move of the hanging partition")
     assert (len(hanging.tenures), len(hanging.working)) == (2, 1), "the worker has not kept its other partition"
 

@@ -100,7 +100,7 @@ def test_rule31_job_that_was_lost_is_no_success(lab):
     driver = lab.start()
     call = job(lab, driver, ttl_ms=6000)
     call.started()
-    lab.line.value(None, "break", lab.name, "--grace", "10m")
+    lab.line.value(None, "revoke", lab.name, "--grace", "10m")
     call.error("lost")
     check_runs(job(lab, driver))
 

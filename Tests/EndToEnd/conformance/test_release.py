@@ -65,11 +65,11 @@ def test_rule11_work_is_signalled_before_the_release_after_a_result_and_after_an
 
 
 @pytest.mark.for_run
-def test_rule11_broken_lease_is_released_when_its_work_has_stopped(lab):
+def test_rule11_revoked_lease_is_released_when_its_work_has_stopped(lab):
     call = lab.start().hold(lab.name, ttl=6, cleanup_ms=1000)
     tenure = call.started()
     rival = lab.queue_rival()
-    lab.line.value(None, "break", lab.name, "--grace", "10m")
+    lab.line.value(None, "revoke", lab.name, "--grace", "10m")
     successor = rival.started()
     call.error("lost")
     assert 0 < successor.started_at - tenure.stopped_at < 2.5, "the next holder has not followed the end of the work"

@@ -110,10 +110,10 @@ def test_rule03_late_renewal_does_not_revive_a_lease(lab):
     call.error("lost")
 
 
-@pytest.mark.parametrize(("command", "reason"), [("revoke", "revoked"), ("break --grace 20s", "broken")], ids=["revoke", "break"])
-def test_rule03_holder_learns_why_an_administrator_has_ended_its_lease(lab, command, reason):
+@pytest.mark.parametrize("command", ["revoke", "revoke --grace 20s"], ids=["revoke", "grace"])
+def test_rule03_holder_learns_why_an_administrator_has_ended_its_lease(lab, command):
     call = lab.start().hold(lab.name, ttl=6, steps=False)
     tenure = call.started()
     lab.line.value(None, *command.split(), lab.name)
-    assert tenure.wait_for_interruption(TIMEOUT)["reason"] == reason
-    assert call.error("lost")["reason"] == reason
+    assert tenure.wait_for_interruption(TIMEOUT)["reason"] == "revoked"
+    assert call.error("lost")["reason"] == "revoked"

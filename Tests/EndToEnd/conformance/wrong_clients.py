@@ -242,8 +242,8 @@ WRONG_CLIENTS = [
         form="threads",
     ),
     WrongClient(
-        "rule11_releases_a_broken_lease_at_once",
-        "rule11_broken_lease_is_released_when_its_work_has_stopped",
+        "rule11_releases_a_revoked_lease_at_once",
+        "rule11_revoked_lease_is_released_when_its_work_has_stopped",
         "the next holder has not followed the end of the work",
         [(CLAIMS, "claim.phase = Phase.LOST", "claim.phase = Phase.LOST; self.cleanups.release(claim, now)")],
     ),

@@ -159,3 +159,9 @@ def test_metrics_cover_raft_and_http(caller):
     metrics = caller.get("/metrics")
     for name in ("raft_is_leader ", "raft_applied_index ", 'http_requests_total{code="200"} '):
         assert f"\nleasehold_{name}" in metrics, f"{name} is missing in {metrics}"
+
+
+@pytest.mark.parametrize(("keys", "minutes"), [({}, 10), ({"grace": "1h"}, 60), ({"now": True}, 0)], ids=["ttl", "grace", "now"])
+def test_revoke_leaves_the_holder_its_time(caller, claim, keys, minutes):
+    assert minutes - 2 < caller.post("revoke", **claim, **keys)["remaining_ms"] / 60_000 <= minutes
+    assert caller.post("renew", 410, **claim)["reason"] == "revoked"

@@ -11,7 +11,7 @@ from harness.timing import boot_time, wait_for
 
 #: The duration, in seconds, of Leases whose deadline a test waits for.
 SHORT = 5
-LOSSES = ["expire", "vacate", "delete", "revoke", "break"]
+LOSSES = ["expire", "vacate", "delete", "revoke"]
 
 
 @pytest.fixture(scope="module")
@@ -202,8 +202,8 @@ def succeed(other, name, way):
     """Tries to take a Lease until it succeeds. Returns the Lease, and the time of that response."""
 
     def acquire():
-        # Even the old holder is refused after revoke and break.
-        lease = new_lease(name, "a" if way in ("revoke", "break") else "b")
+        # Even the old holder is refused after a revocation.
+        lease = new_lease(name, "a" if way == "revoke" else "b")
         if way != "delete":
             lease["metadata"] = other.read(name)["metadata"]
         status, value = other.ask("PUT", f"{other.leases}/{name}", lease)
@@ -238,10 +238,9 @@ def expiring(address):
     return caller.patch(create_short(caller, "expiring")[0], {"spec": {"leaseDurationSeconds": LONG}})
 
 
-@pytest.mark.parametrize("way", ["revoke", "break"])
-def test_lease_that_an_administrator_ends_shows_no_holder(losses, way):
-    _, _, holder, _ = losses[way]
-    assert holder == "", f"holder after {way}"
+def test_lease_that_an_administrator_ends_shows_no_holder(losses):
+    _, _, holder, _ = losses["revoke"]
+    assert holder == "", "holder after the revocation"
 
 
 @pytest.mark.parametrize("way", LOSSES)

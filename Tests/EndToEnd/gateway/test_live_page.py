@@ -337,7 +337,7 @@ def test_stored_scripts_are_never_executed(cluster, browser):
     page.locator(".row:visible", has_text="onerror").click()
     for part in (name, label, value, note):
         shows(page, "#detail", part)
-    page.get_by_text("Break…").click()
+    page.get_by_text("Revoke…").click()
     for part in (name, label):
         shows(page, "#ending", part)
     assert page.locator("img").count() == 0, "elements made from stored text"

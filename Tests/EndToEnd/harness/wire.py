@@ -60,7 +60,7 @@ REFUSALS = {
     19: "too_many_watches",
     20: "unauthenticated",
 }
-REASONS = {1: "released", 2: "expired", 3: "cancelled", 4: "revoked", 5: "broken", 6: "transferred", 7: "restored"}
+REASONS = {1: "released", 2: "expired", 3: "cancelled", 4: "revoked", 6: "transferred", 7: "restored"}
 ERRORS = {
     1: "name_invalid",
     2: "holder_invalid",

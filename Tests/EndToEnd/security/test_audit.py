@@ -151,8 +151,8 @@ def audited(module_stage, certs):
     admin.value(None, "settings", "set", "automation", "0")
     admin.value(None, "node", "remove", "4")
     cluster.forget(fourth)
-    # If the broken lease ended while the logs are read, only some of them would have its line.
-    admin.run("revoke", "jobs/broken", "--now")
+    # If the revoked lease ended while the logs are read, only some of them would have its line.
+    admin.run("revoke", "jobs/ending", "--now")
     worker.value(None, "acquire", "jobs/last", "--ttl", "1h")
     for node in cluster.running:
         wait_for(lambda: "jobs/last" in str(lines_of(node, "grant")), 20, f"the last grant in the audit log of node {node.id}")
@@ -162,14 +162,14 @@ def audited(module_stage, certs):
 
 
 def use_leases(admin, worker):
-    """Grants, renews, releases, revokes, breaks and transfers leases."""
+    """Grants, renews, releases, revokes and transfers leases."""
     claim = worker.value(None, "acquire", "jobs/a", "--ttl", "1h")["claim"]
     worker.value(None, "renew", "jobs/a", "--claim", claim)
     worker.value(None, "release", "jobs/a", "--claim", claim)
     worker.value(None, "acquire", "jobs/revoked", "--ttl", "1h")
     admin.value(None, "revoke", "jobs/revoked", "--now")
-    worker.value(None, "acquire", "jobs/broken", "--ttl", "1h")
-    admin.value(None, "break", "jobs/broken", "--grace", "1s", "--by", "Ana")
+    worker.value(None, "acquire", "jobs/ending", "--ttl", "1h")
+    admin.value(None, "revoke", "jobs/ending", "--grace", "1s", "--by", "Ana")
     worker.failure(77, "denied", "quota", "set", "jobs/", "5")
     claim = worker.value(None, "acquire", "jobs/moved", "--ttl", "1h")["claim"]
     command = [worker.binary, "acquire", "jobs/moved", "--ttl", "1h", "--wait", "60s"]
@@ -211,7 +211,7 @@ def test_every_change_has_a_line(audited):
         ("grant", "jobs/a", None),
         ("end", "jobs/a", "released"),
         ("revoke", "jobs/revoked", "ended"),
-        ("break", "jobs/broken", "ending"),
+        ("revoke", "jobs/ending", "ending"),
         ("transfer", "jobs/moved", None),
         ("set", "tenures-per-lease", "32"),
         ("add_rule", "client/worker", None),

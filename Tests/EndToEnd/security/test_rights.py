@@ -221,7 +221,6 @@ def foreign(shared):
         "watch services/a --holders",
         "service members services/a",
         "revoke shared/web",
-        "break shared/web",
         "quota set jobs/ 1",
     ],
 )

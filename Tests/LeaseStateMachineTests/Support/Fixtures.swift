@@ -44,9 +44,9 @@ enum Fixtures {
                 header,
                 .forceEnd(
                     ForcedEnd(
-                        claim: ClaimReference(id: ClaimID(4), name: "n"), mode: .broken(grace: .seconds(3)), by: "é",
+                        claim: ClaimReference(id: ClaimID(4), name: "n"), mode: .afterGrace(.seconds(3)), by: "é",
                         note: "why"))),
-            Command(header, .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(4)), mode: .revokedNow, by: "a"))),
+            Command(header, .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(4)), mode: .now, by: "a"))),
             Command(
                 header,
                 .transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(4), name: "n"), successor: ClaimID(7)))),
@@ -109,8 +109,8 @@ enum Fixtures {
     static let statuses: [ClaimStatus] =
         [
             .waiting(position: 7), .holding(token: FencingToken(8), validFor: .seconds(3)),
-            .ending(.broken, validFor: .seconds(1)), .unknown,
-            .ending(.broken, validFor: .seconds(1), note: EndNote(by: "é", note: "")),
+            .ending(.revoked, validFor: .seconds(1)), .unknown,
+            .ending(.revoked, validFor: .seconds(1), note: EndNote(by: "é", note: "")),
             .ended(.revoked, note: EndNote(by: "a", note: "b")),
             .ended(.transferred, note: EndNote(successor: ClaimID(9))), .ended(.released, note: .succeeded),
             .ended(.cancelled, note: .alreadyDone(completion)),

@@ -72,12 +72,12 @@ struct RunnerStateTests {
 
     @Test func announcedEndsLeaveTime() {
         var run = run
-        let breaking = LeaseState.ending(.broken(by: "anna", note: "upgrade"), until: Self.at(600))
-        let order = run.handleLeaseState(breaking, now: Self.at(100))
+        let ending = LeaseState.ending(.revoked(by: "anna", note: "upgrade"), until: Self.at(600))
+        let order = run.handleLeaseState(ending, now: Self.at(100))
         #expect(order == .leaseEnds(by: Self.at(550)))
         run.handleMessage(.started(7))
         run.handleMessage(.ended(.exited(0), .lease))
-        #expect(run.outcome == .leaseLost(.broken(by: "anna", note: "upgrade")))
+        #expect(run.outcome == .leaseLost(.revoked(by: "anna", note: "upgrade")))
     }
 
     /// A stopped guardian misses its deadline.
@@ -119,8 +119,8 @@ struct RunnerStateTests {
         #expect(renewal == .renewed(GuardianStateTests.deadlines(900, 1_150)))
         #expect(run.firstLeaseToEnd == 1)
         // The announced end of one lease does not hide the sudden loss of another.
-        let breaking = LeaseState.ending(.broken(by: "anna", note: ""), until: Self.at(1_100))
-        #expect(run.handleLeaseState(breaking, of: 0, now: Self.at(600)) == .leaseEnds(by: Self.at(1_050)))
+        let ending = LeaseState.ending(.revoked(by: "anna", note: ""), until: Self.at(1_100))
+        #expect(run.handleLeaseState(ending, of: 0, now: Self.at(600)) == .leaseEnds(by: Self.at(1_050)))
         #expect(run.handleLeaseState(.lost(.expired), of: 1, now: Self.at(700)) == .leaseEnds(by: .zero))
         #expect(run.killDeadline == Self.at(750))
     }

@@ -79,10 +79,10 @@ struct AuditTests {
         let first = try acquire(&node, "jobs/\"a\"", 1)
         let second = try acquire(&node, "jobs/\"a\"", 2, wait: .forever)
         let end = ForcedEnd(
-            claim: ClaimReference(id: ClaimID(first)), mode: .revokedNow, by: "Ana", note: "it is stuck")
+            claim: ClaimReference(id: ClaimID(first)), mode: .now, by: "Ana", note: "it is stuck")
         try send(&node, as: "admin/ana", 1) { Command($0, .forceEnd(end)) }
         let applied = node.replica.appliedIndex
-        let grace = ForcedEnd(claim: ClaimReference(id: ClaimID(second)), mode: .broken(grace: .zero), by: "admin/ana")
+        let grace = ForcedEnd(claim: ClaimReference(id: ClaimID(second)), mode: .afterGrace(.zero), by: "admin/ana")
         try send(&node, as: "admin/ana", 2) { Command($0, .forceEnd(grace)) }
         try send(&node, as: "client/worker", 3) { Command($0, .release(ClaimReference(id: ClaimID(second)))) }
         func line(_ action: String, _ claim: UInt64, token: UInt64? = nil, _ rest: String = "") -> String {
@@ -94,7 +94,7 @@ struct AuditTests {
                 line("grant", first),
                 line("revoke", first, #","by":"admin/ana","note":"Ana: it is stuck","outcome":"ended""#),
                 line("grant", second, token: applied.rawValue),
-                line("break", second, token: applied.rawValue, #","by":"admin/ana","outcome":"ending""#),
+                line("revoke", second, token: applied.rawValue, #","by":"admin/ana","outcome":"ending""#),
                 line("end", second, token: applied.rawValue, #","outcome":"released""#),
             ])
     }

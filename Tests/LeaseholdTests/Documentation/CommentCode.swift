@@ -5,7 +5,7 @@ enum CommentCode {
     static func administration(client: LeaseClient) async throws {
         let operators = client.administrator(named: "ann")
         for holder in try await client.get("jobs/nightly").holders {
-            try await operators.breakLease(
+            try await operators.revoke(
                 "jobs/nightly", claim: holder.claimID, grace: .seconds(30), note: "host maintenance")
         }
         try await client.administrator(named: "ann").setQuota(prefix: "jobs/", maxClaims: 500)

@@ -134,28 +134,28 @@ enum QueueScenarios {
     ]
 
     static let administrators: [CheckScenario] = [
-        .init(12, "a broken claim ends before its grace period") {
+        .init(12, "a revoked claim ends before its grace period") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
             bench.ledger.recordAdministrativeEnd(
-                of: ClaimID(5), .broken(grace: .milliseconds(3_000)), ClaimFixture.entry(6, 100))
-            bench.end(5, .broken, 7, 3_099, &$0)
+                of: ClaimID(5), .afterGrace(.milliseconds(3_000)), ClaimFixture.entry(6, 100))
+            bench.end(5, .revoked, 7, 3_099, &$0)
         },
         .init(12, "a revoked claim ends before its deadline") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
-            bench.ledger.recordAdministrativeEnd(of: ClaimID(5), .revoked, ClaimFixture.entry(6, 100))
+            bench.ledger.recordAdministrativeEnd(of: ClaimID(5), .afterGrace(.zero), ClaimFixture.entry(6, 100))
             bench.end(5, .revoked, 7, 999, &$0)
         },
-        .init(15, "a claim is broken without a request") {
+        .init(15, "a claim is revoked without a request") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
-            bench.end(5, .broken, 7, 1_000, &$0)
+            bench.end(5, .revoked, 7, 1_000, &$0)
         },
-        .init(15, "a broken claim is renewed") {
+        .init(15, "a revoked claim is renewed") {
             var bench = ClaimFixture()
             bench.grant(5, 0, &$0)
-            bench.ledger.recordAdministrativeEnd(of: ClaimID(5), .broken(grace: .zero), ClaimFixture.entry(6, 100))
+            bench.ledger.recordAdministrativeEnd(of: ClaimID(5), .afterGrace(.zero), ClaimFixture.entry(6, 100))
             bench.renew(5, 7, 200, &$0)
         },
         .init(15, "a claim is transferred without a request") {
@@ -167,13 +167,13 @@ enum QueueScenarios {
             var bench = ClaimFixture()
             bench.grant(5, 0, lockDelay: 500, &$0)
             bench.ledger.recordAdministrativeEnd(
-                of: ClaimID(5), .broken(grace: .milliseconds(3_000)), ClaimFixture.entry(6, 100))
-            bench.renew(5, 7, 200, says: .ending(.broken, validFor: .milliseconds(2_900)), &$0)
-            bench.end(5, .broken, 8, 3_100, &$0)
+                of: ClaimID(5), .afterGrace(.milliseconds(3_000)), ClaimFixture.entry(6, 100))
+            bench.renew(5, 7, 200, says: .ending(.revoked, validFor: .milliseconds(2_900)), &$0)
+            bench.end(5, .revoked, 8, 3_100, &$0)
             bench.grant(9, 3_600, lockDelay: 500, &$0)
             bench.queue(10, 3_610, &$0)
-            bench.end(10, .revoked, 11, 3_620, by: ClaimFixture.forceEnd(10, .revoked), &$0)
-            bench.end(9, .revoked, 12, 3_630, by: ClaimFixture.forceEnd(9, .revokedNow), &$0)
+            bench.end(10, .revoked, 11, 3_620, by: ClaimFixture.forceEnd(10, .afterGrace(.zero)), &$0)
+            bench.end(9, .revoked, 12, 3_630, by: ClaimFixture.forceEnd(9, .now), &$0)
             bench.grant(13, 3_640, &$0)
         },
     ]

@@ -33,7 +33,7 @@ struct HistoryFormatTests {
         }
         history.record(LeaseNotification(client: 2, receivedAt: 5, name: "a", token: FencingToken(3), event: .unknown))
         let statuses: [ClaimStatus] = [
-            .unknown, .waiting(position: 3), .ending(.revoked, validFor: Nanoseconds(7)), .ended(.broken),
+            .unknown, .waiting(position: 3), .ending(.revoked, validFor: Nanoseconds(7)), .ended(.revoked),
             .holding(token: FencingToken(9), validFor: Nanoseconds(8)),
         ]
         history.append(

@@ -97,7 +97,7 @@ struct HistoryScenario: CustomTestStringConvertible, Sendable {
     mutating func revoke(_ client: Int, _ token: UInt64, _ from: UInt64, _ to: UInt64) {
         let claim = ClaimReference(id: ClaimID(token), name: "a")
         add(
-            client, .forceEnd(ForcedEnd(claim: claim, mode: .revokedNow, by: "c\(client)", note: "")), from, to,
+            client, .forceEnd(ForcedEnd(claim: claim, mode: .now, by: "c\(client)", note: "")), from, to,
             .done(.outcome(.endForced(claim: claim.id, .ended(.revoked)))))
     }
 

@@ -223,7 +223,7 @@ struct LogReplayTests {
         fixture.commit(
             Command(header(2, "admin/b"), .acquire(Acquire(name: "a", holder: "b", ttl: .seconds(1), wait: .forever))))
         fixture.commit(Command(header(3, "admin/ana"), .changeRights(.block("admin/b"))))
-        let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .revokedNow, by: "ana")
+        let revocation = ForcedEnd(claim: ClaimReference(id: ClaimID(2), name: "a"), mode: .now, by: "ana")
         let request = header(3, "admin/ana")
         fixture.call(3, .forceEnd(revocation), Command(request, .forceEnd(revocation)), request.request)
         #expect(fixture.machine.status(of: ClaimID(2)) == .unknown)

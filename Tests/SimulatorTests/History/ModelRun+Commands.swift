@@ -102,9 +102,9 @@ extension ModelRun {
 
     private mutating func end() -> ForcedEndMode {
         switch random.below(3) {
-        case 0: .revoked
-        case 1: .revokedNow
-        default: .broken(grace: .milliseconds(500 * Int64(random.below(12))))
+        case 0: .afterGrace(.zero)
+        case 1: .now
+        default: .afterGrace(.milliseconds(500 * Int64(random.below(12))))
         }
     }
 

@@ -47,7 +47,7 @@ struct LogCoverage {
         "deadline saved", "lease saved", "snapshot loaded", "restore", "quarantined", "event restored",
         "duplicate restored",
         "acquired waiting", "duplicate waiting", "duplicate ending", "renewed waiting", "renewed ending",
-        "state_full", "quota", "quota_exceeded", "forced end scheduled", "forced end", "transferred", "event broken",
+        "state_full", "quota", "quota_exceeded", "forced end scheduled", "forced end", "transferred",
         "event revoked",
         "event granted to waiter", "already_done", "quarantine ended", "job forgotten", "job overdue",
         "attempts_exhausted", "rights", "denied", "budget_exceeded", "budget_invalid",

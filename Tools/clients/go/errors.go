@@ -109,7 +109,7 @@ type Error struct {
 	// Name is the lease, with [ErrLost], [ErrHeld] and [ErrDeadlock].
 	Name string
 	// Reason says why a claim has ended, with [ErrLost]. The cluster reports "expired", "revoked",
-	// "broken", "transferred", "released", "cancelled" and "restored". The client adds "expired_locally",
+	// "transferred", "released", "cancelled" and "restored". The client adds "expired_locally",
 	// "process_paused", "claim_unknown", "unauthorized" and "hung".
 	Reason string
 	// LastAttempt says why the renewals have failed, with the reason "expired_locally". It can be nil.
@@ -182,7 +182,6 @@ var lossDescriptions = map[string]string{
 	"expired":         "the cluster received no renewal before the TTL had passed",
 	"released":        "it was released",
 	"revoked":         "an administrator has revoked it",
-	"broken":          "an administrator has ended it",
 	"transferred":     "it was transferred to another client",
 	"restored":        "the cluster was restored from a backup",
 	"claim_unknown":   "the cluster does not know the claim",

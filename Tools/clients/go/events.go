@@ -27,7 +27,6 @@ const (
 	EventExpired     EventKind = "expired"     // A claim was not renewed.
 	EventCancelled   EventKind = "cancelled"   // A wait has ended without a grant.
 	EventRevoked     EventKind = "revoked"     // An administrator has revoked a claim.
-	EventBroken      EventKind = "broken"      // An administrator has ended a claim.
 	EventTransferred EventKind = "transferred" // A holder has passed the lease to a waiter.
 	EventRestored    EventKind = "restored"    // A claim has ended because the cluster was restored from a backup.
 	// EventResyncRequired says that events were missed. Read the leases again: all events after this one follow.

@@ -99,7 +99,7 @@ struct BackupCheck {
         for (name, tracked) in world.checks.claims.activeClaims
         where tracked.claim.rawValue <= backup.header.lastIndex.rawValue {
             // A member of a service excludes nobody.
-            guard tracked.administrativeEnd == nil, tracked.capacity != Limits.unlimited,
+            guard !tracked.isRevoked, tracked.capacity != Limits.unlimited,
                 tracked.ttl + tracked.lockDelay > UInt64(proposal.rawValue)
             else { continue }
             world.violate(

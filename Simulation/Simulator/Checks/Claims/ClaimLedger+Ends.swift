@@ -16,13 +16,12 @@ extension ClaimLedger {
     /// Returns the lease name, or nil if the end was set before.
     @discardableResult
     func recordAdministrativeEnd(of claim: ClaimID, _ end: ForcedEndMode, _ entry: StampedEntry) -> String? {
-        guard let (lease, claimIndex) = locate(claim), leases[lease].claims[claimIndex].administrativeEnd == nil else {
+        guard let (lease, claimIndex) = locate(claim), !leases[lease].claims[claimIndex].isRevoked else {
             return nil
         }
         let name = leases[lease].name
-        leases[lease].claims[claimIndex].administrativeEnd = .revoked
-        guard case .broken(let grace) = end else { return name }
-        leases[lease].claims[claimIndex].administrativeEnd = .broken
+        leases[lease].claims[claimIndex].isRevoked = true
+        guard case .afterGrace(let grace) = end else { return name }
         let graceEnd = entry.logTime + UInt64(max(0, grace.rawValue))
         guard graceEnd > leases[lease].claims[claimIndex].deadline else { return name }
         leases[lease].claims[claimIndex].deadline = graceEnd
@@ -53,13 +52,13 @@ extension ClaimLedger {
                     "that claim belongs to \(leases[lease].name)")
             }
             if case .ending = status {
-                guard tracked.administrativeEnd == nil,
+                guard !tracked.isRevoked,
                     !rights.deniesHolding(leases[lease].name, by: tracked.identity)
                 else { return }
                 return findings.add(
                     15, by: entry.label, "refuses to renew claim \(item.claimID)", "no administrator has ended it")
             }
-            guard tracked.administrativeEnd == nil else {
+            guard !tracked.isRevoked else {
                 return findings.add(
                     15, by: entry.label, "renews claim \(item.claimID)", "an administrator has set its end")
             }
@@ -116,9 +115,9 @@ extension ClaimLedger {
             if endedRuns.mayExhaustAttempts(of: tracked, on: name) { return }
             findings.add(
                 15, by: entry.label, "ends claim \(claim) as cancelled", "the command does not cancel that acquire")
-        case .revoked, .broken:
+        case .revoked:
             if case .forceEnd(let forcedEnd) = command?.operation, forcedEnd.claim.id == claim,
-                tracked.isWaiting || forcedEnd.mode == .revokedNow
+                tracked.isWaiting || forcedEnd.mode == .now
             {
                 checkRight(of: command?.header.identity, .manage, name, entry, "ends claim \(claim)", &findings)
                 if !tracked.isWaiting { revokedNow.append(LeaseToken(token: tracked.token, name: name)) }
@@ -126,7 +125,7 @@ extension ClaimLedger {
             }
             // A waiter that has lost its right leaves the queue.
             if tracked.isWaiting, rights.deniesHolding(name, by: tracked.identity) { return }
-            guard tracked.administrativeEnd == reason else {
+            guard tracked.isRevoked else {
                 return findings.add(
                     15, by: entry.label, "ends claim \(claim) as \(reason)", "no administrator requested that")
             }

@@ -68,7 +68,7 @@ extension ClaimLedger {
     func extendKeys(of session: ClaimID, to deadline: UInt64, _ entry: StampedEntry) {
         for key in keysBySession[session] ?? [] {
             guard let (lease, claimIndex) = locate(key), case let claim = leases[lease].claims[claimIndex],
-                claim.administrativeEnd == nil, claim.deadline > entry.logTime,
+                !claim.isRevoked, claim.deadline > entry.logTime,
                 !rights.deniesHolding(leases[lease].name, by: claim.identity)
             else { continue }
             leases[lease].claims[claimIndex].extend(to: deadline, by: entry)
@@ -83,7 +83,7 @@ extension ClaimLedger {
             }
             findings.countEvaluation(of: 36)
             for key in keys {
-                guard let (lease, claimIndex) = locate(key), leases[lease].claims[claimIndex].administrativeEnd == nil
+                guard let (lease, claimIndex) = locate(key), !leases[lease].claims[claimIndex].isRevoked
                 else {
                     continue
                 }
@@ -99,7 +99,7 @@ extension ClaimLedger {
         _ findings: inout Findings
     ) -> Bool {
         let name = leases[claim.leaseIndex].name
-        if reason == .revoked, let session = claim.session, claim.administrativeEnd == nil, locate(session) == nil {
+        if reason == .revoked, let session = claim.session, !claim.isRevoked, locate(session) == nil {
             let delay = TrackedClaim.minTrueTime(for: claim.lockDelay, drift: Self.maxDriftPPM)
             leases[claim.leaseIndex].delayedSlots.append(
                 DelayedSlot(
@@ -112,7 +112,7 @@ extension ClaimLedger {
         }
         if write.claim == .release(claim.claim) || write.claim == .complete(claim.claim) { return reason == .released }
         if case .complete = write.claim { return reason == .cancelled && endedRuns.mayComplete(claim) }
-        guard write.content == nil, claim.session != nil, claim.administrativeEnd == nil else { return false }
+        guard write.content == nil, claim.session != nil, !claim.isRevoked else { return false }
         if reason == .revoked {
             checkRight(of: header.identity, .manage, name, entry, "deletes a locked key", &findings)
         }

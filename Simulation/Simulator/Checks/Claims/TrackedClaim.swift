@@ -33,7 +33,7 @@ struct TrackedClaim: Hashable {
     /// Log time at which the claim stops waiting.
     var waitsUntil: UInt64 = .max
     /// Set once an administrator has ended the claim. It cannot be renewed any more.
-    var administrativeEnd: EndReason?
+    var isRevoked = false
     /// Position among the tenures of the lease, from 1; zero while it waits.
     var tenureNumber: UInt64 = 0
 

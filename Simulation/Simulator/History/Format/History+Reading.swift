@@ -137,9 +137,8 @@ extension Operation.Input {
             let claim = ClaimReference(id: try fields.claim(), name: try fields.string("name"))
             let end: ForcedEndMode
             switch try fields.string("end") {
-            case "broken": end = .broken(grace: try fields.time("grace"))
-            case "revoked": end = .revoked
-            case "revokedNow": end = .revokedNow
+            case "afterGrace": end = .afterGrace(try fields.time("grace"))
+            case "now": end = .now
             case let other: throw .init(message: "unknown end by an administrator: \(other)")
             }
             self = .forceEnd(

@@ -98,9 +98,8 @@ extension Operation.Input {
                 field("note", forcedEnd.note),
             ]
             switch forcedEnd.mode {
-            case .broken(let grace): members += [field("end", "broken"), field("grace", grace)]
-            case .revoked: members.append(field("end", "revoked"))
-            case .revokedNow: members.append(field("end", "revokedNow"))
+            case .afterGrace(let grace): members += [field("end", "afterGrace"), field("grace", grace)]
+            case .now: members.append(field("end", "now"))
             }
             return members
         case .transfer(let transfer):

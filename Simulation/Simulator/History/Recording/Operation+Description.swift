@@ -48,9 +48,8 @@ extension Operation.Input: CustomStringConvertible {
 
     private static func describe(_ end: ForcedEndMode) -> String {
         switch end {
-        case .broken(let grace): "break after \(seconds(grace))"
-        case .revoked: "revoke"
-        case .revokedNow: "revoke now"
+        case .afterGrace(let grace): "revoke after \(seconds(grace))"
+        case .now: "revoke now"
         }
     }
 }

@@ -44,7 +44,7 @@ extension ReferenceModel {
     /// Records the end of a tenure, if it was a run of a job.
     mutating func recordRun(of claim: Claim, _ reason: EndReason, hasSucceeded: Bool) {
         guard let asked = claim.job?.terms, let tenure = endingRun(of: claim), claim.id > restoredThrough,
-            [.released, .expired, .revoked, .broken].contains(reason)
+            [.released, .expired, .revoked].contains(reason)
         else { return }
         if !jobs.contains(where: { $0.name == claim.name }), makeRoomForJob(of: claim.identity) {
             jobs.append(Job(name: claim.name, owner: claim.identity, since: logTime))

@@ -3,14 +3,14 @@ import LeaseholdBase
 
 /// Administrative ends of claims, transfers and quotas.
 extension ReferenceModel {
-    /// A break leaves the holder at least its grace period, a revocation only the time until its deadline. Neither
-    /// extends the claim. Waiting claims, and claims revoked *now*, end immediately.
+    /// A revocation leaves the holder the time until its deadline, and at least its grace period. Waiting claims, and
+    /// claims revoked *now*, end immediately.
     mutating func forceEnd(_ forcedEnd: ForcedEnd, _ header: RequestHeader) -> Outcome {
         guard (1...Limits.noteBytes).contains(forcedEnd.by.utf8.count),
             forcedEnd.note.utf8.count <= Limits.noteBytes, forcedEnd.by.isPrintable,
             forcedEnd.note.isPrintable
         else { return .refused(.malformed) }
-        if case .broken(let grace) = forcedEnd.mode, grace > Limits.ttl.upperBound { return .refused(.malformed) }
+        if case .afterGrace(let grace) = forcedEnd.mode, grace > Limits.ttl.upperBound { return .refused(.malformed) }
         let (id, name) = (forcedEnd.claim.id, forcedEnd.claim.name)
         guard isValid(name: name) else { return .refused(.nameInvalid) }
         var note = EndNote(by: forcedEnd.by, note: forcedEnd.note)
@@ -26,19 +26,17 @@ extension ReferenceModel {
         }
         if id <= restoredThrough { return .refused(.ended(.restored)) }
         let claim = claims[position]
-        let reason: EndReason = if case .broken = forcedEnd.mode { .broken } else { .revoked }
         removeHolder(claim, mayDelete: true)
-        if claim.grant == nil || forcedEnd.mode == .revokedNow {
-            end(claim, reason, note: note)
+        guard claim.grant != nil, case .afterGrace(let grace) = forcedEnd.mode else {
+            end(claim, .revoked, note: note)
             // Waiters that end in the same entry may already have displaced the record of this claim.
-            return .endForced(claim: id, .ended(reason, note: note))
+            return .endForced(claim: id, .ended(.revoked, note: note))
         }
         if claim.scheduledEnd == nil {
             if !fits(note.note.utf8.count, of: claim.identity, newContent: 0) { note = EndNote(by: note.by, note: "") }
-            claims[position].scheduledEnd = ScheduledEnd(reason: reason, note: note)
-            if case .broken(let grace) = forcedEnd.mode {
-                claims[position].deadline = max(claim.deadline, logTime + grace)
-            }
+            let deadline = max(claim.deadline, logTime + grace)
+            claims[position].scheduledEnd = ScheduledEnd(note: note, hasMovedDeadline: deadline != claim.deadline)
+            claims[position].deadline = deadline
         }
         return .endForced(claim: id, status(of: id))
     }

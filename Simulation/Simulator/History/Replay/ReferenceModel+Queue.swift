@@ -120,7 +120,7 @@ extension ReferenceModel {
                 timeWithoutLeader: during.reduce(Nanoseconds.zero) { $0 + $1.duration }), of: claim.name)
         recordRun(of: claim, reason, hasSucceeded: note == .succeeded)
         if !records.isEmpty { updateRecords(afterEndOf: claim, reason) }
-        let isInvoluntary = [.expired, .revoked, .broken, .restored].contains(reason) && !freesSlot
+        let isInvoluntary = [.expired, .revoked, .restored].contains(reason) && !freesSlot
         let from = min(claim.deadline, logTime)
         let until = from + claim.lockDelay
         guard isInvoluntary, until > logTime else { return }
@@ -131,9 +131,9 @@ extension ReferenceModel {
                 budget: claim.budget, from: from, until: until))
     }
 
-    /// The last renewal by the wall clock, counted back from now. A break and a restore hide it.
+    /// The last renewal by the wall clock, counted back from now. A grace period and a restore hide it.
     private func lastRenewal(of claim: Claim) -> WallTime? {
-        guard claim.scheduledEnd?.reason != .broken, claim.id > restoredThrough else { return nil }
+        guard claim.scheduledEnd?.hasMovedDeadline != true, claim.id > restoredThrough else { return nil }
         let renewal: LogTime = claim.deadline - claim.ttl
         var age: Nanoseconds = logTime - renewal
         for outage in outages where outage.index >= claim.id.rawValue && outage.at >= renewal {

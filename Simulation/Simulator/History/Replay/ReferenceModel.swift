@@ -45,8 +45,9 @@ struct ReferenceModel {
 
     /// An end set by an administrator.
     struct ScheduledEnd {
-        var reason: EndReason
+        let reason = EndReason.revoked
         var note: EndNote
+        var hasMovedDeadline: Bool
     }
 
     /// A slot that stays blocked after an involuntary end.

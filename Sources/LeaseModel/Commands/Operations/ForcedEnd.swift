@@ -3,12 +3,10 @@ package import LeaseholdBase
 /// When a forced end takes effect.
 package enum ForcedEndMode: Hashable, Sendable {
     /// At the claim's deadline or after the grace period, whichever is later. The claim can no longer be renewed.
-    case broken(grace: Nanoseconds)
-    /// At the claim's deadline. The claim can no longer be renewed.
-    case revoked
+    case afterGrace(Nanoseconds)
     /// Immediately, ignoring any lock-delay. The holder may consider the lease its own until its deadline; until then,
     /// only the fencing token protects the resource.
-    case revokedNow
+    case now
 }
 
 /// A request by an administrator to end a claim.
@@ -42,10 +40,9 @@ package struct ForcedEndView: ~Escapable {
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
         let id = ClaimID(try reader.uint64())
         switch (try reader.byte(), try reader.duration()) {
-        case (1, let grace): mode = .broken(grace: grace)
-        case (2, _): mode = .revoked
-        case (3, _): mode = .revokedNow
-        default: throw .invalid
+        case (2, let grace): mode = .afterGrace(grace)
+        case (3, _): mode = .now
+        default: throw .unsupported
         }
         let (nameBytes, byBytes) = (Int(try reader.uint16()), Int(try reader.uint16()))
         let noteBytes = Int(try reader.uint16())
@@ -58,12 +55,12 @@ package struct ForcedEndView: ~Escapable {
         guard (1...Limits.noteBytes).contains(by.byteCount), note.byteCount <= Limits.noteBytes, by.isPrintableText,
             note.isPrintableText
         else { return .malformed }
-        if case .broken(let grace) = mode, grace > Limits.ttl.upperBound { return .malformed }
+        if case .afterGrace(let grace) = mode, grace > Limits.ttl.upperBound { return .malformed }
         return claim.validationError
     }
 }
 
-/// Layout: claim 8, mode 1 (1 broken, 2 revoked, 3 revoked now), grace 8, name length 2, administrator length 2, note
+/// Layout: claim 8, mode 1 (2 after the grace, 3 now), grace 8, name length 2, administrator length 2, note
 /// length 2, name, administrator, note.
 extension ForcedEnd {
     init(_ view: borrowing ForcedEndView) {
@@ -74,9 +71,8 @@ extension ForcedEnd {
     func encode(into bytes: inout [UInt8]) {
         let (number, grace): (UInt8, Nanoseconds) =
             switch mode {
-            case .broken(let grace): (1, grace)
-            case .revoked: (2, .zero)
-            case .revokedNow: (3, .zero)
+            case .afterGrace(let grace): (2, grace)
+            case .now: (3, .zero)
             }
         bytes.append(uint64: claim.id.rawValue)
         bytes.append(number)

@@ -154,7 +154,7 @@ class BaseLease:
 
     @property
     def valid_for(self) -> float:
-        """For how many seconds no other client gets the lease. Can be positive after `leasehold break`."""
+        """For how many seconds no other client gets the lease. Can be positive after `leasehold revoke`."""
         return self._tenure.valid_for(_system.now()) if self._session.runtime.is_current else 0.0
 
     @property

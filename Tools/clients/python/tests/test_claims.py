@@ -62,9 +62,9 @@ class HolderTests(WorldTest):
     def test_administrator_ends_the_lease_with_a_grace_period(self):
         held = self.hold()
         claim = self.world.cluster.live()[0]
-        claim.reason, claim.details = "broken", {"remaining_ms": 8000}
+        claim.reason, claim.details = "revoked", {"remaining_ms": 8000}
         self.world.run(6, lambda: self.world.losses)
-        self.assertEqual(self.world.losses, [("a", "broken")])
+        self.assertEqual(self.world.losses, [("a", "revoked")])
         self.assertAlmostEqual(held.value.valid_for(self.world.now), 7.99)
 
     def test_no_acquire_follows_a_token_that_is_not_above_an_earlier_one(self):

@@ -67,7 +67,6 @@ export type LossReason =
   | "released"
   | "cancelled"
   | "revoked"
-  | "broken"
   | "transferred"
   | "restored"
   | "claim_unknown"

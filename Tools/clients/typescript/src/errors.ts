@@ -57,7 +57,6 @@ const LOSS_EXPLANATIONS = new Map([
   ["expired", "the cluster received no renewal before the TTL had passed"],
   ["released", "it was released"],
   ["revoked", "an administrator has revoked it"],
-  ["broken", "an administrator has ended it"],
   ["transferred", "it was transferred to another client"],
   ["restored", "the cluster was restored from a backup"],
   ["claim_unknown", "the cluster does not know the claim"],
@@ -87,7 +86,7 @@ export class LeaseLostError extends LeaseholdError {
   declare readonly code: "lost";
   /** The name of the lease. */
   readonly leaseName: string;
-  /** Why it was lost, such as `expired_locally`, `process_paused`, `revoked` or `broken`. */
+  /** Why it was lost, such as `expired_locally`, `process_paused` or `revoked`. */
   readonly reason: LossReason;
   /** Why the renewals have failed, if the reason is `expired_locally`. */
   readonly lastAttempt: FailedAttempt | undefined;

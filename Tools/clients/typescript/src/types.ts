@@ -306,7 +306,6 @@ export interface LeaseChange {
     | "expired"
     | "cancelled"
     | "revoked"
-    | "broken"
     | "transferred"
     | "restored";
   /** Pass it to `watch` as `after`, to continue after this event. */

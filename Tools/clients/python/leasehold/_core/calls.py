@@ -140,7 +140,7 @@ class CallTable:
         """Begins a call. The ticket is completed with the argument for `combine`, which the caller's thread runs."""
         arguments = json.loads(call.body) if call.body and call.method == "POST" else {}
         name = arguments.get("name")
-        if call.path not in ("break", "revoke") or not isinstance(name, str) or "claim" in arguments:
+        if call.path != "revoke" or not isinstance(name, str) or "claim" in arguments:
             return self._send(call, call.path, [], timeout, ticket, now)
 
         # Without the claim, a retry could end the next holder.

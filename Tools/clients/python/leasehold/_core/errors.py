@@ -33,7 +33,6 @@ _LOSS_REASONS = {
     "cancelled": "its acquire was cancelled",
     "expired": "the cluster received no renewal before the TTL had passed",
     "revoked": "an administrator has revoked it",
-    "broken": "an administrator has ended it",
     "transferred": "it was transferred to another client",
     "restored": "the cluster was restored from a backup",
     "claim_unknown": "the cluster does not know the claim",
@@ -105,7 +104,7 @@ class LeaseLostError(LeaseholdError):
         super().__init__("lost", f"the lease {name} was lost: {_LOSS_REASONS.get(reason, reason)}{detail}")
         #: The lease.
         self.name = name
-        #: Why it was lost, such as `expired_locally`, `process_paused`, `revoked` or `broken`.
+        #: Why it was lost, such as `expired_locally`, `process_paused` or `revoked`.
         self.reason = reason
         #: Why the renewals have failed, if the reason is `expired_locally`.
         self.last_attempt = last_attempt

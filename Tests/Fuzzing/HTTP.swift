@@ -9,7 +9,7 @@ extension FuzzTarget {
     static let http = FuzzTarget(
         name: "http",
         seeds: {
-            let body = #"{"name":"a","claim":"4","ttl":"1m","claims":[{"name":"a","claim":"4"}]}"#
+            let body = #"{"name":"a","claim":"c4","ttl":"1m","claims":[{"name":"a","claim":"c4"}]}"#
             let chunks = "Transfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\nc\r\n{\"name\":\"a\"}\r\n0\r\n\r\n"
             return foreignRequests
                 + APIRoute.all.flatMap { route in

@@ -38,7 +38,7 @@ extension FuzzTarget {
     private static var shortParts: [(Place, [UInt8])] {
         let texts: [(Place, String)] = [
             (.acquire, #"{"name":"a","ttl":"1m1.5s","value":"\u00e9"}"#),
-            (.renewal, #"{"claims":[{"name":"a","claim":"4"},{"name":"b","claim":"5"}]}"#), (.object, leaseObject),
+            (.renewal, #"{"claims":[{"name":"a","claim":"c4"},{"name":"b","claim":"c5"}]}"#), (.object, leaseObject),
             (.patch, leaseObject), (.record, leaseObject), (.session, #"{"Name":"a","TTL":"15s","Checks":["a",1]}"#),
             (.selector, "a%3Db,c+in+(d,e),!f"), (.query, "prefix=a&limit=5&stale=true"),
             (.path, "v1/kv/a?keys&separator=/"),
@@ -64,7 +64,7 @@ extension FuzzTarget {
             #"{"name":[\#(list(32_000) { _ in "1" })]}"#,
             #"{"name":[\#(list(16_000) { _ in "[1]" })]}"#,
             #"{"ttl":"\#(String(repeating: "1s", count: 32_000))","name":"a"}"#,
-            #"{"claims":[\#(list(1_000) { #"{"name":"\#($0)","claim":"4"}"# })]}"#,
+            #"{"claims":[\#(list(1_000) { #"{"name":"\#($0)","claim":"c4"}"# })]}"#,
         ]
         let bodies: [Place] = [.acquire, .renewal, .object, .patch, .session, .record]
         let texts: [(Place, String)] =

@@ -166,7 +166,7 @@ struct JobTests {
         run("a")
         let (holder, waiter) = (start("b"), start("b"))
         apply(.complete(try #require(holder)))
-        #expect(log.events.last == "cancelled b \(try #require(waiter).id)" && jobs.map(\.name) == ["a"])
+        #expect(log.events.last == "cancelled b \(try #require(waiter).id.rawValue)" && jobs.map(\.name) == ["a"])
     }
 
     @Test mutating func identityWithAFullShareEvictsOnlyItsOwnJobs() throws {

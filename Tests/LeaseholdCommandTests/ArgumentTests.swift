@@ -173,10 +173,10 @@ struct RawArgumentTests {
         }
     }
 
-    @Test func claimIDsArePositive64BitNumbers() throws {
+    @Test func claimIDsHaveAPrefixAndAPositive64BitNumber() throws {
         let flags: [Flag] = [.value("claim", "CLAIM", "")]
-        #expect(try Arguments(["--claim", "18446744073709551615"], flags: flags).claimID() == ClaimID(.max))
-        for text in ["0", "-1", "x", "", "18446744073709551616"] {
+        #expect(try Arguments(["--claim", "c18446744073709551615"], flags: flags).claimID() == ClaimID(.max))
+        for text in ["c0", "c01", "c-1", "c+1", "c", "c1x", "C1", "1", "", "c18446744073709551616"] {
             let arguments = try Arguments(["--claim=\(text)"], flags: flags)
             #expect(throws: CommandError.self) { try arguments.claimID() }
         }

@@ -15,7 +15,7 @@ struct EventReportTests {
     @Test func eventsHaveAllKeys() {
         #expect(
             EventReport(Self.event(.granted, Array("x".utf8))).json.text
-                == #"{"position": "7.1", "event": "granted", "name": "jobs/a", "claim": "5", "token": "6", "#
+                == #"{"position": "7.1", "event": "granted", "name": "jobs/a", "claim": "c5", "token": "6", "#
                 + #""holder": "h:1", "value": "x", "by": null, "note": null, "successor": null, "succeeded": false, "#
                 + #""time_ms": 5}"#)
         #expect(
@@ -31,8 +31,8 @@ struct EventReportTests {
         #expect(report.json.text.contains(#""by": "ops", "note": "upgrade""#))
         #expect(report.line == "7.1  revoked  jobs/a  h:1  token 6  by ops: upgrade")
         let passedOn = EventReport(Self.event(.ended(.transferred), note: EndNote(successor: ClaimID(9))))
-        #expect(passedOn.json.text.contains(#""by": null, "note": null, "successor": "9""#))
-        #expect(passedOn.line.hasSuffix("to claim 9"))
+        #expect(passedOn.json.text.contains(#""by": null, "note": null, "successor": "c9""#))
+        #expect(passedOn.line.hasSuffix("to claim c9"))
     }
 
     @Test func binaryValuesAreEncodedAsBase64() {

@@ -95,7 +95,7 @@ struct JournalReportTests {
     @Test func entriesShowTheirCommand() {
         var payload: [UInt8] = []
         Command.renew([Renewal(claimID: ClaimID(5), name: "jobs/a")]).encode(into: &payload)
-        #expect(JournalFormatter.text(Self.entry, payload: payload) == "entry 7 term 3 at 5ms renew jobs/a claim 5")
+        #expect(JournalFormatter.text(Self.entry, payload: payload) == "entry 7 term 3 at 5ms renew jobs/a claim c5")
         #expect(
             JournalFormatter.record(Self.entry, payload: [1]).text.contains(
                 "1 bytes that this version cannot decode"))

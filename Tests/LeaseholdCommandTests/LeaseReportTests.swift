@@ -26,7 +26,7 @@ struct LeaseReportTests {
         )
         #expect(
             Self.report([Self.holder(Array("x".utf8))]).json.text
-                == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "5", "token": "7", "holder": "h:1", "#
+                == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "c5", "token": "7", "holder": "h:1", "#
                 + #""capacity": 1, "value": "x", "remaining_ms": 14990}], "waiter_count": 0, "#
                 + #""record_version": null, "index": 17}"#)
         #expect(Self.report([], stale: true).json.text.hasSuffix(#""index": 17, "staleness_ms": 42}"#))
@@ -72,7 +72,7 @@ struct LeaseReportTests {
             validFor: .milliseconds(14_690))
         #expect(
             tenure.json.text
-                == #"{"name": "jobs/a", "claim": "5", "token": "7", "holder": "h:1", "ttl_ms": 15000, "#
+                == #"{"name": "jobs/a", "claim": "c5", "token": "7", "holder": "h:1", "ttl_ms": 15000, "#
                 + #""valid_for_ms": 14690}"#)
         tenure = HeldLeaseReport(
             name: "jobs/a", claim: ClaimID(5), token: FencingToken(7), holder: nil, ttl: .seconds(2),

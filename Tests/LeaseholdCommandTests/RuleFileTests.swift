@@ -67,7 +67,7 @@ struct RuleFileTests {
         #expect(found.code == .forceRequired)
         #expect(
             found.message.contains(": jobs/b (client/b), other (client/a), plain (a client without an identity); add"))
-        #expect(found.json.text.contains(#""holder_count": 3, "holders": [{"name": "jobs/b", "claim": "1", "#))
+        #expect(found.json.text.contains(#""holder_count": 3, "holders": [{"name": "jobs/b", "claim": "c1", "#))
         #expect(try error("* hold") == nil && error("") != nil)
     }
 }

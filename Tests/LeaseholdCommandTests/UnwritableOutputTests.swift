@@ -34,8 +34,8 @@ struct UnwritableOutputTests {
             try output.write(tenure.json, done: tenure.summary, details: tenure.errorDetails) { tenure.table }
         }
         #expect(
-            failure?.message.hasPrefix("jobs/a is held under claim 7 and token 8, but the result cannot be") == true)
-        #expect(failure?.json.text.hasSuffix(#", "name": "jobs/a", "claim": "7", "token": "8"}"#) == true)
+            failure?.message.hasPrefix("jobs/a is held under claim c7 and token 8, but the result cannot be") == true)
+        #expect(failure?.json.text.hasSuffix(#", "name": "jobs/a", "claim": "c7", "token": "8"}"#) == true)
         withExtendedLifetime(full) {}
     }
 
@@ -47,7 +47,7 @@ struct UnwritableOutputTests {
         let output = Output(format: .table, to: StandardStream(descriptor: ends[1]))
         try output.write("as much as the reader wants\n")
         // This result reports a change, and is lost.
-        let failure = #expect(throws: CommandError.self) { try output.write("claim 7\n", done: "claim 7 holds") }
+        let failure = #expect(throws: CommandError.self) { try output.write("claim c7\n", done: "claim c7 holds") }
         #expect(failure?.code == .ioError)
         close(ends[1])
     }

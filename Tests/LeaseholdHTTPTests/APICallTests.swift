@@ -39,7 +39,7 @@ import Testing
         let holding = ClaimStatus.holding(token: FencingToken(6), validFor: .seconds(15))
         let granted = respond(.acquire(acquire), [acquired(holding, until: .seconds(60))])
         #expect(
-            granted.text == #"{"name": "jobs/a", "claim": "5", "token": "6", "holder": "h", "ttl_ms": 15000, "#
+            granted.text == #"{"name": "jobs/a", "claim": "c5", "token": "6", "holder": "h", "ttl_ms": 15000, "#
                 + #""valid_ms_from_request": 59980, "record": null}"# + "\n")
         // The answer has arrived after the end of the validity.
         let late = respond(.acquire(acquire), [acquired(holding, until: .milliseconds(900))])
@@ -106,10 +106,10 @@ import Testing
         let response = respond(read, [.done(.lease(found)), .done(.queue(queue))])
         #expect(
             response.text
-                == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "5", "token": "6", "holder": "h", "#
+                == #"{"name": "jobs/a", "capacity": 1, "holders": [{"claim": "c5", "token": "6", "holder": "h", "#
                 + #""capacity": 1, "value": null, "remaining_ms": 9000}], "waiter_count": 0, "record_version": null, "#
                 + #""index": 9, "last_success": null, "#
-                + #""queue": [{"claim": "8", "holder": "w", "capacity": 1, "remaining_ms": 1000}], "next": null}"#
+                + #""queue": [{"claim": "c8", "holder": "w", "capacity": 1, "remaining_ms": 1000}], "next": null}"#
                 + "\n")
     }
 
@@ -119,6 +119,6 @@ import Testing
         let found = LeaseResponse(metadata: ReadMetadata(index: LogIndex(9)), lease: Self.lease)
         let ended = Outcome.endForced(claim: ClaimID(5), .ending(.revoked, validFor: .seconds(2)))
         let response = respond(.forceEnd(end), [.done(.lease(found)), .done(.outcome(ended))])
-        #expect(response.text == #"{"name": "jobs/a", "claim": "5", "ended": false, "remaining_ms": 2000}"# + "\n")
+        #expect(response.text == #"{"name": "jobs/a", "claim": "c5", "ended": false, "remaining_ms": 2000}"# + "\n")
     }
 }

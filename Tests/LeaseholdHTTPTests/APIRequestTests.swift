@@ -34,12 +34,12 @@ import Testing
 
     @Test func claimsAreStrings() throws {
         let claim = ClaimReference(id: ClaimID(.max), name: "a")
-        let body = #"{"name": "a", "claim": "18446744073709551615"}"#
+        let body = #"{"name": "a", "claim": "c18446744073709551615"}"#
         #expect(try Self.post("release", body) == .release(claim))
         #expect(
             try Self.post("renew", body)
                 == .renew(RenewRequest([ClaimReference(id: ClaimID(.max), name: "a")], isList: false)))
-        let many = #"{"claims": [{"name": "a", "claim": "1"}, {"claim": "2", "name": "b"}]}"#
+        let many = #"{"claims": [{"name": "a", "claim": "c1"}, {"claim": "c2", "name": "b"}]}"#
         let renewals = [ClaimReference(id: ClaimID(1), name: "a"), ClaimReference(id: ClaimID(2), name: "b")]
         #expect(try Self.post("renew-batch", many) == .renew(RenewRequest(renewals, isList: true)))
     }
@@ -81,7 +81,7 @@ import Testing
         ("release", #"{"name": "a", "claim": 5}"#, "usage"), ("release", #"{"name": "a", "claim": "+5"}"#, "usage"),
         ("release", #"{"name": "a"}"#, "usage"), ("renew", #"{"name": "a"}"#, "usage"),
         ("renew-batch", #"{"claims": []}"#, "usage"),
-        ("renew-batch", #"{"claims": [{"claim": "5"}]}"#, "usage"), ("acquire?name=a", "{}", "usage"),
+        ("renew-batch", #"{"claims": [{"claim": "c5"}]}"#, "usage"), ("acquire?name=a", "{}", "usage"),
         ("cancel", #"{"name": "a", "request": "1"}"#, "usage"), ("nothing", "{}", "not_found"),
         ("revoke", #"{"name": "a", "grace": "5s", "now": true}"#, "usage"),
         ("revoke", #"{"name": "a", "grace": "25h"}"#, "usage"),

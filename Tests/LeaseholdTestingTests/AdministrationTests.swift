@@ -39,6 +39,11 @@ struct AdministrationTests {
         await client.close()
     }
 
+    @Test func textOfATokenIsNoClaimID() {
+        #expect(Lease.ClaimID("c173")?.description == "c173")
+        #expect(Lease.ClaimID(Lease.Token(rawValue: 173).description) == nil)
+    }
+
     @Test func immediateRevocationWithAGracePeriodIsRefused() async throws {
         let client = cluster.client()
         let lease = try await client.acquire("a", ttl: .seconds(60))

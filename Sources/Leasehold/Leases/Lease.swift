@@ -55,17 +55,23 @@ public class Lease: @unchecked Sendable {
     }
 
     /// Identifies a client's hold on a lease, or its place in the queue. The command line and administrators use it.
-    public struct ClaimID: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
+    public struct ClaimID: RawRepresentable, Hashable, Sendable, LosslessStringConvertible {
         /// The number.
         public let rawValue: UInt64
 
-        /// Creates an ID from its number, as the command line shows it.
+        /// Creates an ID from its number.
         public init(rawValue: UInt64) { self.rawValue = rawValue }
 
         init(_ claim: LeaseholdBase.ClaimID) { rawValue = claim.rawValue }
 
-        /// The number in decimal.
-        public var description: String { String(rawValue) }
+        /// Parses a text such as `c173`. Returns nil for any other text, such as a fencing token.
+        public init?(_ description: String) {
+            guard let claim = LeaseholdBase.ClaimID(parsing: description) else { return nil }
+            self.init(claim)
+        }
+
+        /// A text such as `c173`, as the command line and HTTP show it.
+        public var description: String { LeaseholdBase.ClaimID(rawValue).description }
     }
 
     /// The name of the lease.

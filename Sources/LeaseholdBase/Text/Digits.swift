@@ -30,8 +30,7 @@ extension OutputSpan<UInt8> {
 extension [UInt8] {
     /// Appends a number in decimal digits.
     package mutating func append(decimal value: UInt64) {
-        var (digits, rest) = (1, value)
-        while rest >= 10 { (digits, rest) = (digits + 1, rest / 10) }
+        let digits = decimalDigitCount(value)
         append(addingCapacity: digits) { $0.append(decimal: value, digits: digits) }
     }
 }
@@ -45,4 +44,10 @@ extension String {
             return unsafe output.finalize(for: buffer)
         }
     }
+}
+
+func decimalDigitCount(_ value: UInt64) -> Int {
+    var (digits, rest) = (1, value)
+    while rest >= 10 { (digits, rest) = (digits + 1, rest / 10) }
+    return digits
 }

@@ -59,7 +59,7 @@ package struct AffectedHolders: Sendable {
                     .array(
                         holders.map {
                             .object([
-                                ("name", .string($0.lease)), ("claim", .decimalString($0.claim.rawValue)),
+                                ("name", .string($0.lease)), ("claim", .claim($0.claim)),
                                 ("identity", .string($0.identity)),
                             ])
                         })

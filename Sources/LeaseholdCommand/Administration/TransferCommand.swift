@@ -27,13 +27,10 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]
         let claim = try arguments.claimID()
-        let text = try arguments.required("to")
-        guard let number = UInt64(text), number > 0 else {
-            throw CommandError(.usage, "--to takes the claim ID of a waiting client, not '\(text)'")
-        }
+        let waiter = try arguments.claimID("to")
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.transfer(ClaimReference(id: claim, name: name), to: ClaimID(number), now: now)
+            try core.transfer(ClaimReference(id: claim, name: name), to: waiter, now: now)
         }
         guard case .outcome(.transferred(let successor, let token)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)

@@ -24,13 +24,13 @@ extension Arguments {
         return value
     }
 
-    /// The claim ID in `--claim`.
-    package func claimID() throws(CommandError) -> ClaimID {
-        let text = try required("claim", advice: "leasehold get NAME --wide shows it")
-        guard let number = UInt64(text), !text.hasPrefix("+"), number > 0 else {
-            throw CommandError(.usage, "--claim takes the claim ID that acquire printed, not '\(text)'")
+    /// The claim ID in a required flag.
+    package func claimID(_ flag: String = "claim") throws(CommandError) -> ClaimID {
+        let text = try required(flag, advice: "leasehold get NAME --wide shows it")
+        guard let claim = ClaimID(parsing: text) else {
+            throw CommandError(.usage, "--\(flag) \(ClaimID.explainInvalid(text))")
         }
-        return ClaimID(number)
+        return claim
     }
 
     /// The cluster's client endpoints: `--endpoints`, `LEASEHOLD_ENDPOINTS`, or those of `leasehold dev`.

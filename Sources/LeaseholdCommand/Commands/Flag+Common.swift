@@ -11,7 +11,7 @@ extension Flag {
     ]
 
     /// The claim that a command applies to.
-    static let claim = Flag.value("claim", "CLAIM", "the claim ID that acquire printed")
+    static let claim = Flag.value("claim", "CLAIM", "the claim ID that acquire printed, such as c173")
 
     /// The folder with the identity of a command.
     static let tls = Flag.value(

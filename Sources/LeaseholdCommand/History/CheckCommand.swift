@@ -25,15 +25,15 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let name = arguments.positionals[0]
         let text = try arguments.required("token", advice: "leasehold get NAME shows it")
-        guard let number = UInt64(text), number > 0 else {
-            throw CommandError(.usage, "--token takes the token that acquire printed, not '\(text)'")
+        guard let given = FencingToken(parsing: text) else {
+            throw CommandError(.usage, "--token \(FencingToken.explainInvalid(text))")
         }
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.check(FencingToken(number), of: name, now: now)
+            try core.check(given, of: name, now: now)
         }
         guard case .token(let token) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
-        try arguments.output.write(JSON.checked(FencingToken(number), of: name, token)) {
+        try arguments.output.write(JSON.checked(given, of: name, token)) {
             var fields = [("name", name), ("token", text)]
             switch token.validity {
             case .current(let time, let capacity):
@@ -47,7 +47,7 @@ extension Subcommand {
             return fieldTable(fields)
         }
         guard case .current = token.validity else {
-            throw CommandError(.staleToken, "token \(number) belongs to no holder of \(name); refuse its request")
+            throw CommandError(.staleToken, "token \(given) belongs to no holder of \(name); refuse its request")
         }
         return 0
     }

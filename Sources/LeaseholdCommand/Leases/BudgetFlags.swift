@@ -39,16 +39,7 @@ extension Arguments {
                 .usage,
                 "\(name) cannot have a budget of itself; give the lease another name than the service")
         }
-        return BudgetRule(of: service, limit, member: try member())
-    }
-
-    private func member() throws(CommandError) -> ClaimID? {
-        guard let text = text("member") else { return nil }
-        guard let number = UInt64(text), number > 0 else {
-            throw CommandError(
-                .usage, "--member takes a claim ID as service members prints it, not '\(text)'")
-        }
-        return ClaimID(number)
+        return BudgetRule(of: service, limit, member: text("member") == nil ? nil : try claimID("member"))
     }
 
     /// A number or a percentage of members.

@@ -66,8 +66,8 @@ struct GuardianArguments {
             guard parts.count == 2 else { return nil }
             if claim == nil {
                 environment.append((parts[0], parts[1]))
-            } else if let id = UInt64(parts[0]) {
-                claims.append(ClaimReference(id: ClaimID(id), name: parts[1]))
+            } else if let id = ClaimID(parsing: parts[0]) {
+                claims.append(ClaimReference(id: id, name: parts[1]))
             }
         }
         command = Array(words[(end + 1)...])

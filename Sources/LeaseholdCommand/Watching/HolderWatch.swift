@@ -60,7 +60,7 @@ package struct CurrentHolderReport: LineReport, Sendable {
         let holder = observed.holder
         var members: [JSON.Member] = [
             ("position", .string(observed.position.description)), ("name", .string(name)),
-            ("claim", .nullable(holder.map { .decimalString($0.claim.rawValue) })),
+            ("claim", .nullable(holder.map { .claim($0.claim) })),
             ("token", .nullable(holder.map { .decimalString($0.token.rawValue) })),
             ("holder", .nullable(holder.map { .string($0.label) })),
             ("value", .nullable(holder.flatMap { $0.value.isEmpty ? nil : text.map(JSON.string) })),

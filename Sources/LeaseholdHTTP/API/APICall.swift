@@ -178,7 +178,7 @@ struct APICall: HTTPCall {
     /// The claim after which the next page of holders begins, or null.
     private func next(after lease: LeaseView) -> JSON {
         guard Int(lease.holderCount) > lease.holders.count, let last = lease.holders.last else { return .null }
-        return .decimalString(last.claimID.rawValue)
+        return .claim(last.claimID)
     }
 
     /// Ends the claim that holds the lease, if there is exactly one.

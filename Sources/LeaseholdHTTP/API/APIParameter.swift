@@ -12,7 +12,10 @@ package struct APIParameter: Sendable {
         case pattern(String)
         /// A duration such as `15s`. The text names other values that are possible.
         case duration(or: String? = nil)
-        /// A claim ID or token. It is a string, because many JSON libraries lose digits of 64-bit numbers.
+        /// A claim ID such as `c173`.
+        case claim
+        case token
+        /// A version or ID. It is a string, because many JSON libraries lose digits of 64-bit numbers.
         case identifier
         case number(ClosedRange<Int>, or: [String] = [])
         case boolean
@@ -122,12 +125,33 @@ struct APIArguments {
         return duration
     }
 
-    func identifier(_ name: String) throws(HTTPError) -> UInt64? {
+    func claim(_ name: String) throws(HTTPError) -> ClaimID? {
         guard let value = value(name) else { return nil }
-        return try Self.identifier(value, name)
+        return try Self.claim(value, name)
     }
 
-    static func identifier(_ value: JSON, _ name: String) throws(HTTPError) -> UInt64 {
+    static func claim(_ value: JSON, _ name: String) throws(HTTPError) -> ClaimID {
+        let text = value.stringValue ?? value.text
+        guard let claim = ClaimID(parsing: text) else { throw .usage("'\(name)' \(ClaimID.explainInvalid(text))") }
+        return claim
+    }
+
+    func token(_ name: String) throws(HTTPError) -> FencingToken {
+        let text = try text(name) ?? ""
+        guard let token = FencingToken(parsing: text) else {
+            throw .usage("'\(name)' \(FencingToken.explainInvalid(text))")
+        }
+        return token
+    }
+
+    /// A log index. A claim ID stands for the entry that has created the claim.
+    func index(_ name: String) throws(HTTPError) -> LogIndex {
+        if let text = value(name)?.stringValue, let claim = ClaimID(parsing: text) { return LogIndex(claim.rawValue) }
+        return LogIndex(try identifier(name) ?? 0)
+    }
+
+    func identifier(_ name: String) throws(HTTPError) -> UInt64? {
+        guard let value = value(name) else { return nil }
         guard case .string(let text) = value, let first = text.utf8.first, (0x30...0x39).contains(first),
             let number = UInt64(text), number > 0
         else { throw .usage("'\(name)' takes a string with the number from an earlier response, not \(value.text)") }

@@ -46,7 +46,7 @@ package enum APIRequest: Hashable, Sendable {
         let (inPath, given) = (try route.name(in: request), try arguments.text("name"))
         guard inPath.isEmpty || given == nil else { throw .usage("give the name either in the path or as 'name'") }
         let name = given ?? inPath
-        let claim = ClaimID(try arguments.identifier("claim") ?? 0)
+        let claim = try arguments.claim("claim") ?? ClaimID(0)
         let reference = ClaimReference(id: claim, name: name)
         if given != nil || route.hasName { try Self.validate(name: name) }
         switch route.operation {
@@ -59,7 +59,7 @@ package enum APIRequest: Hashable, Sendable {
         case .renewBatch:
             self = .renew(RenewRequest(try Self.claims(arguments), isList: true, wait: try arguments.duration("wait")))
         case .release: self = .release(reference, hasSucceeded: try arguments.boolean("succeeded"))
-        case .transfer: self = .transfer(reference, to: ClaimID(try arguments.identifier("to") ?? 0))
+        case .transfer: self = .transfer(reference, to: try arguments.claim("to") ?? ClaimID(0))
         case .cancel:
             let text = try arguments.text("request") ?? ""
             guard !text.contains("+"), let target = parseRequestID(text) else {
@@ -69,7 +69,7 @@ package enum APIRequest: Hashable, Sendable {
         case .update:
             guard let value = try Self.value(arguments) else { throw .usage("'value' is missing: the new value") }
             self = .update(Update(claim: reference, value: value))
-        case .check: self = .check(FencingToken(try arguments.identifier("token") ?? 0), name: name)
+        case .check: self = .check(try arguments.token("token"), name: name)
         case .lease:
             let (stale, details) = (try arguments.boolean("stale"), try arguments.boolean("details"))
             guard !stale || !details else {
@@ -93,7 +93,7 @@ package enum APIRequest: Hashable, Sendable {
             let read = AssignmentRequest(
                 group: name, worker: try arguments.identifier("worker").map { WorkerID($0) },
                 knownVersion: try arguments.identifier("version") ?? 0,
-                minIndex: LogIndex(try arguments.identifier("min_index") ?? 0))
+                minIndex: try arguments.index("min_index"))
             self = .partitions(read, wait: try arguments.duration("wait") ?? .zero)
         case .record:
             var read = RecordsRequest(name: name)
@@ -210,7 +210,7 @@ package enum APIRequest: Hashable, Sendable {
                 let id = members.first(where: { $0.key == "claim" })?.value
             else { throw .usage("each of the 'claims' is an object with name and claim, not \(element.text)") }
             try validate(name: name)
-            claims.append(ClaimReference(id: ClaimID(try APIArguments.identifier(id, "claim")), name: name))
+            claims.append(ClaimReference(id: try APIArguments.claim(id, "claim"), name: name))
         }
         return claims
     }
@@ -224,8 +224,7 @@ package enum APIRequest: Hashable, Sendable {
         }
         let (releases, hasSucceeded) = (try arguments.boolean("release"), try arguments.boolean("succeeded"))
         guard releases || !hasSucceeded else { throw .usage("'succeeded' needs 'release'") }
-        if let claim = try arguments.identifier("Leasehold-Claim") {
-            let id = ClaimID(claim)
+        if let id = try arguments.claim("Leasehold-Claim") {
             write.claim = hasSucceeded ? .complete(id) : releases ? .release(id) : .keep(id)
         } else if releases {
             throw .usage("'release' needs the field Leasehold-Claim")
@@ -256,7 +255,7 @@ package enum APIRequest: Hashable, Sendable {
     }
 
     private static func start(_ arguments: APIArguments) throws(HTTPError) -> ClaimID {
-        ClaimID(try arguments.identifier("after") ?? 0)
+        try arguments.claim("after") ?? ClaimID(0)
     }
 
     private static func watch(_ request: HTTPRequest, _ arguments: APIArguments) throws(HTTPError) -> APIRequest {

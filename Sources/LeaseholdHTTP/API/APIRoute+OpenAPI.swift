@@ -169,6 +169,8 @@ extension APIParameter {
         case .name: .one(.leaseName)
         case .pattern(let pattern): .matching(pattern)
         case .duration(let word): .matching(#"^(([0-9]+(\.[0-9]+)?(ms|s|m|h|d))+\#(word.map { "|" + $0 } ?? ""))$"#)
+        case .claim: .one(.claimID)
+        case .token: .one(.token)
         case .identifier: .matching("^0*[1-9][0-9]{0,19}$")
         case .number(let range, let words) where words.isEmpty: .integer(in: range)
         case .number(let range, let words):

@@ -49,7 +49,7 @@ package struct APIRoute: Sendable {
 
     private static let prefix = "/leasehold/v1/"
     private static let name = APIParameter("name", .name, "the lease", isRequired: true)
-    private static let claim = APIParameter("claim", .identifier, "the claim ID from acquire", isRequired: true)
+    private static let claim = APIParameter("claim", .claim, "the claim ID from acquire", isRequired: true)
     private static let stale = APIParameter("stale", .boolean, "read from any node; the data may be old")
     private static let value: [APIParameter] = [
         APIParameter("value", .text, "data that others can read, at most 4 KiB"),
@@ -59,7 +59,7 @@ package struct APIRoute: Sendable {
     private static let succeeded = APIParameter(
         "succeeded", .boolean, "with the release of a claim with an occurrence: record that its work has succeeded")
     private static let recordWrite = [
-        APIParameter("Leasehold-Claim", .identifier, "the claim ID that holds the lease; required while it is held"),
+        APIParameter("Leasehold-Claim", .claim, "the claim ID that holds the lease; required while it is held"),
         APIParameter(
             "If-Match", .pattern(#"^([0-9]+|"[0-9]+"|\*)$"#),
             "the version that the record must have, as in ETag. With a claim, * accepts any version"),
@@ -73,11 +73,13 @@ package struct APIRoute: Sendable {
     private static let groupChange = [
         APIParameter("version", .identifier, "the version from an earlier response"),
         APIParameter("wait", .duration(), "hold the response this long while that version is current: at most 20s"),
-        APIParameter("min_index", .identifier, "read nothing older than this index of a response, or this claim ID"),
+        APIParameter(
+            "min_index", .pattern("^(c|0*)[1-9][0-9]{0,19}$"),
+            "read nothing older than this index of a response, or this claim ID"),
     ]
     private static let forcedEnd = [
         APIParameter("grace", .duration(), "the shortest time that the holder gets to stop; not with now"),
-        APIParameter("claim", .identifier, "the claim ID; required if several clients hold the lease"),
+        APIParameter("claim", .claim, "the claim ID; required if several clients hold the lease"),
         APIParameter("by", .text, "the administrator (default: the address of the caller)"),
         APIParameter("note", .text, "the reason, shown to the holder and in the history"),
     ]
@@ -115,7 +117,7 @@ package struct APIRoute: Sendable {
             .post, prefix + "release", .release, "Release a lease, or leave its queue", [name, claim, succeeded]),
         APIRoute(
             .post, prefix + "transfer", .transfer, "Transfer a lease to a client that waits for it",
-            [name, claim, APIParameter("to", .identifier, "the claim ID of the new holder", isRequired: true)]),
+            [name, claim, APIParameter("to", .claim, "the claim ID of the new holder", isRequired: true)]),
         APIRoute(
             .post, prefix + "cancel", .cancel, "Cancel an acquire whose outcome is unknown",
             [
@@ -127,7 +129,7 @@ package struct APIRoute: Sendable {
             .post, prefix + "update", .update, "Change the value of a lease that is held", [name, claim] + value),
         APIRoute(
             .post, prefix + "check", .check, "Check whether a fencing token belongs to the current holder",
-            [name, APIParameter("token", .identifier, "the fencing token", isRequired: true)]),
+            [name, APIParameter("token", .token, "the fencing token", isRequired: true)]),
         APIRoute(
             .get, prefix + "leases", .leases, "List held leases in the order of their names",
             [
@@ -139,11 +141,11 @@ package struct APIRoute: Sendable {
             .get, prefix + "lease/", .lease, "Read who holds a lease",
             [
                 stale, APIParameter("details", .boolean, "include the queue; not with stale"),
-                APIParameter("after", .identifier, "continue after this claim, from next"),
+                APIParameter("after", .claim, "continue after this claim, from next"),
             ]),
         APIRoute(
             .get, prefix + "members/", .service, "Read the members of a service, the longest registered first",
-            [stale, APIParameter("after", .identifier, "continue after this claim, from next")]),
+            [stale, APIParameter("after", .claim, "continue after this claim, from next")]),
         APIRoute(.get, prefix + "history/", .history, "Read past holders of a lease, newest first"),
         APIRoute(
             .get, prefix + "watch", .watch,

@@ -61,7 +61,7 @@ extension CallChannel {
 
     func json(waiting claim: ClaimReference, position: UInt32) -> JSON {
         .object([
-            ("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue)),
+            ("name", .string(claim.name)), ("claim", .claim(claim.id)),
             ("position", .number(position)),
         ])
     }

@@ -20,10 +20,11 @@ struct AuditLineWriter: Sendable {
     }
 
     /// Adds a claim ID or a token, as a string like in all JSON output, unless it is zero.
-    mutating func add(_ key: String, digits value: UInt64) {
+    mutating func add(_ key: String, prefix: String = "", digits value: UInt64) {
         guard value > 0 else { return }
         addKey(key)
         bytes.append(UInt8(ascii: "\""))
+        bytes.append(contentsOf: prefix.utf8)
         bytes.append(contentsOf: String(value).utf8)
         bytes.append(UInt8(ascii: "\""))
     }

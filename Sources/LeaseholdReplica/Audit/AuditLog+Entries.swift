@@ -37,9 +37,9 @@ extension AuditLog {
         begin(header)
         lines.add("identity", output.identityBytes(of: event))
         lines.add("action", action)
-        if let note = event.note { lines.add("subject", digits: note.successor.rawValue) }
+        if let note = event.note { lines.add("subject", prefix: "c", digits: note.successor.rawValue) }
         lines.add("name", output.nameBytes(of: event))
-        lines.add("claim", digits: event.claimID.rawValue)
+        lines.add("claim", prefix: "c", digits: event.claimID.rawValue)
         lines.add("token", digits: event.token.rawValue)
         lines.add("holder", output.holderBytes(of: event))
         if let note = event.note {

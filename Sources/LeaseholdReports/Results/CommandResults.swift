@@ -7,7 +7,7 @@ extension JSON {
     /// The result of `release`.
     package static func released(_ claim: ClaimReference, _ reason: EndReason) -> JSON {
         .object([
-            ("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue)),
+            ("name", .string(claim.name)), ("claim", .claim(claim.id)),
             ("released", .bool(reason == .released)),
             ("reason", reason == .released ? .null : .string(reason.code)),
         ])
@@ -15,7 +15,7 @@ extension JSON {
 
     /// The result of `update`.
     package static func updated(_ claim: ClaimReference) -> JSON {
-        .object([("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue))])
+        .object([("name", .string(claim.name)), ("claim", .claim(claim.id))])
     }
 
     /// The result of `cancel`.
@@ -26,7 +26,7 @@ extension JSON {
     /// The result of `transfer`.
     package static func transferred(_ name: String, to claim: ClaimID, _ token: FencingToken) -> JSON {
         .object([
-            ("name", .string(name)), ("claim", .decimalString(claim.rawValue)),
+            ("name", .string(name)), ("claim", .claim(claim)),
             ("token", .decimalString(token.rawValue)),
         ])
     }
@@ -35,7 +35,7 @@ extension JSON {
     /// - Parameter remaining: How much longer the claim holds the lease at most. Not positive if it has ended.
     package static func endForced(_ claim: ClaimReference, remaining: Nanoseconds) -> JSON {
         .object([
-            ("name", .string(claim.name)), ("claim", .decimalString(claim.id.rawValue)),
+            ("name", .string(claim.name)), ("claim", .claim(claim.id)),
             ("ended", .bool(remaining <= .zero)), ("remaining_ms", .number(remaining.milliseconds)),
         ])
     }

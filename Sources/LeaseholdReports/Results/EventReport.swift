@@ -52,14 +52,14 @@ package struct EventReport: Sendable {
         var members: [JSON.Member] = [
             ("position", .string(position.description)), ("event", .string(code)),
             ("name", .nullable(event.map { .string($0.name) })),
-            ("claim", .nullable(event.map { .decimalString($0.claim.rawValue) })),
+            ("claim", .nullable(event.map { .claim($0.claim) })),
             ("token", .nullable(event.flatMap { $0.token.rawValue == 0 ? nil : .decimalString($0.token.rawValue) })),
             ("holder", .nullable(event.map { .string($0.holder) })), ("value", .nullable(value)),
             ("by", .nullable(note.flatMap { $0.by.isEmpty ? nil : .string($0.by) })),
             ("note", .nullable(note.flatMap { $0.note.isEmpty ? nil : .string($0.note) })),
             (
                 "successor",
-                .nullable(note.flatMap { $0.successor.rawValue > 0 ? .decimalString($0.successor.rawValue) : nil })
+                .nullable(note.flatMap { $0.successor.rawValue > 0 ? .claim($0.successor) : nil })
             ),
             ("succeeded", .bool(note == .succeeded)),
             ("time_ms", .nullable(event.map { .number($0.wallTime.rawValue / 1_000_000) })),

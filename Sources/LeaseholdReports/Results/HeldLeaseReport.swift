@@ -32,7 +32,7 @@ package struct HeldLeaseReport: Hashable, Sendable {
     /// The form for scripts, with another name for the validity.
     package func json(validityKey: String) -> JSON {
         .object(omittingNil: [
-            ("name", .string(name)), ("claim", .decimalString(claim.rawValue)),
+            ("name", .string(name)), ("claim", .claim(claim)),
             ("token", .decimalString(token.rawValue)),
             ("holder", holder.map(JSON.string)), ("ttl_ms", .number(ttl.milliseconds)),
             (validityKey, .number(validFor.milliseconds)),
@@ -45,6 +45,6 @@ package struct HeldLeaseReport: Hashable, Sendable {
 
     /// The JSON keys for such an error.
     package var errorDetails: [JSON.Member] {
-        [("name", .string(name)), ("claim", .decimalString(claim.rawValue)), ("token", .decimalString(token.rawValue))]
+        [("name", .string(name)), ("claim", .claim(claim)), ("token", .decimalString(token.rawValue))]
     }
 }

@@ -14,7 +14,7 @@ package struct HistoryReport: Sendable {
             tenures.map { tenure in
                 .object([
                     ("token", .decimalString(tenure.token.rawValue)),
-                    ("claim", .decimalString(tenure.claimID.rawValue)),
+                    ("claim", .claim(tenure.claimID)),
                     ("holder", .string(tenure.holder)),
                     ("identity", .nullable(tenure.identity.isEmpty ? nil : .string(tenure.identity))),
                     ("granted_at_ms", .number(tenure.grantedAt.rawValue / 1_000_000)),
@@ -29,7 +29,7 @@ package struct HistoryReport: Sendable {
                         "successor",
                         .nullable(
                             tenure.note.flatMap {
-                                $0.successor.rawValue > 0 ? .decimalString($0.successor.rawValue) : nil
+                                $0.successor.rawValue > 0 ? .claim($0.successor) : nil
                             })
                     ), ("succeeded", .bool(tenure.note == .succeeded)),
                 ])

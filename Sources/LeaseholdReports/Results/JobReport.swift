@@ -26,7 +26,7 @@ extension Completion {
     package var members: [JSON.Member] {
         [
             ("occurrence", .string(occurrence)), ("holder", .string(holder)), ("token", .decimalString(token.rawValue)),
-            ("claim", .decimalString(claimID.rawValue)), ("granted_at_ms", .number(startedAt.rawValue / 1_000_000)),
+            ("claim", .claim(claimID)), ("granted_at_ms", .number(startedAt.rawValue / 1_000_000)),
             ("ended_at_ms", .number(endedAt.rawValue / 1_000_000)),
         ]
     }

@@ -33,7 +33,7 @@ package struct LeaseReport: Hashable, Sendable {
         if let queue {
             let waiters = queue.map { waiter in
                 JSON.object([
-                    ("claim", .decimalString(waiter.claimID.rawValue)), ("holder", .string(waiter.label)),
+                    ("claim", .claim(waiter.claimID)), ("holder", .string(waiter.label)),
                     ("capacity", .capacity(waiter.capacity)),
                     ("remaining_ms", .number(waiter.remaining.milliseconds)),
                 ])
@@ -50,7 +50,7 @@ package struct LeaseReport: Hashable, Sendable {
     package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil, showsCapacity: Bool = false) -> JSON {
         let text = text(holder.value)
         var members: [JSON.Member] = [
-            ("claim", .decimalString(holder.claimID.rawValue)), ("token", .decimalString(holder.token.rawValue)),
+            ("claim", .claim(holder.claimID)), ("token", .decimalString(holder.token.rawValue)),
             ("holder", .string(holder.label)),
         ]
         if showsCapacity { members.append(("capacity", .capacity(holder.capacity))) }

@@ -34,8 +34,8 @@ def test_mistyped_flag_gets_a_suggestion(line):
 
 
 def test_unknown_claim_is_refused(line):
-    line.failure(79, "claim_unknown", "renew", "work/nightly", "--claim", "999999999")
-    line.failure(79, "claim_unknown", "release", "work/nightly", "--claim", "999999999")
+    line.failure(79, "claim_unknown", "renew", "work/nightly", "--claim", "c999999999")
+    line.failure(79, "claim_unknown", "release", "work/nightly", "--claim", "c999999999")
 
 
 def test_address_without_a_node_is_unreachable(cluster, line):
@@ -62,7 +62,7 @@ def test_output_to_a_full_disk_is_an_error(stage, line, words):
 
 def test_acquire_that_cannot_write_its_output_reports_the_claim(line):
     status, _, error = in_shell(line, "acquire lost --ttl 10m -o json", ">/dev/full")
-    match = re.search(r'"name": "lost", "claim": "(\d+)", "token": "\d+"}$', error.strip())
+    match = re.search(r'"name": "lost", "claim": "(c\d+)", "token": "\d+"}$', error.strip())
     assert status == 74 and match, f"an acquire with a full disk does not report the claim: {status} {error!r}"
     assert line.value(RELEASE, "release", "lost", "--claim", match[1])["released"] is True, "release of that claim"
 

@@ -145,3 +145,23 @@ def test_revoked_lease_stays_held_for_its_ttl_and_its_grace_unless_it_is_freed_n
     assert line.value(None, "revoke", name, "--now")["ended"]
     assert [tenure["reason"] for tenure in line.value(None, "history", name)] == ["revoked"]
     acquire(line, name)
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "renew {name} --claim {token}",
+        "release {name} --claim {token}",
+        "update {name} --claim {token} --value v",
+        "revoke {name} --claim {token}",
+        "transfer {name} --claim {claim} --to {token}",
+        "record put {name} v --claim {token}",
+        "acquire drain --budget-of {name} --max-unavailable 1 --member {token}",
+        "check {name} --token {claim}",
+    ],
+    ids=lambda words: words.split()[0],
+)
+def test_claims_and_tokens_are_refused_in_place_of_each_other(line, words):
+    tenure = acquire(line, f"confused/{words.split()[0]}")
+    expected = "{token} is a fencing token" if "{token}" in words else "{claim} is a claim ID"
+    assert expected.format(**tenure) in line.failure(64, "usage", *words.format(**tenure).split())["message"]

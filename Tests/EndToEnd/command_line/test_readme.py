@@ -100,7 +100,7 @@ def test_examples_of_several_leases_acquire_in_byte_order_and_release(home):
     assert int(main) < int(new), "order of the grants"
     script = block(page, "release_all")
     output = terminal(home, script)
-    claims = {release["name"]: int(release["claim"]) for release in responses(output) if release["released"]}
+    claims = {release["name"]: int(release["claim"][1:]) for release in responses(output) if release["released"]}
     assert "holding 2 leases" in output and claims["volumes/main"] < claims["volumes/new"]
     terminal(home, path + "leasehold acquire volumes/new --ttl 10m")
     output = terminal(home, f"({script.replace('SECONDS + 30', 'SECONDS + 0')}); [ $? = 75 ]")

@@ -110,7 +110,7 @@ def test_rule32_lease_is_unusable_before_its_transfer_is_sent(lab):
 def test_rule32_refused_transfer_leaves_the_lease_unusable(lab):
     lease = lab.start().send("acquire", name=lab.name, ttl_ms=600_000)
     lease.result()
-    lease.send("transfer", claim="1").error("transfer_refused")
+    lease.send("transfer", claim="c1").error("transfer_refused")
     lease.check_unusable()
     lease.send("release").result()
     lab.wait_for_claims(0)

@@ -37,7 +37,7 @@ def test_rule08_timeout_covers_the_whole_response(lab):
         response(200, "{", "Leasehold-API: 1"),
         response(200, "null", "Leasehold-API: 1"),
         response(200, '{"name": 1, "claim": [], "token": "x", "valid_ms_from_request": "1e999"}', "Leasehold-API: 1"),
-        response(200, '{"name": "other", "claim": "1", "token": "1", "valid_ms_from_request": 9999}', "Leasehold-API: 1"),
+        response(200, '{"name": "other", "claim": "c1", "token": "1", "valid_ms_from_request": 9999}', "Leasehold-API: 1"),
         response(307, "", "Location: http://127.0.0.1:9/"),
     ],
     ids=["binary", "cut", "null", "types", "other_lease", "redirect"],

@@ -220,7 +220,7 @@ def test_write_keeps_the_lock(agent, name, lock, query):
 def test_native_clients_cannot_acquire_or_transfer_below_consul(caller, name, lock):
     assert caller.post("acquire", 400, name="consul/free")["error"] == "name_invalid", "error of an acquire"
     (holder,) = caller.get(f"{API}lease/consul/{name}")["holders"]
-    refusal = caller.post("transfer", 400, name=f"consul/{name}", claim=holder["claim"], to="1")
+    refusal = caller.post("transfer", 400, name=f"consul/{name}", claim=holder["claim"], to="c1")
     assert refusal["error"] == "name_invalid", "error of a transfer"
 
 

@@ -48,7 +48,7 @@ def test_renewal_keeps_the_token(caller, lease, claim):
 
 
 def test_renewal_of_several_claims_has_a_result_for_each(caller, lease, claim):
-    many = caller.post("renew-batch", claims=[claim, claim | {"claim": "999999"}])["claims"]
+    many = caller.post("renew-batch", claims=[claim, claim | {"claim": "c999999"}])["claims"]
     assert (many[0]["token"], many[1]["error"]) == (lease["token"], "claim_unknown"), "results of a list"
 
 
@@ -165,3 +165,16 @@ def test_metrics_cover_raft_and_http(caller):
 def test_revoke_leaves_the_holder_its_time(caller, claim, keys, minutes):
     assert minutes - 2 < caller.post("revoke", **claim, **keys)["remaining_ms"] / 60_000 <= minutes
     assert caller.post("renew", 410, **claim)["reason"] == "revoked"
+
+
+def test_claims_and_tokens_are_refused_in_place_of_each_other(caller, lease, claim):
+    token = lease["token"]
+    wrong = claim | {"claim": token}
+    for error in (
+        *(caller.post(path, 400, **wrong) for path in ("renew", "release", "revoke")),
+        caller.post("renew-batch", 400, claims=[wrong]),
+        caller.post("transfer", 400, **claim, to=token),
+        caller.ask("PUT", f"{API}records/confused", "v", Leasehold_Claim=token, If_Match="*")[1],
+    ):
+        assert f"{token} is a fencing token" in error["message"]
+    assert f"{lease['claim']} is a claim ID" in caller.post("check", 400, name=lease["name"], token=lease["claim"])["message"]

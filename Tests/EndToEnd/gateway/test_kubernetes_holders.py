@@ -79,7 +79,7 @@ def test_write_that_changes_nothing_keeps_the_version(own, lease):
 
 def test_native_clients_cannot_acquire_or_transfer_below_k8s(admin, name, lease):
     claim = holders(admin, name)[0]["claim"]
-    for words in (["acquire", "k8s/default/native"], ["transfer", f"k8s/default/{name}", "--claim", claim, "--to", "1"]):
+    for words in (["acquire", "k8s/default/native"], ["transfer", f"k8s/default/{name}", "--claim", claim, "--to", "c1"]):
         status, _, error = admin.run(*words)
         assert status != 0 and "reserved" in error, f"native {words[0]} below k8s/: {status}, {error!r}"
 

@@ -72,8 +72,8 @@ BENCH = [
     "p999_us",
     "gap_ms_max",
 ]
-#: Keys whose values are numbers in strings, because many JSON readers lose digits of large numbers.
-DIGITS = {"claim", "token"}
+#: The forms of claim IDs and tokens. They are strings, because many JSON readers lose digits of large numbers.
+PATTERNS = {"claim": r"c\d+", "token": r"\d+"}
 #: Keys whose values have decimal places.
 DECIMALS = {"seconds", "per_s"}
 #: The exit statuses with which these reads print a valid result: no holder, and no quorum.
@@ -139,8 +139,8 @@ def check_keys(value, keys, words):
     assert isinstance(value, dict), f"{what!r} printed no object: {value!r}"
     assert list(value) == list(keys), f"keys of {what!r}"
     for key, member in value.items():
-        if key in DIGITS:
-            assert isinstance(member, str) and re.fullmatch(r"\d+", member), f"{key} of {what!r} is {member!r}"
+        if key in PATTERNS:
+            assert isinstance(member, str) and re.fullmatch(PATTERNS[key], member), f"{key} of {what!r} is {member!r}"
         elif isinstance(member, float):
             assert key in DECIMALS, f"{key} of {what!r} is {member!r}"
 

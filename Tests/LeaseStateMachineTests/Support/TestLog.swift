@@ -127,10 +127,10 @@ struct TestLog {
         for event in output.events {
             let name = output.name(of: event)
             switch event.kind {
-            case .granted: words.append("granted \(name) \(event.claimID)")
-            case .ended(let reason): words.append("\(reason) \(name) \(event.claimID)")
-            case .queued: words.append("queued \(name) \(event.claimID)")
-            case .updated: words.append("updated \(name) \(event.claimID)")
+            case .granted: words.append("granted \(name) \(event.claimID.rawValue)")
+            case .ended(let reason): words.append("\(reason) \(name) \(event.claimID.rawValue)")
+            case .queued: words.append("queued \(name) \(event.claimID.rawValue)")
+            case .updated: words.append("updated \(name) \(event.claimID.rawValue)")
             case .record(let change): words.append("record \(change) \(name)")
             }
         }

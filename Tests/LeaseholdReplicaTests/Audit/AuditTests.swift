@@ -86,7 +86,7 @@ struct AuditTests {
         try send(&node, as: "admin/ana", 2) { Command($0, .forceEnd(grace)) }
         try send(&node, as: "client/worker", 3) { Command($0, .release(ClaimReference(id: ClaimID(second)))) }
         func line(_ action: String, _ claim: UInt64, token: UInt64? = nil, _ rest: String = "") -> String {
-            #"{"identity":"client/worker","action":"\#(action)","name":"jobs/\"a\"","claim":"\#(claim)","#
+            #"{"identity":"client/worker","action":"\#(action)","name":"jobs/\"a\"","claim":"c\#(claim)","#
                 + #""token":"\#(token ?? claim)","holder":"host:1"\#(rest)}"#
         }
         #expect(

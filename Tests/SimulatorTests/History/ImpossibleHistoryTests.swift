@@ -205,7 +205,7 @@ struct ImpossibleHistoryTests {
             violation.fact == "call 2: get a from 0.000040 s to 0.000050 s: at 50000 held by c1 with 5 for 0.000000 s")
         #expect(
             violation.conflictingFact
-                == "a is free after 5 after call 1: release a 5 from 0.000020 s to 0.000030 s: claim 5 released")
+                == "a is free after 5 after call 1: release a c5 from 0.000020 s to 0.000030 s: claim c5 released")
     }
 
     @Test func undecidedSearchIsReported() {

@@ -81,7 +81,7 @@ type acquisition struct {
 	client *Client
 	name   string
 	// claimID is 0 while there is no claim.
-	claimID  uint64
+	claimID  ClaimID
 	accepted *request // the acquire of the claim
 	cluster  string
 	mark     tokenMark // as of before the acquire
@@ -133,7 +133,7 @@ func (s *supervisor) acquire(ctx context.Context, name string) (*cleanup, error)
 }
 
 // nameHolder adds the holder to the error of a wait, if it can be read. The own claim may have been granted too late.
-func (a *acquisition) nameHolder(ctx context.Context, err *Error, own uint64) {
+func (a *acquisition) nameHolder(ctx context.Context, err *Error, own ClaimID) {
 	ctx, cancel := context.WithTimeout(ctx, holderReadTimeout)
 	defer cancel()
 	lease, _ := a.client.readFirstPage(ctx, "name", a.name)

@@ -126,7 +126,7 @@ func TestAcquireThatWasNeverSentIsUnreachable(t *testing.T) {
 }
 
 func TestDamagedResponsesGrantNothing(t *testing.T) {
-	for _, body := range []string{"", "null", "[]", "{}", `{"name": "x", "claim": "7"}`, `{"token": 1e99}`, grant("y")} {
+	for _, body := range []string{"", "null", "[]", "{}", `{"name": "x", "claim": "c7"}`, `{"token": 1e99}`, grant("y")} {
 		simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 			f.on("acquire", fakeReply{status: 200, body: body})
 			expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), ErrOutcomeUnknown)
@@ -163,7 +163,7 @@ func TestCloseWaitsForTheWorkAndThenOneSecond(t *testing.T) {
 
 func TestReleaseCanRevealALoss(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
-		f.on("release", fakeReply{status: 200, body: `{"name": "x", "claim": "7", "released": false, "reason": "revoked"}`})
+		f.on("release", fakeReply{status: 200, body: `{"name": "x", "claim": "c7", "released": false, "reason": "revoked"}`})
 		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), ErrLost)
 	})
 }
@@ -171,7 +171,7 @@ func TestReleaseCanRevealALoss(t *testing.T) {
 func TestNestedCallDoesNotWaitForItsCaller(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		expectError(t, client.WithLease(t.Context(), "x", Options{}, func(ctx context.Context, _ Lease) error {
-			f.on("acquire", fakeReply{status: 202, body: `{"name": "x", "claim": "7", "position": 1}`})
+			f.on("acquire", fakeReply{status: 202, body: `{"name": "x", "claim": "c7", "position": 1}`})
 			return client.WithLease(ctx, "x", Options{Wait: Forever}, noWork)
 		}), ErrDeadlock)
 		expect(t, "releases", len(f.received("release")), 2)
@@ -262,7 +262,7 @@ func TestAcceptedStandbySurvivesAnOutageAndRefusedCredentials(t *testing.T) {
 		f.setRule(func(r fakeRequest) *fakeReply {
 			switch {
 			case r.at == 0 && r.route == "acquire":
-				return &fakeReply{202, `{"name": "x", "claim": "7", "position": 1}`, time.Millisecond}
+				return &fakeReply{202, `{"name": "x", "claim": "c7", "position": 1}`, time.Millisecond}
 			case r.at == 0:
 				return nil
 			case r.at < outage:

@@ -95,7 +95,7 @@ func TestCandidateWaitsThroughLastingErrorsOfTheServers(t *testing.T) {
 			f.setRule(func(r fakeRequest) *fakeReply {
 				switch {
 				case r.route == "acquire":
-					return &fakeReply{status: 202, body: `{"name": "x", "claim": "7", "position": 1}`}
+					return &fakeReply{status: 202, body: `{"name": "x", "claim": "c7", "position": 1}`}
 				case r.route == "renew" && r.at < time.Minute:
 					return &fakeReply{status: 500, body: `{"error": "` + code + `"}`}
 				}

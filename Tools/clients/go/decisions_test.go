@@ -171,3 +171,13 @@ func TestSecretGivenAsPathIsNotRepeated(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 }
+
+func TestTextOfATokenIsNoClaimID(t *testing.T) {
+	var id ClaimID
+	if err := id.UnmarshalText([]byte("c173")); err != nil || id.String() != "c173" {
+		t.Errorf("c173 is %v, %v", id, err)
+	}
+	if err := id.UnmarshalText([]byte("173")); err == nil || !strings.Contains(err.Error(), "is a fencing token") {
+		t.Errorf("the error for 173 is %v", err)
+	}
+}

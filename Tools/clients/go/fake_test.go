@@ -154,7 +154,7 @@ func grant(name string) string { return grantTo(claimJSON{name, 7}) }
 
 // grantTo returns tokens that are odd and above 2^53, so no float64 can represent them.
 func grantTo(claim claimJSON) string {
-	return fmt.Sprintf(`{"name": %q, "claim": "%d", "token": "%d", "valid_ms_from_request": 15000,
+	return fmt.Sprintf(`{"name": %q, "claim": "c%d", "token": "%d", "valid_ms_from_request": 15000,
 		"record": null, "released": true}`, claim.Name, claim.Claim, 1<<53+1+2*grantCount.Add(1))
 }
 

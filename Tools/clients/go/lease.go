@@ -57,5 +57,5 @@ type Lease interface {
 	// Transfer passes the lease to a claim from [Client.Waiters]. Stop using the resource first. The lease ends and its
 	// work is interrupted before the request is sent, even if that fails. So Transfer takes no context, and the request
 	// timeout limits it.
-	Transfer(claim uint64) error
+	Transfer(claim ClaimID) error
 }

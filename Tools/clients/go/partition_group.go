@@ -14,7 +14,7 @@ func (w *worker) stayRegistered(ctx context.Context) {
 		spec.Options, _ = Options{TTL: w.spec.TTL, Capacity: Unlimited}.withDefaults()
 		result := w.client.runTenure(ctx, []string{name}, &spec, func(ctx context.Context, leases []*tenure) error {
 			// The claim may be from a cluster that has replaced the old one, so its index may be lower.
-			w.update(func() { w.registration, w.minIndex = leases[0], leases[0].claim.Claim })
+			w.update(func() { w.registration, w.minIndex = leases[0], uint64(leases[0].claim.Claim) })
 			if !wasRegistered {
 				close(w.registered)
 			}

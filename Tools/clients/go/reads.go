@@ -80,7 +80,7 @@ type Waiter struct {
 	// Label is [Config.Holder] of its client.
 	Label string
 	// Claim identifies the waiter in a transfer.
-	Claim uint64
+	Claim ClaimID
 }
 
 // Waiters reads the queue of a lease, in its order. Of a very long queue, it returns only the first claims.
@@ -147,7 +147,7 @@ func (c *capacityJSON) UnmarshalJSON(data []byte) (err error) {
 }
 
 type holderJSON struct {
-	Claim       uint64       `json:"claim,string"`
+	Claim       ClaimID      `json:"claim"`
 	Label       string       `json:"holder"`
 	Token       uint64       `json:"token,string"`
 	Text        string       `json:"value"`

@@ -43,7 +43,7 @@ func (l *tenure) save(ctx context.Context, content []byte, deadline time.Time) e
 		if err != nil {
 			return err
 		}
-		r.header.Set("Leasehold-Claim", strconv.FormatUint(l.claim.Claim, 10))
+		r.header.Set("Leasehold-Claim", l.claim.Claim.String())
 		r.timeout = timeoutUntil(deadline)
 		if err = l.change(ctx, r); err == nil {
 			l.setRecord(Record{Name: l.Name(), Content: content, Version: written.Version})

@@ -74,14 +74,14 @@ func (l *tenure) Update(ctx context.Context, value []byte) error {
 	return l.inTurn(ctx, l.updateTurn, func(ctx context.Context) error { return l.change(ctx, r) })
 }
 
-func (l *tenure) Transfer(claim uint64) error {
+func (l *tenure) Transfer(claim ClaimID) error {
 	if err := l.beginTransfer(); err != nil {
 		return err
 	}
 	defer l.transferInFlight.Done()
 	return l.sendChange(l.client.running, &request{message: post("transfer", struct {
 		claimJSON
-		To uint64 `json:"to,string"`
+		To ClaimID `json:"to"`
 	}{l.claim, claim}), parse: decodeInto(new(claimJSON), func(c *claimJSON) bool { return c.Name == l.Name() })})
 }
 

@@ -28,7 +28,7 @@ func (q *waitQueues) add(claim claimJSON, capacity int) *queuedClaim {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	entry, queue := &queuedClaim{claimJSON: claim, capacity: capacity, front: make(chan struct{})}, q.byName[claim.Name]
-	index, _ := slices.BinarySearchFunc(queue, claim.Claim, func(other *queuedClaim, id uint64) int {
+	index, _ := slices.BinarySearchFunc(queue, claim.Claim, func(other *queuedClaim, id ClaimID) int {
 		return cmp.Compare(other.Claim, id)
 	})
 	q.storeLocked(claim.Name, slices.Insert(queue, index, entry))

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-func waitingClaim(name string, claim uint64) string {
-	return fmt.Sprintf(`{"name": %q, "claim": "%d", "position": 1}`, name, claim)
+func waitingClaim(name string, claim ClaimID) string {
+	return fmt.Sprintf(`{"name": %q, "claim": "c%d", "position": 1}`, name, claim)
 }
 
 func TestContendedLeaseIsGrantedWithoutDelayBesideManyStandbys(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		// The claims on "hot" are granted in order, each 1 ms after its own poll. All others wait.
-		var last, granted uint64
+		var last, granted ClaimID
 		f.setRule(func(r fakeRequest) *fakeReply {
 			switch {
 			case r.route == "acquire" && r.Name == "hot":
@@ -53,7 +53,7 @@ func TestWaitersBehindTheCapacityShareRequests(t *testing.T) {
 		f.setRule(func(r fakeRequest) *fakeReply {
 			switch {
 			case r.route == "acquire":
-				return &fakeReply{status: 202, body: waitingClaim("x", uint64(len(f.requests)))}
+				return &fakeReply{status: 202, body: waitingClaim("x", ClaimID(len(f.requests)))}
 			case r.route == "renew" && r.Claims == nil:
 				return &fakeReply{202, waitingClaim("x", r.Claim), maxHold}
 			}

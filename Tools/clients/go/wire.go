@@ -98,8 +98,8 @@ func textOrBytes(text string, bytes []byte) []byte {
 
 // claimJSON names a claim in a request.
 type claimJSON struct {
-	Name  string `json:"name"`
-	Claim uint64 `json:"claim,string"`
+	Name  string  `json:"name"`
+	Claim ClaimID `json:"claim"`
 }
 
 type errorJSON struct {
@@ -142,7 +142,7 @@ func parseError(resp *response) *Error {
 // statusJSON is the state of a claim, from an acquire or a renewal: it holds, waits, or has an error.
 type statusJSON struct {
 	errorJSON
-	Claim    uint64         `json:"claim,string"`
+	Claim    ClaimID        `json:"claim"`
 	ValidMS  int64          `json:"valid_ms_from_request"`
 	Position int64          `json:"position"`
 	Record   optionalRecord `json:"record"`

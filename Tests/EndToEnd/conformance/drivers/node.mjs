@@ -190,7 +190,7 @@ const operations = {
   },
   release: ({ target }) => handles.get(target).release(),
   async transfer({ target, claim }) {
-    await handles.get(target).transfer(BigInt(claim));
+    await handles.get(target).transfer(claim);
   },
   async inspect({ target }) {
     const { check, validForMs, stopping, signal } = handles.get(target);

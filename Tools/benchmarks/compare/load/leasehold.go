@@ -117,7 +117,7 @@ func (l *leaseholdHTTP) acquire(name string) (uint64, bool) {
 	l.body = fmt.Appendf(l.body[:0], `{"name":"%s","ttl":"%ds","holder":"%s"}`, name, int(ttl.Seconds()), l.holder)
 	status, body := l.roundTripHTTP("POST", "/leasehold/v1/acquire", l.body)
 	if status == 200 {
-		return must(strconv.ParseUint(jsonValue(body, "claim"), 10, 64)), true
+		return must(strconv.ParseUint(jsonValue(body, "claim")[1:], 10, 64)), true
 	}
 	if jsonValue(body, "error") != "held" {
 		unexpected(body)
@@ -126,7 +126,7 @@ func (l *leaseholdHTTP) acquire(name string) (uint64, bool) {
 }
 
 func (l *leaseholdHTTP) release(name string, claim uint64) bool {
-	l.body = fmt.Appendf(l.body[:0], `{"name":"%s","claim":"%d"}`, name, claim)
+	l.body = fmt.Appendf(l.body[:0], `{"name":"%s","claim":"c%d"}`, name, claim)
 	_, body := l.roundTripHTTP("POST", "/leasehold/v1/release", l.body)
 	return jsonValue(body, "released") == "true"
 }

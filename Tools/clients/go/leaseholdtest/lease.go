@@ -139,7 +139,7 @@ func (l *Lease) Update(ctx context.Context, value []byte) error {
 }
 
 // Transfer ends the lease with the reason "transferred". It accepts any claim.
-func (l *Lease) Transfer(uint64) error { return l.end("transferred", false) }
+func (l *Lease) Transfer(leasehold.ClaimID) error { return l.end("transferred", false) }
 
 func (l *Lease) end(reason string, isLoss bool) error {
 	return l.whileHeld(context.Background(), func() {

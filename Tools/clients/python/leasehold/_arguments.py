@@ -8,6 +8,7 @@ import contextlib
 import functools
 import inspect
 import numbers
+import re
 from typing import Any, TypeVar
 
 from ._core.errors import LeaseholdError
@@ -36,6 +37,26 @@ def check_text(text: Any, what: str) -> str:
     except UnicodeEncodeError:
         raise ValueError(f"{what} is not valid Unicode: {text!r}") from None
     return text
+
+
+def check_claim(claim: Any) -> str:
+    """Returns a claim ID."""
+    if isinstance(claim, (int, str)) and re.fullmatch("[0-9]+", str(claim)):
+        raise TypeError(f"claim must be a claim ID such as 'c173', but {claim!r} is a fencing token")
+    if not _is_claim(text := check_text(claim, "claim")):
+        raise ValueError(f"claim must be a claim ID such as 'c173', not {claim!r}")
+    return text
+
+
+def check_token(token: Any) -> int:
+    """Returns a fencing token."""
+    if _is_claim(token):
+        raise TypeError(f"token must be a fencing token such as 173, but {token!r} is a claim ID")
+    return check_integer(token, "token")
+
+
+def _is_claim(value: Any) -> bool:
+    return isinstance(value, str) and re.fullmatch("c[0-9]{1,20}", value) is not None
 
 
 def check_bytes(content: Any, what: str) -> bytes:

@@ -6,7 +6,7 @@ import asyncio
 import builtins
 from typing import Any, Awaitable, Callable, TypeVar
 
-from ._arguments import check_async_callback, check_integer, check_text
+from ._arguments import check_async_callback, check_integer, check_text, check_token
 from ._base_client import BaseClient, any_call, put_record_call
 from ._blocks import AsyncAcquiredLease
 from ._core import calls
@@ -120,7 +120,7 @@ class AsyncClient(BaseClient):
 
     async def check(self, name: str, token: int) -> bool:
         """Like `Client.check`."""
-        return await self._call(calls.check(check_text(name, "name"), check_integer(token, "token")))
+        return await self._call(calls.check(check_text(name, "name"), check_token(token)))
 
     async def get(self, name: str) -> LeaseStatus:
         """Like `Client.get`."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import builtins
 from typing import Any, Callable, TypeVar
 
-from ._arguments import check_callback, check_integer, check_text
+from ._arguments import check_callback, check_integer, check_text, check_token
 from ._base_client import BaseClient, any_call, put_record_call
 from ._blocks import AcquiredLease
 from ._core import calls
@@ -154,7 +154,7 @@ class Client(BaseClient):
 
     def check(self, name: str, token: int) -> bool:
         """Asks the cluster whether a token belongs to a current holder. The answer can be outdated on arrival."""
-        return self._call(calls.check(check_text(name, "name"), check_integer(token, "token")))
+        return self._call(calls.check(check_text(name, "name"), check_token(token)))
 
     def get(self, name: str) -> LeaseStatus:
         """Reads who holds a lease."""

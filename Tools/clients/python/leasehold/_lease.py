@@ -8,7 +8,7 @@ import threading
 from typing import Callable, NoReturn
 
 from . import _system
-from ._arguments import check_bytes, check_text, check_value
+from ._arguments import check_bytes, check_claim, check_value
 from ._core.activity import Activity
 from ._core.group import PartitionHold
 from ._core.hold import Hold
@@ -127,7 +127,7 @@ class BaseLease:
 
     @property
     def claim(self) -> str:
-        """Identifies this claim among those that hold the lease or wait for it."""
+        """The claim ID, such as `c173`. Identifies this claim among those that hold the lease or wait for it."""
         return self._tenure.claim_id
 
     @property
@@ -175,7 +175,7 @@ class BaseLease:
             raise ending.error(self.name)
 
     def _transfer(self, claim: str) -> Command:
-        successor = check_text(claim, "claim")
+        successor = check_claim(claim)
         self._ensure_held()
         return lambda _, ticket, now: self._hold.transfer(self._claim, self._tenure, successor, ticket, now)
 

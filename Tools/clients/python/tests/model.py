@@ -136,7 +136,7 @@ class Cluster:
         members = self.live(f"{name}/workers")
         count = members[0].count if members else 0
         assigned = [number for number in range(count) if members[number % len(members)].worker == worker]
-        version = "".join(member.id for member in members) or "0"
+        version = "".join(member.id[1:] for member in members) or "0"
         return 200, {"assigned": assigned, "workers_version": version, "version": version, "index": 10**6}
 
     def acquire(self, name, ttl="15000ms", wait="0ms", capacity=1, holder="", value=None, **others):
@@ -144,7 +144,7 @@ class Cluster:
         if not seconds(wait) and not self.has_slot(name, capacity):
             return error(409, "held", holder=self.live(name)[0].holder)
         claim = types.SimpleNamespace(
-            id=str(next(self._numbers)),
+            id=f"c{next(self._numbers)}",
             name=name,
             holder=holder,
             ttl=seconds(ttl),

@@ -106,6 +106,13 @@ class ClientTest(unittest.TestCase):
 
 
 class BlockTests(ClientTest):
+    def test_claims_and_tokens_are_refused_in_place_of_each_other(self):
+        with self.client.lease("a") as lease:
+            for token in (lease.token, str(lease.token)):
+                self.assertRaisesRegex(TypeError, "is a fencing token", lease.transfer, token)
+            self.assertRaisesRegex(TypeError, "is a claim ID", self.client.check, "a", lease.claim)
+            lease.check()
+
     def test_block_holds_the_lease_and_all_requests_share_a_connection(self):
         with self.client.lease("a//b") as lease:
             lease.check()

@@ -45,7 +45,7 @@ class RequestIDTests(WorldTest):
 
     def test_expired_request_is_unknown_after_an_unresolved_attempt(self):
         self.cut_off_first_node(self.world.silent)
-        self.assertEqual(self.call("POST", "revoke", {"name": "a", "claim": "1"}).error.code, "outcome_unknown")
+        self.assertEqual(self.call("POST", "revoke", {"name": "a", "claim": "c1"}).error.code, "outcome_unknown")
 
     def test_node_that_was_cut_off_long_ago_does_not_fail_an_acquire(self):
         self.cut_off_first_node(self.world.silent)
@@ -106,7 +106,7 @@ class OutcomeTests(WorldTest):
         self.assertEqual(self.sent("acquire")[-1].fields["Leasehold-Lowest-Unanswered"], "3")
 
     def test_responses_of_a_proxy_are_never_believed(self):
-        grant = b'{"name": "a", "claim": "9", "token": "9", "valid_ms_from_request": 99000, "record": null}'
+        grant = b'{"name": "a", "claim": "c9", "token": "9", "valid_ms_from_request": 99000, "record": null}'
         for status, body in (
             (200, grant),
             (200, b"<html>"),
@@ -127,7 +127,13 @@ class OutcomeTests(WorldTest):
                 self.assertEqual(self.world.losses, [("a", "expired_locally")])
 
     def test_damaged_responses_count_as_failures(self):
-        for body in (b"", b"[]", b"{}", b'{"name": "b", "claim": "1", "position": 1}', b'{"name": "a", "claim": "1"}'):
+        for body in (
+            b"",
+            b"[]",
+            b"{}",
+            b'{"name": "b", "claim": "c1", "position": 1}',
+            b'{"name": "a", "claim": "c1"}',
+        ):
             with self.subTest(body):
                 self.setUp()
                 self.assertIsNone(

@@ -56,7 +56,7 @@ import type {
   WorkOptions,
 } from "./types.js";
 import { follow } from "./watch.js";
-import { encodeContent, encodeValue, formatDuration } from "./wire.js";
+import { encodeContent, encodeValue, formatDuration, isClaimID } from "./wire.js";
 import { checkWork, DEFAULT_GRACE_MS, waitForOtherWork } from "./work.js";
 
 const MAX_NAMES = 100;
@@ -249,6 +249,7 @@ export class ClusterClient {
   /** Asks the cluster whether a fencing token belongs to a present holder. A stale token is no error. */
   async check(name: string, token: bigint, options: CallOptions = {}): Promise<TokenStatus> {
     checkOptions(options, ["signal"]);
+    if (isClaimID(token)) throw new TypeError(`expected a fencing token such as 173n, but ${token} is a claim ID`);
     checkBigInt("token", token);
     return this.#call(options, (signal) => checkToken(this.#session.requests, checkName(name), token, signal));
   }

@@ -1,5 +1,15 @@
 import type { LeaseChange, WatchEvent } from "./types.js";
-import { asBigInt, asObject, asString, decodeText, optional, parseBytes, parseError, serializable } from "./wire.js";
+import {
+  asBigInt,
+  asClaimID,
+  asObject,
+  asString,
+  decodeText,
+  optional,
+  parseBytes,
+  parseError,
+  serializable,
+} from "./wire.js";
 
 /** An event has a value of 4 KiB and a few labels, even with every byte escaped. */
 const MAX_LINE_LENGTH = 256 * 1024;
@@ -50,7 +60,7 @@ function parseEvent(data: unknown): WatchEvent {
     kind: asString(event.event) as LeaseChange["kind"],
     position,
     name: asString(event.name),
-    claimID: optional(event.claim, asBigInt),
+    claimID: optional(event.claim, asClaimID),
     token: optional(event.token, asBigInt),
     holder: optional(event.holder, asString),
     value,

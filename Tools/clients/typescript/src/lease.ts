@@ -4,10 +4,10 @@ import { codeOf, endReason, silenceFor } from "./policy.js";
 import { readRecord, writeRecord } from "./records.js";
 import type { Requests } from "./requests.js";
 import type { Scope } from "./scope.js";
-import { checkBigInt, checkOptions } from "./settings.js";
+import { checkOptions } from "./settings.js";
 import type { Tenure } from "./tenure.js";
 import type { CallOptions, Data, Lease, LeaseRecord } from "./types.js";
-import { asBigInt, encodeContent, encodeValue, makeRecord, parseBody, toJSON } from "./wire.js";
+import { asBigInt, asClaimID, encodeContent, encodeValue, makeRecord, parseBody, toJSON } from "./wire.js";
 
 /** How often the only holder of a lease writes its record if the version has changed. */
 const SAVE_ATTEMPTS = 3;
@@ -16,7 +16,7 @@ const SAVE_ATTEMPTS = 3;
 export class HeldLease implements Lease {
   readonly name: string;
   readonly token: bigint;
-  readonly claimID: bigint;
+  readonly claimID: string;
   readonly signal: AbortSignal;
   readonly occurrence: string | undefined;
   record: LeaseRecord | undefined;
@@ -30,7 +30,7 @@ export class HeldLease implements Lease {
   constructor(requests: Requests, tenure: Tenure, scope: Scope, options: ClaimOptions) {
     this.name = tenure.claim.name;
     this.token = tenure.token;
-    this.claimID = BigInt(tenure.claim.claim);
+    this.claimID = tenure.claim.claim;
     this.signal = scope.signals.interruption;
     this.occurrence = options.job?.occurrence;
     this.#requests = requests;
@@ -88,9 +88,9 @@ export class HeldLease implements Lease {
     );
   };
 
-  readonly transfer = async (claimID: bigint): Promise<bigint> => {
+  readonly transfer = async (claimID: string): Promise<bigint> => {
     const { name, claim, cluster, ttlMs } = this.#tenure.claim;
-    const body = JSON.stringify({ name, claim, to: String(checkBigInt("claimID", claimID)) });
+    const body = JSON.stringify({ name, claim, to: asClaimID(claimID) });
     this.#tenure.check();
     const answer = await this.#scope.transfer(this.#tenure, () =>
       this.#requests.send({

@@ -1,6 +1,7 @@
 import type { Clock } from "./clock.js";
 import { Alarm } from "./signals.js";
 import type { Claim } from "./tenure.js";
+import { claimIndex } from "./wire.js";
 
 /** How many waiters of one lease ask for their grant. More than one, so that the next request is already there. */
 const FRONT_LENGTH = 4;
@@ -21,7 +22,7 @@ export class LocalQueues {
 
   join({ name, claim }: Claim): QueueEntry {
     const queue = this.#queues.get(name) ?? [];
-    const entry = { id: BigInt(claim), alarm: new Alarm(this.#clock) };
+    const entry = { id: claimIndex(claim), alarm: new Alarm(this.#clock) };
     this.#queues.set(name, queue);
     queue.splice(queue.findLastIndex(({ id }) => id < entry.id) + 1, 0, entry);
     return {

@@ -7,7 +7,7 @@ import { follow } from "./watch.js";
 import { serializable } from "./wire.js";
 
 /** Returns whether the event has changed the holders. */
-function applyChange(holders: Map<bigint, ObservedHolder>, event: LeaseChange): boolean {
+function applyChange(holders: Map<string, ObservedHolder>, event: LeaseChange): boolean {
   const { kind, claimID, token, holder: label = "", value, valueText } = event;
   if (claimID === undefined) return false;
   if (kind !== "granted" && kind !== "updated") return holders.delete(claimID);

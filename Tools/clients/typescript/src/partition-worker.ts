@@ -13,6 +13,7 @@ import {
   asBigInt,
   asDigits,
   asInteger,
+  claimIndex,
   formatDuration,
   optional,
   parseBody,
@@ -117,7 +118,7 @@ export class PartitionWorker {
   /** Shows the cluster that this worker is alive. After a failure, the next regular renewal does that. */
   #answerRollCall({ name, claimID, signal }: Lease): void {
     const { requests } = this.#session;
-    const claim = { name, claim: String(claimID), cluster: requests.cluster.id, ttlMs: this.#options.ttlMs };
+    const claim = { name, claim: claimID, cluster: requests.cluster.id, ttlMs: this.#options.ttlMs };
     requests.send({ ...renewal([claim]), signal }).catch(doNothing);
   }
 
@@ -126,7 +127,7 @@ export class PartitionWorker {
     const { ttlMs, worker } = this.#options;
     // A silent node is noticed only after the wait, so a short TTL gets a short wait.
     const holdMs = Math.max(1000, Math.min(20_000, ttlMs / 3));
-    let minIndex = registration.claimID;
+    let minIndex = claimIndex(registration.claimID);
     let rollCall: string | undefined;
     let version: string | undefined;
     for (let failures = 0; !signal.aborted; ) {

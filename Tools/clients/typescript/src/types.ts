@@ -169,8 +169,8 @@ export interface Lease {
   readonly name: string;
   /** The fencing token. Send it with every write, and let the resource refuse lower ones. */
   readonly token: bigint;
-  /** Identifies this hold on the lease, as in `leasehold get --wide`. */
-  readonly claimID: bigint;
+  /** Identifies this hold on the lease: a text such as `c173`, as in `leasehold get --wide`. */
+  readonly claimID: string;
   /**
    * Interrupts the work: at a loss, with a `LeaseLostError` as its reason, and before each release or transfer. In an
    * orderly stop, it aborts at once unless the work has read `stopping`.
@@ -212,7 +212,7 @@ export interface Lease {
    * unusable even if the transfer fails.
    * @throws `transfer_refused`; `LeaseLostError`
    */
-  transfer(claimID: bigint): Promise<bigint>;
+  transfer(claimID: string): Promise<bigint>;
 }
 
 /** The lease of one partition of a group. */
@@ -267,7 +267,7 @@ export interface ObservedHolder {
   /** The fencing token. */
   readonly token: bigint;
   /** Identifies this hold on the lease. */
-  readonly claimID: bigint;
+  readonly claimID: string;
   /** The holder's value. It is empty if there is none. */
   readonly value: Uint8Array;
   /** The value, decoded as UTF-8. */
@@ -313,7 +313,7 @@ export interface LeaseChange {
   /** The name of the lease. */
   readonly name: string;
   /** The claim that has changed. */
-  readonly claimID: bigint | undefined;
+  readonly claimID: string | undefined;
   /** The fencing token, if the claim has had the lease. */
   readonly token: bigint | undefined;
   /** The label of the claim's holder. */

@@ -57,6 +57,21 @@ export function asBigInt(value: unknown): bigint {
   return BigInt(asDigits(value));
 }
 
+export function isClaimID(value: unknown): value is string {
+  return typeof value === "string" && /^c\d{1,20}$/.test(value);
+}
+
+export function asClaimID(value: unknown): string {
+  if (isClaimID(value)) return value;
+  const advice = /^\d+$/.test(String(value)) ? `, but ${value} is a fencing token` : "";
+  throw new TypeError(`expected a claim ID such as "c173"${advice}`);
+}
+
+/** The index of the log entry that has created a claim. It orders the queue. */
+export function claimIndex(claimID: string): bigint {
+  return BigInt(claimID.slice(1));
+}
+
 export function optional<T>(value: unknown, parse: (value: unknown) => T): T | undefined {
   return value === null || value === undefined ? undefined : parse(value);
 }
@@ -113,7 +128,7 @@ export function parseHolder(element: unknown): LeaseHolder {
   return serializable({
     label: asString(holder.holder),
     token: asBigInt(holder.token),
-    claimID: asBigInt(holder.claim),
+    claimID: asClaimID(holder.claim),
     value,
     valueText: decodeText(value),
     remainingMs: asInteger(holder.remaining_ms),
@@ -124,7 +139,7 @@ export function parseJobRun(run: JSONObject): JobRun {
   return serializable({
     holder: asString(run.holder),
     token: asBigInt(run.token),
-    claimID: asBigInt(run.claim),
+    claimID: asClaimID(run.claim),
     grantedAt: new Date(asInteger(run.granted_at_ms)),
     endedAt: new Date(asInteger(run.ended_at_ms)),
   });
@@ -132,7 +147,7 @@ export function parseJobRun(run: JSONObject): JobRun {
 
 export function parseStatus(status: JSONObject, name: string): ClaimStatus {
   if (status.name !== name) throw new TypeError("the response is about another lease");
-  const claim = asDigits(status.claim);
+  const claim = asClaimID(status.claim);
   if ("position" in status) return { claim };
   const record = status.record === null ? null : optional(status.record, parseRecord);
   const validForMs = asInteger(status.valid_ms_from_request);

@@ -53,7 +53,7 @@ let lastToken = 9007199254740993n;
 /** Tokens are odd and above 2^53, so no `number` can represent them. */
 export function grant(name, validMs = 3000) {
   lastToken += 2n;
-  return { name, claim: "9007199254740993", token: `${lastToken}`, valid_ms_from_request: validMs, record: null };
+  return { name, claim: "c9007199254740993", token: `${lastToken}`, valid_ms_from_request: validMs, record: null };
 }
 
 /** The answers of a cluster in which every lease is free. */

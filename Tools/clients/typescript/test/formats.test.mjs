@@ -52,7 +52,7 @@ test("a TLS folder is never ignored", () => {
 
 test("results keep all digits and bytes in JSON", () => {
   const token = "9007199254740993";
-  const holder = parseHolder({ holder: "a", token, claim: "2", value_base64: "/w==", remaining_ms: 1 });
+  const holder = parseHolder({ holder: "a", token, claim: "c2", value_base64: "/w==", remaining_ms: 1 });
   const copy = JSON.parse(JSON.stringify(holder));
   assert.deepEqual([copy.token, copy.value], [token, "/w=="]);
 });

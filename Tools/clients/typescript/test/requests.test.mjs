@@ -75,7 +75,7 @@ test("attempts at silent nodes back off with jitter", async () => {
 
 test("the backoff of a renewal stays within a tenth of the TTL", async () => {
   for (const answer of [SILENT, REFUSED]) {
-    const gaps = await gapsBetweenAttempts(renewal([{ name: "a", claim: "1", ttlMs: 15_000 }]), answer);
+    const gaps = await gapsBetweenAttempts(renewal([{ name: "a", claim: "c1", ttlMs: 15_000 }]), answer);
     assert.ok(Math.max(...gaps) <= 1500, String(gaps));
   }
 });

@@ -82,7 +82,7 @@ for (const [errorClass, endsBefore, endsAfter] of [
     for (const isAccepted of [false, true]) {
       const failure = refusal(409, "new_code", { class: errorClass });
       const { clock, sent, session } = fakeSession(() =>
-        isAccepted && sent.length === 1 ? { name: "a", claim: "2", position: 1 } : failure,
+        isAccepted && sent.length === 1 ? { name: "a", claim: "c2", position: 1 } : failure,
       );
       const outcome = holdUntilSignalled(session, "a", { waitMs: Infinity });
       await clock.advance(25_000);
@@ -95,7 +95,7 @@ test("only the front of a long queue asks for its grant, and all of it is renewe
   let claim = 100;
   const { clock, sent, session } = fakeSession(({ path, body }) => {
     // Responses overtake each other, so the last one can be first in the queue.
-    if (path === "acquire") return { name: "a", claim: String(claim--), position: 1 };
+    if (path === "acquire") return { name: "a", claim: `c${claim--}`, position: 1 };
     const claims = body.claims?.map((each) => ({ ...each, position: 1 }));
     return claims ? pause(clock, Number.parseInt(body.wait, 10)).then(() => ({ claims })) : {};
   });
@@ -108,11 +108,11 @@ test("only the front of a long queue asks for its grant, and all of it is renewe
   assert.equal(claimsOf(sent).size, 50);
   assert.deepEqual(
     claimsOf(sent.splice(0).filter(({ body }) => body.wait !== "1ms")),
-    new Set(["51", "52", "53", "54"]),
+    new Set(["c51", "c52", "c53", "c54"]),
   );
   controllers.at(-1).abort();
   await clock.advance(0);
-  assert.deepEqual(claimsOf(sent), new Set(["55"]));
+  assert.deepEqual(claimsOf(sent), new Set(["c55"]));
 });
 
 test("many leases share few renewals and one listener", async () => {
@@ -158,7 +158,7 @@ test("an acquire stays unanswered until its cancel has ended", async () => {
 
 test("a call that would wait for its own caller fails", async () => {
   const { sent, session } = fakeSession((attempt) =>
-    sent.length === 2 ? { name: "a", claim: "2", position: 1 } : healthy(attempt),
+    sent.length === 2 ? { name: "a", claim: "c2", position: 1 } : healthy(attempt),
   );
   const inner = () => holdOne(session, "a", { ...options, waitMs: Infinity }, never, assert.fail);
   await assert.rejects(holdOne(session, "a", options, never, inner), { code: "deadlock" });
@@ -167,7 +167,7 @@ test("a call that would wait for its own caller fails", async () => {
 
 test("waiters that arrive one by one share their polls", async () => {
   const { clock, sent, session } = fakeSession(({ path, body }) =>
-    path === "acquire" ? { name: body.name, claim: "2", position: 1 } : SILENT,
+    path === "acquire" ? { name: body.name, claim: "c2", position: 1 } : SILENT,
   );
   for (let number = 0; number < 40; number++) {
     holdUntilSignalled(session, `lease-${number}`, { waitMs: Infinity });

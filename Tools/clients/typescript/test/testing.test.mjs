@@ -18,7 +18,7 @@ test("a fake lease saves in a stop, and not after a loss", async () => {
 test("a fake lease is unusable, but not lost, after a release or a transfer", async () => {
   for (const method of ["release", "transfer"]) {
     const lease = new FakeLease();
-    await lease[method](1n);
+    await lease[method]("c1");
     assert.throws(lease.check, LeaseLostError);
     assert.deepEqual([lease.signal.aborted, lease.isLost], [true, false]);
   }

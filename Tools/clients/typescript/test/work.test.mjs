@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Client } from "../dist/index.js";
 import { lead } from "../dist/lead.js";
 import { PartitionWorker } from "../dist/partition-worker.js";
 import { holdOne } from "../dist/scope.js";
@@ -81,11 +82,18 @@ test("a save retries for one TTL", async () => {
   assert.equal(outcome.error.code, "unreachable");
 });
 
+test("claims and tokens are refused in place of each other", async () => {
+  const { lease } = await startWork({});
+  for (const token of [lease.token, `${lease.token}`]) await assert.rejects(lease.transfer(token), /fencing token/);
+  await assert.rejects(new Client().check("a", lease.claimID), /is a claim ID/);
+  lease.check();
+});
+
 test("no release overtakes a transfer, and a refused transfer leaves the lease unusable", async () => {
   const { clock, sent, lease, finish, outcome } = await startWork({}, (attempt) =>
     attempt.path === "transfer" ? pause(clock, 100).then(() => refusal(409, "transfer_refused")) : healthy(attempt),
   );
-  const transfer = observe(lease.transfer(5n));
+  const transfer = observe(lease.transfer("c5"));
   assert.throws(lease.check, { reason: "transferred" });
   finish(7);
   await clock.advance(99);
@@ -130,7 +138,7 @@ test("a worker ends if no retry can read its assignment", async () => {
 
 test("a leader ends after a transfer, also if the interruption makes its work fail", async () => {
   const { clock, lease, fail, outcome } = await startWork({}, (attempt) => ({ token: "1", ...healthy(attempt) }), lead);
-  await lease.transfer(5n);
+  await lease.transfer("c5");
   fail(new Error("the query was cancelled"));
   await clock.advance(1000);
   assert.deepEqual(outcome, { value: undefined });

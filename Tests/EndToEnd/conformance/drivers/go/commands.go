@@ -16,29 +16,29 @@ import (
 )
 
 type command struct {
-	ID        int      `json:"id"`
-	Op        string   `json:"op"`
-	Target    int      `json:"target"`
-	Name      string   `json:"name"`
-	Names     []string `json:"names"`
-	Prefix    string   `json:"prefix"`
-	After     string   `json:"after"`
-	TTLMS     int      `json:"ttl_ms"`
-	WaitMS    any      `json:"wait_ms"`
-	Capacity  any      `json:"capacity"`
-	Value     string   `json:"value"`
-	Content   string   `json:"content"`
-	Version   uint64   `json:"version,string"`
-	Count     int      `json:"count"`
-	Workers   int      `json:"workers"`
-	MS        int      `json:"ms"`
-	Steps     bool     `json:"steps"`
-	CleanupMS int      `json:"cleanup_ms"`
-	SaveAtEnd *string  `json:"save_at_end"`
-	Program   []string `json:"command"`
-	Token     uint64   `json:"token,string"`
-	Claim     uint64   `json:"claim,string"`
-	Contended bool     `json:"contended"`
+	ID        int               `json:"id"`
+	Op        string            `json:"op"`
+	Target    int               `json:"target"`
+	Name      string            `json:"name"`
+	Names     []string          `json:"names"`
+	Prefix    string            `json:"prefix"`
+	After     string            `json:"after"`
+	TTLMS     int               `json:"ttl_ms"`
+	WaitMS    any               `json:"wait_ms"`
+	Capacity  any               `json:"capacity"`
+	Value     string            `json:"value"`
+	Content   string            `json:"content"`
+	Version   uint64            `json:"version,string"`
+	Count     int               `json:"count"`
+	Workers   int               `json:"workers"`
+	MS        int               `json:"ms"`
+	Steps     bool              `json:"steps"`
+	CleanupMS int               `json:"cleanup_ms"`
+	SaveAtEnd *string           `json:"save_at_end"`
+	Program   []string          `json:"command"`
+	Token     uint64            `json:"token,string"`
+	Claim     leasehold.ClaimID `json:"claim"`
+	Contended bool              `json:"contended"`
 
 	LockDelayMS       int      `json:"lock_delay_ms"`
 	GraceMS           int      `json:"grace_ms"`

@@ -64,7 +64,7 @@ extension Command {
             latestLeases.withLock { $0[id] = lease }
             return ["token": "\(lease.token)"]
         case "release": try await lease().release()
-        case "transfer": try await lease().transfer(to: .init(rawValue: UInt64(claim ?? "") ?? 0))
+        case "transfer": try await lease().transfer(to: .init(claim ?? "") ?? .init(rawValue: 0))
         case "inspect":
             let lease = try lease()
             let (isValid, validFor) = ((try? lease.check()) != nil, Int(lease.validFor / .milliseconds(1)))

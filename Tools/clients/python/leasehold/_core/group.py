@@ -98,7 +98,7 @@ class Group(Membership):
     def _handle_registration(self, tenure: Tenure, now: float) -> None:
         super()._handle_registration(tenure, now)
         # A new claim may be from a cluster that has replaced the old one, so its index may be lower.
-        self._min_index, self._version, self._roll_call = int(tenure.claim_id), None, None
+        self._min_index, self._version, self._roll_call = int(tenure.claim_id[1:]), None, None
         self._stop_reading()
         self._read_assignment(now)
 

@@ -6,7 +6,7 @@ import asyncio
 import math
 
 from .. import _system
-from .._arguments import check_bytes, check_value
+from .._arguments import check_bytes, check_claim, check_value
 from .._blocks import cancel_when_signalled
 from .._core.claim import Claim, JobOptions, Options
 from .._core.errors import LeaseholdError
@@ -30,7 +30,7 @@ class _Fake(BaseLease):
     ) -> None:
         """Creates a held lease that never expires. As with real tokens, a float cannot hold the default one."""
         options = Options(name, "test", 15.0, 0.0, 0.0, job=None if occurrence is None else JobOptions(occurrence))
-        hold, tenure = Hold([name], options), Tenure(name, "1", token, options.ttl, math.inf)
+        hold, tenure = Hold([name], options), Tenure(name, "c1", token, options.ttl, math.inf)
         hold.claims, hold.tenures = [Claim(options)], [tenure]
         tenure.record = None if record is None else check_bytes(record, "record")
         BaseLease.__init__(self, Session(current_runtime(), [], IdentityFiles(None, None)), hold)
@@ -86,6 +86,7 @@ class FakeLease(_Fake, Partition):
         return self._get_record()
 
     def transfer(self, claim: str) -> None:
+        check_claim(claim)
         self._end_by_transfer()
 
 
@@ -123,6 +124,7 @@ class FakeAsyncLease(_Fake, AsyncPartition):
         return self._get_record()
 
     async def transfer(self, claim: str) -> None:
+        check_claim(claim)
         self._hold.transferring_task = asyncio.current_task()
         self._end_by_transfer()
         await asyncio.sleep(0)

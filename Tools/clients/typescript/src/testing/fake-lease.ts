@@ -5,7 +5,7 @@ import { LeaseholdError, LeaseLostError } from "../errors.js";
 import { setImmediate } from "../real-time.js";
 import { checkOptions, DEFAULT_TTL_MS } from "../settings.js";
 import type { AcquiredLease, CallOptions, Data, LeaseRecord, Partition } from "../types.js";
-import { encodeContent, encodeValue, makeRecord, toJSON } from "../wire.js";
+import { asClaimID, encodeContent, encodeValue, makeRecord, toJSON } from "../wire.js";
 import { WorkSignals } from "../work.js";
 
 /** The state in which a fake lease begins. */
@@ -26,7 +26,7 @@ export interface FakeLeaseOptions {
 export class FakeLease implements AcquiredLease, Partition {
   readonly name: string;
   readonly token: bigint;
-  readonly claimID: bigint;
+  readonly claimID: string;
   readonly number: number;
   readonly occurrence: string | undefined;
   readonly signal: AbortSignal;
@@ -40,7 +40,8 @@ export class FakeLease implements AcquiredLease, Partition {
   constructor(options: FakeLeaseOptions = {}) {
     checkOptions(options, ["name", "token", "number", "occurrence", "record"]);
     this.name = options.name ?? "test";
-    this.token = this.claimID = options.token ?? 2n ** 53n + 1n;
+    this.token = options.token ?? 2n ** 53n + 1n;
+    this.claimID = `c${this.token}`;
     this.number = options.number ?? 0;
     this.occurrence = options.occurrence;
     this.signal = this.#signals.interruption;
@@ -91,7 +92,8 @@ export class FakeLease implements AcquiredLease, Partition {
     this.value = value;
   };
 
-  readonly transfer = async (_claimID: bigint): Promise<bigint> => {
+  readonly transfer = async (claimID: string): Promise<bigint> => {
+    asClaimID(claimID);
     this.check();
     this.#giveUp("transferred");
     return this.token + 1n;

@@ -120,7 +120,7 @@ function connect(
       const { holders } = await getLease(requests, name);
       if (holders.length === 0) throw new Error(`cannot revoke ${name}: it has no holder; wait until the work starts`);
       for (const { claimID } of holders) {
-        const body = JSON.stringify({ name, claim: String(claimID) });
+        const body = JSON.stringify({ name, claim: claimID });
         await requests.send({ method: "POST", path: "revoke", body, change: "once", parse: parseBody });
       }
     },

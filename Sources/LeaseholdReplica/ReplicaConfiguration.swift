@@ -89,9 +89,9 @@ package struct ReplicaConfiguration: Sendable {
     /// The highest command level that this node supports. Only tests of mixed versions change it.
     package var knownLevel = Settings.knownLevel
     /// How fast two clocks may drift apart, in parts per million. Sent to clients.
-    package var clockDriftPartsPerMillion: UInt32 = 10_000
+    static let clockDriftPartsPerMillion: UInt32 = 10_000
     /// The safety margin that clients subtract from the validity of a lease. Sent to clients.
-    package var validityMargin: Nanoseconds = .milliseconds(10)
+    static let validityMargin: Nanoseconds = .milliseconds(10)
 
     /// Creates a configuration with the default values.
     package init(id: NodeID, listed: [ListedNode]) {

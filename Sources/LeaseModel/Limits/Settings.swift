@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// The settings that an operator can change. They are replicated: a log entry changes them on every node.
+/// The settings of a cluster. They are replicated: a log entry changes them on every node.
 ///
 /// A new cluster starts with ``initial``.
 package struct Settings: Hashable, Sendable {
@@ -95,6 +95,15 @@ package enum SettingKey: UInt16, Sendable, CaseIterable {
         case .ttlMinimum, .ttlMaximum, .retention, .pulse: true
         default: false
         }
+    }
+
+    /// Whether the value is 1 for `on`, or 0 for `off`.
+    package var isSwitch: Bool { self == .automation }
+
+    /// The exact text of a value.
+    package func describe(_ value: UInt64) -> String {
+        if isSwitch { return value == 0 ? "off" : "on" }
+        return isDuration ? "\(Nanoseconds(Int64(clamping: value)))" : "\(value)"
     }
 
     /// The range of the setting. Durations are in nanoseconds.

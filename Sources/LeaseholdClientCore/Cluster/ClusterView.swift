@@ -79,7 +79,7 @@ struct ClusterView: Sendable {
     // MARK: Replacement
 
     /// How long another cluster must be reported, and how old its last report may be.
-    private var changeDelay: Nanoseconds { Swift.max(configuration.requestTimeout, configuration.clusterChangeDelay) }
+    private var changeDelay: Nanoseconds { Swift.max(configuration.requestTimeout, ClientTiming.clusterChangeDelay) }
 
     /// Whether endpoints should be asked for their cluster, even if the client has nothing else to do.
     func isSearchingForReplacement(now: MonotonicTime) -> Bool {

@@ -9,9 +9,6 @@ package struct ClientConfiguration: Sendable {
     package var hasDefaultEndpoints = false
     /// The only cluster to use. Without one, the client uses the first that answers, and may move to its replacement.
     package var clusterID: ClusterID = .uninitialized
-    /// How long all endpoints must report another cluster before the client moves there. At least ``requestTimeout``
-    /// applies.
-    package var clusterChangeDelay: Nanoseconds = .seconds(10)
     /// How long a request may take if it has no timeout of its own.
     package var requestTimeout: Nanoseconds = .seconds(10)
     /// How long one attempt of a request may take. For renewals, at most a quarter of the TTL applies.
@@ -21,12 +18,6 @@ package struct ClientConfiguration: Sendable {
     /// While no leader is known, the next endpoint is dialed when one has not answered for this time. It doubles
     /// after each timeout of a dial.
     package var hedgeDelay: Nanoseconds = .milliseconds(100)
-    /// The delay between attempts of a request.
-    package var retryBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(500))
-    /// The delay between dials of one endpoint.
-    package var dialBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(1))
-    /// The delay between pings that ask for the leader.
-    package var leaderSearchBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(200))
     /// The clock drift and the margin to assume, if they are stricter than the cluster's.
     package var validityRule = ValidityRule(driftPartsPerMillion: 0, margin: .zero)
     /// The limit on requests in flight, up to ``ClientLimits/requests``.
@@ -52,17 +43,30 @@ package struct ClientConfiguration: Sendable {
     /// The shortest TTL to expect of claims that callers renew themselves. While the client has no claims of its own, it
     /// replaces a dead connection as quickly as for a managed lease with this TTL.
     package var callerTTL: Nanoseconds?
-    /// How long a node that serves watches may be silent, or know no leader, before another one is used. Nodes report
-    /// every second.
-    package var watchTimeout: Nanoseconds = .seconds(3)
     /// Whether a node counts as lagging while it is behind the position at which a watch has started. A client that
     /// watches for several callers must not assume that: one position from the future would affect all watches.
     package var trustsWatchPositions = true
-    /// If a turn comes this much later than its deadline, the process was paused.
-    package var pauseThreshold: Nanoseconds = .milliseconds(100)
 
     /// Creates a configuration with default values for everything but the endpoints.
     package init(endpoints: [String]) { self.endpoints = endpoints }
+}
+
+/// The fixed delays and timeouts of a client.
+enum ClientTiming {
+    /// How long all endpoints must report another cluster before the client moves there. At least the timeout of a
+    /// request applies.
+    static let clusterChangeDelay: Nanoseconds = .seconds(10)
+    /// The delay between attempts of a request.
+    static let retryBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(500))
+    /// The delay between dials of one endpoint.
+    static let dialBackoff = Backoff(shortest: .milliseconds(20), longest: .seconds(1))
+    /// The delay between pings that ask for the leader.
+    static let leaderSearchBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(200))
+    /// How long a node that serves watches may be silent, or know no leader, before another one is used. Nodes report
+    /// every second.
+    static let watchTimeout: Nanoseconds = .seconds(3)
+    /// If a turn comes this much later than its deadline, the process was paused.
+    static let pauseThreshold: Nanoseconds = .milliseconds(100)
 }
 
 /// The fixed limits of a client.

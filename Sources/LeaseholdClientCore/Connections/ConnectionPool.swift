@@ -190,7 +190,7 @@ struct ConnectionPool: Sendable {
         endpoints[index].ping = nil
         endpoints[index].lastSendEffect = -1
         endpoints[index].dialFailures += 1
-        var backoff = configuration.dialBackoff
+        var backoff = ClientTiming.dialBackoff
         // A dial must not wait for longer than the retry of a renewal.
         if let ttl = shortestTTL ?? configuration.callerTTL { backoff.longest = Swift.min(backoff.longest, ttl / 10) }
         let delay = backoff.delay(afterFailures: endpoints[index].dialFailures, &context.random)
@@ -411,7 +411,7 @@ struct ConnectionPool: Sendable {
 
     private mutating func postponePing(_ index: Int, _ context: inout ClientContext) {
         searchFailures += 1
-        let delay = configuration.leaderSearchBackoff.delay(afterFailures: searchFailures, &context.random)
+        let delay = ClientTiming.leaderSearchBackoff.delay(afterFailures: searchFailures, &context.random)
         endpoints[index].nextPingAt = context.now + Swift.max(delay, .milliseconds(1))
     }
 
@@ -494,7 +494,7 @@ struct ConnectionPool: Sendable {
     mutating func pauseForwarding(_ index: Int, isTimeout: Bool = false, _ context: inout ClientContext) {
         endpoints[index].forwardingFailures += 1
         if !isTimeout { demand.recordUselessNode(now: context.now) }
-        let delay = configuration.leaderSearchBackoff.delay(
+        let delay = ClientTiming.leaderSearchBackoff.delay(
             afterFailures: endpoints[index].forwardingFailures, &context.random)
         let shortest: Nanoseconds = isTimeout ? Self.pauseAfterTimeout : .milliseconds(1)
         endpoints[index].forwardingPausedUntil = context.now + Swift.max(shortest, delay)

@@ -77,7 +77,7 @@ extension ClientCore {
         }
         // A short delay at the end of an outage is not the cause.
         if lastFailure != nil, delay < leases[index].details.ttl / 3 { return .expiredLocally }
-        let wasPaused = deadline < leases[index].expiresAt && delay >= configuration.pauseThreshold
+        let wasPaused = deadline < leases[index].expiresAt && delay >= ClientTiming.pauseThreshold
         return wasPaused ? .processPaused(delay) : .expiredLocally
     }
 }

@@ -188,7 +188,7 @@ extension ClientCore {
         // The caller of a resumed claim has already waited.
         var delay: Nanoseconds = .zero
         if !requests[index].isResuming {
-            delay = context.random.duration(in: .zero...configuration.retryBackoff.longest)
+            delay = context.random.duration(in: .zero...ClientTiming.retryBackoff.longest)
         }
         if requests[index].waitEndsAt != .never {
             let remaining: Nanoseconds = requests[index].waitEndsAt - context.now

@@ -153,7 +153,7 @@ struct RequestTable: Sendable {
     mutating func retry(_ index: Int, after delay: Nanoseconds, at time: MonotonicTime, _ random: inout RandomSource) {
         slots[index].failures += 1
         slots[index].usesRetryBudget = !slots[index].isExemptFromLimits
-        let backoff = configuration.retryBackoff.delay(afterFailures: slots[index].failures, &random)
+        let backoff = ClientTiming.retryBackoff.delay(afterFailures: slots[index].failures, &random)
         postpone(index, until: time + delay + backoff)
     }
 

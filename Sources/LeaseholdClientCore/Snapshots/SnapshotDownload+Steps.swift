@@ -124,7 +124,7 @@ extension SnapshotDownload {
         guard found.index >= minimum else { return .damaged(servers[serverIndex].node) }
         if found != reference {
             restartCount += 1
-            if restartCount > options.maxRestarts { return .tooManyRestarts(servers[serverIndex].node) }
+            if restartCount > SnapshotDownloadOptions.maxRestarts { return .tooManyRestarts(servers[serverIndex].node) }
             (reference, offset) = (found, 0)
             events.append(.began(found, from: servers[serverIndex].node))
         }

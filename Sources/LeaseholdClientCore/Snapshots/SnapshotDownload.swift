@@ -107,7 +107,7 @@ package struct SnapshotDownloadOptions: Sendable, Hashable {
     /// How long a node may take to create a snapshot.
     package var creationTimeout: Nanoseconds
     /// How often the download may start again because the snapshot was replaced.
-    package var maxRestarts = 16
+    static let maxRestarts = 16
     package var retryDelay = Nanoseconds.milliseconds(200)
     /// How long a server that has become silent is retried before another one is asked.
     package var serverRetryTime: Nanoseconds

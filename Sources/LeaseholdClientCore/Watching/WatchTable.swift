@@ -136,14 +136,14 @@ struct WatchTable: Sendable {
     }
 
     private func silenceDeadline(_ server: Server, _ connections: ConnectionPool) -> MonotonicTime {
-        Swift.max(connections.endpoints[server.endpoint].lastReceivedAt, server.since) + configuration.watchTimeout
+        Swift.max(connections.endpoints[server.endpoint].lastReceivedAt, server.since) + ClientTiming.watchTimeout
     }
 
     /// When the node should have answered all requests for watches.
     private var answerDeadline: MonotonicTime {
         watches.reduce(.never) { time, watch in
             guard let watch, watch.state == .requested else { return time }
-            return Swift.min(time, watch.requestedAt + configuration.watchTimeout)
+            return Swift.min(time, watch.requestedAt + ClientTiming.watchTimeout)
         }
     }
 
@@ -209,7 +209,7 @@ struct WatchTable: Sendable {
         let correlation = context.nextCorrelation(slot: ClientContext.CorrelationSlot.watch)
         let start = context.outgoing.count
         let header = ClientRequestHeader(
-            correlation: CorrelationID(correlation), timeout: configuration.watchTimeout, operation: .watch)
+            correlation: CorrelationID(correlation), timeout: ClientTiming.watchTimeout, operation: .watch)
         _ = header.begin(in: &context.outgoing)
         WatchRequest.encode(watch.scope, after: watch.position, into: &context.outgoing)
         FrameWriter.finish(at: start, in: &context.outgoing)
@@ -326,9 +326,9 @@ struct WatchTable: Sendable {
         server?.laggingSince = laggingSince
         let lag = laggingSince.map { context.now - $0 } ?? .zero
         // Each failed node gives the next one more time: the whole cluster may be without a leader.
-        let tolerance = configuration.watchTimeout * Int64(1 + Swift.min(failures, 9))
+        let tolerance = ClientTiming.watchTimeout * Int64(1 + Swift.min(failures, 9))
         guard mark.staleness >= tolerance || lag >= tolerance else {
-            if mark.staleness < configuration.watchTimeout { failures = 0 }
+            if mark.staleness < ClientTiming.watchTimeout { failures = 0 }
             return nil
         }
         context.marks.hit(.watchMovedForLag)

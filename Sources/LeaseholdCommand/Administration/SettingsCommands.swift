@@ -16,10 +16,10 @@ extension Subcommand {
         let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getSettings(now: now) }
         guard case .settings(let known) = answer else { throw ClientSession.unexpectedAnswerError(answer) }
         let settings = known.settings
-        let members = SettingKey.allCases.map { (key: $0.jsonName, value: $0.json(settings[$0])) }
+        let members = SettingKey.offered.map { (key: $0.jsonName, value: $0.json(settings[$0])) }
         try arguments.output.write(.object(members)) {
             var table = Table([.text("setting"), .number("value"), .text("meaning")])
-            for key in SettingKey.allCases { table.append([key.name, key.text(settings[key]), key.meaning]) }
+            for key in SettingKey.offered { table.append([key.name, key.text(settings[key]), key.meaning ?? ""]) }
             return table.text
         }
         return 0
@@ -62,23 +62,24 @@ extension Subcommand {
 }
 
 extension SettingKey {
-    fileprivate var meaning: String {
+    /// The settings that operators see and change.
+    fileprivate static var offered: [SettingKey] { allCases.filter { $0.meaning != nil } }
+
+    /// Nil for the settings that only tests change, to reach limits quickly.
+    fileprivate var meaning: String? {
         switch self {
         case .level: "command level; see leasehold node raise-level"
-        case .expirationsPerEntry: "expirations recorded at once"
         case .ttlMinimum: "shortest TTL that clients can request"
         case .ttlMaximum: "longest TTL that clients can request"
         case .retention: "how long clients and ended claims are remembered"
-        case .pulse: "longest time without a log entry while leases are held"
         case .stateBytes: "size at which new state is refused; half for one identity"
         case .keyedRequests: "remembered requests with an Idempotency-Key"
-        case .requestsPerInstance: "remembered requests of one client"
-        case .endedClaims: "remembered ended claims"
         case .claimsPerLease: "claims of one lease, holding and waiting"
         case .tenuresPerLease: "past tenures kept for one lease"
         case .tenures: "past tenures kept for all leases"
         case .jobs: "remembered scheduled jobs"
-        case .automation: "1: nodes follow --nodes; 0: paused"
+        case .automation: "on: nodes follow --nodes; off: paused"
+        case .expirationsPerEntry, .pulse, .requestsPerInstance, .endedClaims: nil
         }
     }
 
@@ -86,16 +87,18 @@ extension SettingKey {
         name.replacingEach("-", with: "_") + (isDuration ? "_ms" : "")
     }
 
-    fileprivate func json(_ value: UInt64) -> JSON { .number(isDuration ? value / 1_000_000 : value) }
+    fileprivate func json(_ value: UInt64) -> JSON {
+        isSwitch ? .string(text(value)) : .number(isDuration ? value / 1_000_000 : value)
+    }
 
     fileprivate func text(_ value: UInt64) -> String {
-        isDuration ? formatDuration(Nanoseconds(Int64(clamping: value))) : String(value)
+        isDuration ? formatDuration(Nanoseconds(Int64(clamping: value))) : describe(value)
     }
 
     /// The setting with that name.
     package init(named name: String) throws(CommandError) {
-        guard let key = Self.allCases.first(where: { $0.name == name }) else {
-            let hint = closestMatch(to: name, among: Self.allCases.map(\.name)).map { "did you mean \($0)?" }
+        guard let key = Self.offered.first(where: { $0.name == name }) else {
+            let hint = closestMatch(to: name, among: Self.offered.map(\.name)).map { "did you mean \($0)?" }
             throw CommandError(
                 .usage, "unknown setting '\(name)'; \(hint ?? "leasehold settings list lists them")")
         }
@@ -104,6 +107,12 @@ extension SettingKey {
 
     /// Parses a value for this setting.
     package func parseValue(_ text: String) throws(CommandError) -> UInt64 {
+        if isSwitch {
+            guard let value = range.first(where: { describe($0) == text }) else {
+                throw CommandError(.usage, "\(name) takes on or off, not '\(text)'")
+            }
+            return value
+        }
         let value = isDuration ? parseDuration(text).map { UInt64(max(0, $0.rawValue)) } : UInt64(text)
         guard let value, range.contains(value) else {
             throw CommandError(

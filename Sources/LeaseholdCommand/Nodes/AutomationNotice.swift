@@ -29,7 +29,7 @@ package struct AutomationNotice {
     package func lines(after: [String]) -> [String] {
         let (when, advice) =
             automation.state == .paused
-            ? (" once it is resumed", "") : ("", ", or pause it with: leasehold settings set automation 0")
+            ? (" once it is resumed", "") : ("", ", or pause it with: leasehold settings set automation off")
         let returning = automation.declared.filter { before.contains($0) && !after.contains($0) }.map {
             "\($0) is still in --nodes, so the automation adds it again\(when); take it off the list\(advice)"
         }

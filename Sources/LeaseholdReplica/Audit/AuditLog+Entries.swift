@@ -81,7 +81,7 @@ extension AuditLog {
         case .settings(let changes):
             for setting in changes {
                 guard let key = SettingKey(rawValue: setting.key) else { continue }
-                write(change, "set", subject: key.name, outcome: key.audited(setting.value))
+                write(change, "set", subject: key.name, outcome: key.describe(setting.value))
             }
         case .quota(let quota):
             write(change, "set_quota", name: quota.prefix, outcome: quota.maxClaims.map { "\($0)" } ?? "unlimited")
@@ -150,12 +150,6 @@ extension AuditLog {
                 write(change, "move_node", subject: "\(node)", note: address)
             }
         }
-    }
-}
-
-extension SettingKey {
-    fileprivate func audited(_ value: UInt64) -> String {
-        isDuration ? "\(Nanoseconds(Int64(clamping: value)))" : "\(value)"
     }
 }
 

@@ -46,7 +46,8 @@ extension Replica {
             // The provisional ID of an empty declared node may be that of the leader, which clients look for.
             node: isInitialized || automation == nil ? configuration.id : NodeID(0),
             validityRule: ValidityRule(
-                driftPartsPerMillion: configuration.clockDriftPartsPerMillion, margin: configuration.validityMargin),
+                driftPartsPerMillion: ReplicaConfiguration.clockDriftPartsPerMillion,
+                margin: ReplicaConfiguration.validityMargin),
             limits: AdvertisedLimits(
                 shortestTTL: machine.settings.ttlMinimum, longestTTL: machine.settings.ttlMaximum),
             logTime: appliedLogTime, leader: leaderHint, identity: session.identity.description)

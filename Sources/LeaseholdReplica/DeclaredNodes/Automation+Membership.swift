@@ -65,7 +65,7 @@ extension Automation {
                 (state, notes) = (.waiting, notes + ["\(change.summary) is refused: \(refusal)"])
             }
         }
-        if context.isPaused { (state, notes) = (.paused, ["the setting automation is 0"] + notes) }
+        if context.isPaused { (state, notes) = (.paused, ["the setting automation is off"] + notes) }
         let message = notes.isEmpty ? Self.idleMessage : notes.joined(separator: "; ")
         report(state, message, isLogged: !steps.isEmpty, now: context.now, &output)
     }

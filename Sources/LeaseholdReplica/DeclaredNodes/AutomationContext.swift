@@ -25,7 +25,7 @@ struct AutomationContext {
     let committedMembership: Membership
     /// The payload of the cluster's first entry. Empty if this node lacks it.
     let firstEntry: [UInt8]
-    /// Whether the setting `automation` is 0.
+    /// Whether the setting `automation` is off.
     let isPaused: Bool
     let isLevelChanging: Bool
     let isMembershipChanging: Bool

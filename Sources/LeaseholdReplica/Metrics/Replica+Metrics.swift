@@ -66,6 +66,7 @@ extension Replica {
         page.addGauge(
             "leasehold_automation_pending", "Whether the automation has something to do or to wait for.",
             status.state == .working || status.state == .waiting ? 1 : 0)
-        page.addGauge("leasehold_automation_paused", "Whether the setting automation is 0.", isAutomationPaused ? 1 : 0)
+        page.addGauge(
+            "leasehold_automation_paused", "Whether the setting automation is off.", isAutomationPaused ? 1 : 0)
     }
 }

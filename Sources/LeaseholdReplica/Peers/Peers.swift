@@ -71,7 +71,7 @@ struct Peers: Sendable {
         own = NodeIdentity(node: configuration.id, incarnation: incarnation)
         listed = configuration.listed
         declaredNames = configuration.declaration?.list.names ?? []
-        driftPartsPerMillion = configuration.clockDriftPartsPerMillion
+        driftPartsPerMillion = ReplicaConfiguration.clockDriftPartsPerMillion
         electionTimeout = configuration.electionTimeout
         timeouts = LinkTimeouts(electionTimeout: configuration.electionTimeout)
     }

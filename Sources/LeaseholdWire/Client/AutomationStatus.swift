@@ -9,7 +9,7 @@ package struct AutomationStatus: Hashable, Sendable {
         case working = 2
         /// Nothing happens until another node or an operator acts.
         case waiting = 3
-        /// The setting `automation` is 0.
+        /// The setting `automation` is off.
         case paused = 4
 
         /// The name for output and scripts.

@@ -60,6 +60,8 @@ CASES = [
     (64, "usage", ["service", "register", "s"]),
     (64, "usage", ["watch", "x", "--after", "nonsense"]),
     (64, "usage", ["settings", "set", "nonsense", "1"]),
+    (64, "usage", ["settings", "set", "pulse", "1s"]),
+    (64, "usage", ["settings", "set", "automation", "0"]),
     (64, "name_invalid", ["history", ""]),
     (64, "name_invalid", ["service", "members", ""]),
     (64, "usage", ["revoke", "x", "--grace", "5s", "--now"]),

@@ -92,12 +92,12 @@ def test_paused_automation_and_manual_changes(declared):
     assert status == 0 and "is still in --nodes, so the automation adds it again" in warning
     declared.nodes[3].await_log(" directory_adopted ")
 
-    declared.line.value(None, "settings", "set", "automation", "0")
+    declared.line.value(None, "settings", "set", "automation", "off")
     declared.declare(1, 2, 3, 4)
     declared.nodes[4].start()
     declared.await_automation("paused", "next is adding node 5")
     assert ids(declared.report()) == [1, 2, 4]
-    declared.line.value(None, "settings", "set", "automation", "1")
+    declared.line.value(None, "settings", "set", "automation", "on")
     declared.nodes[4].await_log(" directory_adopted ")
 
 

@@ -44,13 +44,13 @@ def test_all_nodes_are_replaced_under_load_without_losing_a_lease(stage):
         load.start()
     began = boot_time()
     cluster.join(4)
-    line.value(None, "settings", "set", "automation", "0")
+    line.value(None, "settings", "set", "automation", "off")
     change(line, "replace", "1", "4")
     retire(cluster, 1)
     assert voters(line) == [2, 3, 4], "voters after the replacement"
     cluster.declare(2, 3, 4)
     wait_for(lambda: line.value(None, "status")["declared"] == 3, 30, "the shorter list", interval=0.2)
-    line.value(None, "settings", "set", "automation", "1")
+    line.value(None, "settings", "set", "automation", "on")
     for number in (5, 6):
         cluster.join(number)
     cluster.declare(4, 5, 6)

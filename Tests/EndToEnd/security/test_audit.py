@@ -148,7 +148,7 @@ def audited(module_stage, certs):
     admin.value(None, "credential", "revoke", credential)
     fourth = cluster.join(4)
     wait_for(lambda: len(admin.value(None, "node", "list")["nodes"]) == 4, 30, "the fourth member")
-    admin.value(None, "settings", "set", "automation", "0")
+    admin.value(None, "settings", "set", "automation", "off")
     admin.value(None, "node", "remove", "4")
     cluster.forget(fourth)
     # If the revoked lease ended while the logs are read, only some of them would have its line.
@@ -214,6 +214,7 @@ def test_every_change_has_a_line(audited):
         ("revoke", "jobs/ending", "ending"),
         ("transfer", "jobs/moved", None),
         ("set", "tenures-per-lease", "32"),
+        ("set", "automation", "off"),
         ("add_rule", "client/worker", None),
         ("block", "client/eve", None),
         ("add_node", "4", "learner"),

@@ -84,7 +84,7 @@ def test_removed_node_has_no_influence(stage):
     identity, sender = f"{cluster.certs}/node-{removed.host}", removed.status(10)
     cluster.agree()
     assert refusal_of_proxy(leader, identity) is None, "refusal of a member that acts for others"
-    cluster.admin.value(None, "settings", "set", "automation", "0")
+    cluster.admin.value(None, "settings", "set", "automation", "off")
     cluster.admin.value(None, "node", "remove", str(removed.id), "--force")
     cluster.forget(removed)
     cluster.agree()

@@ -83,7 +83,7 @@ def test_name_proves_only_the_member_at_that_host(stage):
     assert refusal_of_proxy(first, stranger) == "not_ready", "refusal of an unknown name that acts for others"
     cluster.admin.failure(77, "denied", "rule", "block", f"node/{third.host}")
 
-    cluster.admin.value(None, "settings", "set", "automation", "0")
+    cluster.admin.value(None, "settings", "set", "automation", "off")
     cluster.admin.value(None, "node", "remove", "3", "--force")
     cluster.forget(third)
     cluster.agree()

@@ -47,7 +47,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The automation is paused, so a node that loses its disk is not replaced."
-          description: "When the maintenance is over, run leasehold settings set automation 1."
+          description: "When the maintenance is over, run leasehold settings set automation on."
       - alert: LeaseholdNodeBehind
         expr: leasehold_raft_applied_index < on (job) group_left max by (job) (leasehold_raft_commit_index offset 2m)
         for: 2m

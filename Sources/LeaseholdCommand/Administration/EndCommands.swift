@@ -84,7 +84,7 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
 private func onlyHolder(of name: String, _ session: inout ClientSession) throws(CommandError) -> ClaimID {
     let lease = try session.get(name, stale: false).lease
     guard let holder = lease.holders.first else {
-        throw CommandError(.claimUnknown, "nobody holds \(name), so there is nothing to end")
+        throw CommandError(.notFound, "nobody holds \(name), so there is nothing to end")
     }
     guard lease.holderCount == 1 else {
         throw CommandError(

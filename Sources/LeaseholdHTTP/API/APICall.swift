@@ -186,7 +186,7 @@ struct APICall: HTTPCall {
         _ end: ForcedEnd, _ lease: LeaseView, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
         guard let holder = lease.holders.first else {
-            throw HTTPError(ErrorReport(.claimUnknown, "nobody holds \(lease.name), so there is nothing to end"))
+            throw HTTPError(ErrorReport(.notFound, "nobody holds \(lease.name), so there is nothing to end"))
         }
         guard lease.holderCount == 1 else {
             throw .usage("\(lease.holderCount) claims hold \(lease.name): choose one with 'claim'")

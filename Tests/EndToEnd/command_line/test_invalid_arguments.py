@@ -66,6 +66,7 @@ CASES = [
     (64, "name_invalid", ["service", "members", ""]),
     (64, "usage", ["revoke", "x", "--grace", "5s", "--now"]),
     (64, "usage", ["revoke", "x", "--grace", "25h"]),
+    (66, "not_found", ["revoke", "unheld"]),
     (79, "claim_unknown", ["revoke", "x", "--claim", "c999999"]),
     (79, "claim_unknown", ["transfer", "x", "--claim", "c999999", "--to", "c1"]),
     (79, "claim_unknown", ["renew", "x", "--claim", "c1"]),

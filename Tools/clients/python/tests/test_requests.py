@@ -56,7 +56,7 @@ class RequestIDTests(WorldTest):
         held = self.hold()
         self.assertIsNone(self.call("POST", "revoke", {"name": "a"}).error)
         self.assertEqual(json.loads(self.sent("revoke")[0].body)["claim"], held.value.claim_id)
-        self.assertEqual(self.call("POST", "revoke", {"name": "a"}).error.code, "claim_unknown")
+        self.assertEqual(self.call("POST", "revoke", {"name": "a"}).error.code, "not_found")
 
 
 class OutcomeTests(WorldTest):

@@ -152,7 +152,7 @@ class CallTable:
             if error is None and result.value:
                 error = LeaseholdError("usage", f"several claims hold {name}: choose one with 'claim'")
             elif error is None:
-                error = LeaseholdError("claim_unknown", f"nobody holds {name}, so there is nothing to end")
+                error = LeaseholdError("not_found", f"nobody holds {name}, so there is nothing to end")
             self._complete(Completed(ticket, error=error))
 
         self._request_by_ticket[ticket] = self._requests.submit(

@@ -174,7 +174,7 @@ def test_claims_and_tokens_are_refused_in_place_of_each_other(caller, lease, cla
         *(caller.post(path, 400, **wrong) for path in ("renew", "release", "revoke")),
         caller.post("renew-batch", 400, claims=[wrong]),
         caller.post("transfer", 400, **claim, to=token),
-        caller.ask("PUT", f"{API}records/confused", "v", Leasehold_Claim=token, If_Match="*")[1],
+        caller.ask("PUT", f"{API}record?name=confused", "v", Leasehold_Claim=token, If_Match="*")[1],
     ):
         assert f"{token} is a fencing token" in error["message"]
     assert f"{lease['claim']} is a claim ID" in caller.post("check", 400, name=lease["name"], token=lease["claim"])["message"]

@@ -30,7 +30,7 @@ export async function* follow(
   let failures = 0;
   let refusals = 0;
   const onOpen = () => {
-    [deadline, refusals] = [Infinity, 0];
+    deadline = Infinity;
   };
   for (;;) {
     const startedAt = clock.now();
@@ -52,7 +52,8 @@ export async function* follow(
         signal,
         onOpen,
       )) {
-        position = progress.position;
+        // A node can open a stream, and then refuse the watch in it. Only progress shows that it was accepted.
+        [position, refusals] = [progress.position, 0];
         if (needsResync) yield { position, event: { kind: "resync_required", position } };
         needsResync = false;
         yield progress;

@@ -35,8 +35,9 @@ def pytest_sessionstart(session):
             raise pytest.UsageError(f"LEASEHOLD names {named}, which is not a program")
         return
     configuration = os.environ.get("END_TO_END_BUILD", "release")
-    for product in ("leasehold", "leasehold-examples", "leasehold-worker", "leasehold-driver", "leasehold-load"):
-        if subprocess.run(["swift", "build", "-c", configuration, "--product", product], cwd=TOP).returncode != 0:
+    programs = ("leasehold", "leasehold-examples", "leasehold-worker", "leasehold-driver", "leasehold-load")
+    for wanted in (*(f"--product={program}" for program in programs), "--target=LeaseholdTesting"):
+        if subprocess.run(["swift", "build", "-c", configuration, wanted], cwd=TOP).returncode != 0:
             pytest.exit("the build failed")
     os.environ["LEASEHOLD"] = str(BUILD / configuration / "leasehold")
 

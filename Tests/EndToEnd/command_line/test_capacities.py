@@ -33,7 +33,7 @@ def capacities(line, name):
 
 def test_readers_hold_together_and_exclude_a_writer(line, run_example):
     output = run_example("leasehold get catalog")
-    assert re.findall(r"^(\w+) +\d+ +\d+ +shared ", output, re.MULTILINE) == ["report", "export"], output
+    assert re.findall(r"^(\w+) +\d+ +c\d+ +shared ", output, re.MULTILINE) == ["report", "export"], output
     assert output.endswith("exit 75\n"), output
     assert capacities(line, "catalog") == ["shared", "shared"]
 

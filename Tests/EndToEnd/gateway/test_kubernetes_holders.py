@@ -81,7 +81,7 @@ def test_native_clients_cannot_acquire_or_transfer_below_k8s(admin, name, lease)
     claim = holders(admin, name)[0]["claim"]
     for words in (["acquire", "k8s/default/native"], ["transfer", f"k8s/default/{name}", "--claim", claim, "--to", "c1"]):
         status, _, error = admin.run(*words)
-        assert status != 0 and "reserved" in error, f"native {words[0]} below k8s/: {status}, {error!r}"
+        assert status != 0 and "only through" in error, f"native {words[0]} below k8s/: {status}, {error!r}"
 
 
 def check_still_held(own, other, empty):

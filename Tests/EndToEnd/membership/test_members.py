@@ -93,4 +93,4 @@ def single(module_stage):
 
 
 def test_removal_of_an_unknown_member_is_refused(single):
-    CommandLine(single.binary, single.endpoints).failure(64, "not_found", "node", "remove", "77")
+    CommandLine(single.binary, single.endpoints).failure(66, "not_found", "node", "remove", "77")

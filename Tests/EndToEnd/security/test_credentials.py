@@ -252,7 +252,7 @@ def test_no_output_file_or_process_shows_a_secret(stage, cluster, secret):
 
 
 def test_unknown_credential_cannot_be_revoked(cluster):
-    cluster.admin.failure(64, "not_found", "credential", "revoke", "999999999")
+    cluster.admin.failure(66, "not_found", "credential", "revoke", "999999999")
 
 
 def test_revocation_ends_the_connections_at_all_nodes(cluster):

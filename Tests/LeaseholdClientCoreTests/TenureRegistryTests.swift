@@ -139,7 +139,7 @@ struct TenureRegistryTests {
         let sent = client.sendQueuedReleases()
         let second = try #require(client.takeReleases().last)
         #expect(sent == 1 && second.claim.id != first.claim.id)
-        #expect(second.claim.name == "jobs/\(second.claim.id)")
+        #expect(second.claim.name == "jobs/\(second.claim.id.rawValue)")
         client.harness.answer(second.request, .refused(.ended(.expired)))
         _ = client.takeTransitions()
         #expect(client.isDone && client.takeFailures().isEmpty)

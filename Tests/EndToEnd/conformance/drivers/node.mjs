@@ -296,7 +296,7 @@ async function perform(command) {
 function createClient() {
   try {
     const timeout = process.env.DRIVER_TIMEOUT_MS;
-    return new Client({ timeoutMs: timeout ? Number(timeout) : undefined, onWarning });
+    return new Client({ requestTimeoutMs: timeout ? Number(timeout) : undefined, onWarning });
   } catch (error) {
     emit("done", { id: 0, error: describe(error) });
     process.exit(1);

@@ -50,7 +50,7 @@ def create_client(kind):
     logging.getLogger("leasehold").addHandler(LogHandler())
     timeout = os.environ.get("DRIVER_TIMEOUT_MS")
     try:
-        return kind(timeout=int(timeout) / 1000) if timeout else kind()
+        return kind(request_timeout=int(timeout) / 1000) if timeout else kind()
     except ValueError as error:
         write("done", id=0, error=describe(error))
         sys.exit(1)

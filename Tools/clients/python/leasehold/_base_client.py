@@ -38,7 +38,7 @@ class BaseClient:
     """Threads, tasks, signal handlers and forked processes can all use the same client."""
 
     #: Seconds for each request with all its retries.
-    timeout = 10.0
+    request_timeout = 10.0
     _allows_blocking: bool
 
     def __init__(
@@ -48,7 +48,7 @@ class BaseClient:
         tls: str | os.PathLike[str] | None = None,
         credential_file: str | os.PathLike[str] | None = None,
         holder: str | None = None,
-        timeout: float = 10.0,
+        request_timeout: float = 10.0,
     ) -> None:
         """Creates a client. It connects at the first request.
 
@@ -59,11 +59,11 @@ class BaseClient:
         credential_file: A file with the secret from `leasehold credential create`. The default is
             `LEASEHOLD_CREDENTIAL_FILE`.
         holder: The label that others see as the holder. The default is the name of the machine and the process ID.
-        timeout: Seconds for each request with all its retries, without the time in the queue.
+        request_timeout: Seconds for each request with all its retries, without the time in the queue.
         """
         self._credentials = find_identity_files(tls, credential_file, self._variables())
         self._endpoints = find_endpoints(endpoints, self._credentials.tls_folder is not None, self._variables())
-        self.timeout = check_seconds(timeout, "timeout")
+        self.request_timeout = check_seconds(request_timeout, "request_timeout")
         self._holder = holder and check_text(holder, "holder")
         self._sessions: dict[Runtime, Session] = {}
 
@@ -197,7 +197,7 @@ class BaseClient:
         )
 
     def _timeout(self, seconds: float | None = None) -> float:
-        return check_seconds(seconds or self.timeout, "timeout")
+        return check_seconds(seconds or self.request_timeout, "timeout")
 
     def _complete(self, options: Options) -> Options:
         return options._replace(holder=self.holder, timeout=self._timeout())

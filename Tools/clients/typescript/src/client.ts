@@ -76,12 +76,12 @@ export class ClusterClient {
   #closed: Promise<void> | undefined;
 
   constructor(options: ClientOptions = {}, environment: Record<string, string | undefined> = process.env) {
-    checkOptions(options, ["endpoints", "tls", "credentialFile", "timeoutMs", "holder", "onWarning"]);
+    checkOptions(options, ["endpoints", "tls", "credentialFile", "requestTimeoutMs", "holder", "onWarning"]);
     const settings = resolveSettings(options, environment);
     // Clients spread over the nodes, also when one fails.
     const endpoints = shuffled(settings.endpoints).map((url) => new HTTPEndpoint(url, settings));
     this.#session = new Session(new SystemClock(), endpoints, {
-      timeoutMs: checkNumber("timeoutMs", options.timeoutMs ?? 10_000, 1, DAY_MS),
+      timeoutMs: checkNumber("requestTimeoutMs", options.requestTimeoutMs ?? 10_000, 1, DAY_MS),
       holder: options.holder ?? `${hostname()}:${process.pid}`,
       onWarning: options.onWarning ?? logWarning,
     });

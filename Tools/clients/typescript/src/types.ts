@@ -22,7 +22,7 @@ export interface ClientOptions {
   /** A file with a credential, read for each request. Default: `LEASEHOLD_CREDENTIAL_FILE`. */
   credentialFile?: string | undefined;
   /** The time for one request with all its retries. Default: 10,000. */
-  timeoutMs?: number | undefined;
+  requestTimeoutMs?: number | undefined;
   /** The label that others see as the holder, 1 to 255 bytes. Default: `HOST:PID`. */
   holder?: string | undefined;
   /**

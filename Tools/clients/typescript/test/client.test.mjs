@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { Client } from "leasehold";
 
 test("an unknown option is refused with the valid ones", async () => {
-  assert.throws(() => new Client({ timeout: 5 }), { name: "TypeError", message: /'timeout'.*timeoutMs/ });
+  assert.throws(() => new Client({ timeout: 5 }), { name: "TypeError", message: /'timeout'.*requestTimeoutMs/ });
   const client = new Client({ endpoints: "127.0.0.1:1" });
   const options = { wait: 30, signal: AbortSignal.abort() };
   await assert.rejects(client.withLease("a", options, assert.fail), /'wait'.*waitMs/);
@@ -43,7 +43,7 @@ test("a generator or a wrong schedule is refused before any request", async () =
 test("by default, a standby at the port of another program warns on standard error", { timeout: 30_000 }, async (t) => {
   const server = createServer((_, response) => response.end()).listen(0, "127.0.0.1");
   await once(server, "listening");
-  const client = new Client({ endpoints: `http://127.0.0.1:${server.address().port}`, timeoutMs: 500 });
+  const client = new Client({ endpoints: `http://127.0.0.1:${server.address().port}`, requestTimeoutMs: 500 });
   t.after(() => client.close().then(() => server.close()));
   const warning = new Promise((resolve) => t.mock.method(fs, "write", (_, line) => resolve(line)));
   void client.lead("a", assert.fail);

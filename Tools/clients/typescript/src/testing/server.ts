@@ -19,7 +19,7 @@ const TIMEOUT_MS = 30_000;
 const MAX_OUTPUT_LENGTH = 8192;
 
 /** The options of `startServer`, and those of its client. */
-export interface TestServerOptions extends Pick<ClientOptions, "timeoutMs" | "holder" | "onWarning"> {
+export interface TestServerOptions extends Pick<ClientOptions, "requestTimeoutMs" | "holder" | "onWarning"> {
   /** The program. Default: `leasehold` from the `PATH`. */
   program?: string | undefined;
 }
@@ -43,7 +43,7 @@ export interface TestServer {
 
 /** Starts `leasehold dev --temporary` at a free port, and waits until it is ready. */
 export async function startServer(options: TestServerOptions = {}): Promise<TestServer> {
-  checkOptions(options, ["program", "timeoutMs", "holder", "onWarning"]);
+  checkOptions(options, ["program", "requestTimeoutMs", "holder", "onWarning"]);
   const { program = "leasehold", ...clientOptions } = options;
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("LEASEHOLD_")));
   const child = spawn(program, ["dev", "--temporary", "--port", "0", "-o", "json"], { env });

@@ -24,7 +24,7 @@ OUTPUTS = {
     ("Save progress", 0): ["saved 100"],
     ("Consume partitions", 0): [f"partition {number} is at 1\n" for number in range(6)],
     ("Consume partitions", 1): [f"partition {number} is at 1\n" for number in range(6)],
-    ("Acquire without a block", 0): ["current: True"],
+    ("Acquire without a block", 0): ["the token is current"],
     ("Read and watch", 1): ["members: ['10.0.0.8:9200']"],
     ("Use asyncio", 0): ["sending invoices\nsending reminders"],
     ("Run a job once per period", 0): ["report for 2026-Q4\nskipped: "],

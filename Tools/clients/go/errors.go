@@ -39,6 +39,7 @@ const (
 	ErrWrongCluster       Code = "wrong_cluster"       // The endpoints belong to another cluster than before.
 	ErrClusterRolledBack  Code = "cluster_rolled_back" // The cluster has lost writes. An operator must restore it.
 	ErrDeadlock           Code = "deadlock"            // The call would wait for a lease that its caller holds.
+	ErrStaleToken         Code = "stale_token"         // The token of [Client.Check] belongs to no current holder.
 	ErrStopped            Code = "stopped"             // The client was closed.
 	ErrMoved              Code = "moved"               // The cause of a context: the partition goes to another worker.
 	ErrTLSRequired        Code = "tls_required"        // The node or the credential needs TLS.
@@ -94,7 +95,7 @@ func ownClass(code Code) Class {
 		return ClassUnavailable
 	case ErrOutcomeUnknown:
 		return ClassUnknown
-	case ErrLost:
+	case ErrLost, ErrStaleToken:
 		return ClassEnded
 	}
 	return ClassFinal

@@ -102,15 +102,14 @@ func (c *Client) readFirstPage(ctx context.Context, query ...string) (lease leas
 	return lease, err
 }
 
-// A TokenStatus says whether a token belongs to a current holder.
+// A TokenStatus describes the holder of a current token.
 type TokenStatus struct {
-	IsCurrent bool
-	// Capacity is that of the holder, if the token is current. With 1, it is the only holder.
+	// Capacity is that of the holder. With 1, it is the only holder.
 	Capacity int
 }
 
-// Check asks the cluster about a token, for a resource that cannot store the highest one. A stale token is no error.
-// The tenure can end right after the answer.
+// Check asks the cluster about a token, for a resource that cannot store the highest one. It fails with
+// [ErrStaleToken] unless the token belongs to a current holder. The tenure can end right after the answer.
 func (c *Client) Check(ctx context.Context, name string, token uint64) (TokenStatus, error) {
 	if err := checkName(name); err != nil {
 		return TokenStatus{}, err
@@ -126,7 +125,13 @@ func (c *Client) Check(ctx context.Context, name string, token uint64) (TokenSta
 		message: post("check", map[string]string{"name": name, "token": strconv.FormatUint(token, 10)}),
 		parse:   decodeInto(&result, func(result *resultJSON) bool { return result.Name == name && result.Token == token }),
 	})
-	return TokenStatus{result.Current, int(result.Capacity)}, err
+	if err != nil {
+		return TokenStatus{}, err
+	}
+	if !result.Current {
+		return TokenStatus{}, newError(ErrStaleToken, "token %d belongs to no current holder of %s; refuse its request", token, name)
+	}
+	return TokenStatus{Capacity: int(result.Capacity)}, nil
 }
 
 // A capacityJSON is a number, or the word for [Shared] or [Unlimited].

@@ -203,7 +203,8 @@ const operations = {
     };
   },
   async check({ name, token }, signal) {
-    return { is_current: (await client.check(name, BigInt(token), { signal })).isCurrent };
+    await client.check(name, BigInt(token), { signal });
+    return { is_current: true };
   },
   async observe({ id, name }, signal) {
     for await (const holders of client.observe(name, { signal })) {

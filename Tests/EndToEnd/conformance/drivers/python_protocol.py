@@ -171,7 +171,7 @@ def simple_call(client, call):
         case "close":
             return client.close(), lambda _: None
         case "check":
-            return client.check(name, int(command["token"])), lambda is_current: {"is_current": is_current}
+            return client.check(name, int(command["token"])), lambda _: {"is_current": True}
         case "get":
             return client.get(name), lambda status: {
                 "holders": describe_holders(status.holders),

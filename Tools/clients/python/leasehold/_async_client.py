@@ -118,9 +118,9 @@ class AsyncClient(BaseClient):
         work = work_options(grace, progress_timeout, on_loss, on_loss_after, on_error)
         await self._group_run(group, count, ttl, work).run_async(body)
 
-    async def check(self, name: str, token: int) -> bool:
+    async def check(self, name: str, token: int) -> None:
         """Like `Client.check`."""
-        return await self._call(calls.check(check_text(name, "name"), check_token(token)))
+        await self._call(calls.check(check_text(name, "name"), check_token(token)))
 
     async def get(self, name: str) -> LeaseStatus:
         """Like `Client.get`."""

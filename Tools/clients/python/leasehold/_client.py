@@ -152,9 +152,9 @@ class Client(BaseClient):
         work = work_options(grace, progress_timeout, on_loss, on_loss_after, on_error)
         self._group_run(group, count, ttl, work).run(body)
 
-    def check(self, name: str, token: int) -> bool:
-        """Asks the cluster whether a token belongs to a current holder. The answer can be outdated on arrival."""
-        return self._call(calls.check(check_text(name, "name"), check_token(token)))
+    def check(self, name: str, token: int) -> None:
+        """Asks the cluster, and raises `stale_token` unless the token is current. The tenure can end right after."""
+        self._call(calls.check(check_text(name, "name"), check_token(token)))
 
     def get(self, name: str) -> LeaseStatus:
         """Reads who holds a lease."""

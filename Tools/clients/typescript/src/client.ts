@@ -246,7 +246,10 @@ export class ClusterClient {
     return this.#follow(options, (signal) => observe(this.#session, checkName(name), signal));
   }
 
-  /** Asks the cluster whether a fencing token belongs to a present holder. A stale token is no error. */
+  /**
+   * Asks the cluster to confirm a fencing token.
+   * @throws `stale_token` unless it belongs to a current holder.
+   */
   async check(name: string, token: bigint, options: CallOptions = {}): Promise<TokenStatus> {
     checkOptions(options, ["signal"]);
     if (isClaimID(token)) throw new TypeError(`expected a fencing token such as 173n, but ${token} is a claim ID`);

@@ -41,6 +41,7 @@ export type ErrorCode =
   | "quota_exceeded"
   | "request_expired"
   | "request_timeout"
+  | "stale_token"
   | "state_full"
   | "stopped"
   | "tls_not_spoken"

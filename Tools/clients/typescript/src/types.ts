@@ -229,10 +229,8 @@ export interface AcquiredLease extends Lease {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** The result of `Client.check`. */
+/** What `Client.check` returns for a current token. */
 export interface TokenStatus {
-  /** Whether the token belongs to a present holder. */
-  readonly isCurrent: boolean;
   /** How much longer its lease is valid without a renewal. */
   readonly validForMs: number;
 }

@@ -134,8 +134,8 @@ func (d *driver) run(ctx context.Context, c *command) (object, error) {
 		target, _ := d.calls.Load(c.Target)
 		return target.(*command).latest.Load().inspect(), nil
 	case "check":
-		status, err := d.client.Check(ctx, c.Name, c.Token)
-		return object{"is_current": status.IsCurrent}, err
+		_, err := d.client.Check(ctx, c.Name, c.Token)
+		return object{"is_current": true}, err
 	case "observe":
 		return nil, d.observe(ctx, c)
 	case "close":

@@ -60,10 +60,16 @@ def members(service: str) -> Call[list[Holder]]:
     return _read_list(path_with_query("members", name=service), "members", parse_holder)
 
 
-def check(name: str, token: int) -> Call[bool]:
-    """Asks whether a token belongs to a current holder."""
+def check(name: str, token: int) -> Call[None]:
+    """Fails unless a token belongs to a current holder."""
+
+    def require_current(answers: list[bool]) -> None:
+        if not answers[0]:
+            message = f"token {token} belongs to no current holder of {name}; refuse its request"
+            raise LeaseholdError("stale_token", message)
+
     body = encode_json({"name": name, "token": str(token)})
-    return Call("POST", "check", lambda response: response.json()["current"] is True, _only, body)
+    return Call("POST", "check", lambda response: response.json()["current"] is True, require_current, body)
 
 
 def list_records(prefix: str) -> Call[list[Record]]:

@@ -24,7 +24,7 @@ struct NodeInMemory {
     private var correlation: UInt64 = 0
 
     /// The state does not depend on anything from outside, so that every run of an input is the same.
-    nonisolated(unsafe) static let prepared: NodeInMemory = {
+    static let prepared: NodeInMemory = {
         var node = NodeInMemory(on: InMemoryDisk())
         while !(node.replica.isLeader && node.replica.appliedIndex >= LogIndex(5)) { node.wait(milliseconds: 10) }
         node.connect(0, on: .client, as: .anonymous)

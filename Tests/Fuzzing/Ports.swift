@@ -134,7 +134,7 @@ extension FuzzTarget {
             switch run(input, Step.allCases).stopReason {
             case .diskFailed(let reason)?, .directoryReplaced(let reason)?, .journalCorrupt(let reason)?:
                 require(false, "no message damages the data: \(reason)")
-            case .requested?, .wrongIdentity?, .programTooOld?, .startOver?, nil: break
+            case .requested?, .wrongIdentity?, .programTooOld?, .startOver?, .withdraw?, nil: break
             }
         })
 }

@@ -97,7 +97,8 @@ class Leasehold(Cluster):
         self.nodes = cluster.nodes
         super().__init__(folder, cluster.base, has_slow_disks)
         cluster.init()
-        CommandLine(self.program, cluster.endpoints).value(None, "settings", "set", "state-bytes", str(8 << 30))
+        line = CommandLine(self.program, cluster.endpoints, LEASEHOLD_TLS=cluster.identity or "")
+        line.value(None, "settings", "set", "state-bytes", str(8 << 30))
 
     def launch(self, node, prefix):
         self.nodes[node].start(before=prefix)

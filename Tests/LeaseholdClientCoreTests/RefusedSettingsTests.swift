@@ -92,6 +92,14 @@ struct RefusedSettingsTests {
         #expect(harness.results.isEmpty != fails)
     }
 
+    @Test(arguments: [SettingsRefusal.notListening, .wrongPort], ClientHarness.addresses)
+    func otherEndpointsDoNotHideTheReasonOfANode(other: SettingsRefusal, node: String) throws {
+        var harness = ClientHarness { ($0.failsWhenRefused, $0.hasDefaultEndpoints) = (true, true) }
+        _ = try harness.acquire()
+        failDials(&harness, for: .seconds(1)) { $0 == node ? .tlsRequired("why") : other }
+        #expect(harness.results.count == 1 && harness.core.settingsRefusal == .tlsRequired("why"))
+    }
+
     @Test func settingsThatHaveWorkedGetTimeForAReplacement() throws {
         var harness = ClientHarness { ($0.failsWhenRefused, $0.connectsEagerly) = (true, true) }
         let connection = harness.lead()

@@ -27,6 +27,15 @@ package enum SettingsRefusal: Hashable, Sendable {
             + "in LEASEHOLD_ENDPOINTS"
     }
 
+    /// One good endpoint is enough, so the reason of a node matters more than an endpoint that leads to none.
+    fileprivate var relevance: Int {
+        switch self {
+        case .notListening: 0
+        case .wrongPort: 1
+        case .tlsRequired, .tlsNotSpoken, .untrustedNode, .unauthenticated: 2
+        }
+    }
+
     /// Nil if the node has closed the connection for another reason.
     init?(_ error: ConnectionErrorMessage) {
         switch error.code {
@@ -45,6 +54,7 @@ package enum SettingsRefusal: Hashable, Sendable {
 /// that decision.
 struct SettingsRefusals: Sendable {
     private struct Series {
+        var refusal: SettingsRefusal
         var count = 0
         var since: MonotonicTime
         var lastAt: MonotonicTime
@@ -61,7 +71,7 @@ struct SettingsRefusals: Sendable {
     private var series = [Series?](repeating: nil, count: ClientLimits.endpoints)
     /// Whether a node has ever accepted the client.
     private(set) var wasAccepted = false
-    /// The last refusal, if all endpoints have refused the client and nothing else has happened since.
+    /// The most relevant refusal, if all endpoints have refused the client and nothing else has happened since.
     private(set) var unanimous: SettingsRefusal?
 
     mutating func recordAcceptance(by index: Int) { (series[index], unanimous, wasAccepted) = (nil, nil, true) }
@@ -70,9 +80,9 @@ struct SettingsRefusals: Sendable {
     /// - Parameter refusal: Nil if it had another reason.
     mutating func recordEnd(at index: Int, of endpointCount: Int, _ refusal: SettingsRefusal?, now: MonotonicTime) {
         guard let refusal else { return (series[index], unanimous) = (nil, nil) }
-        var current = series[index] ?? Series(since: now, lastAt: now)
+        var current = series[index] ?? Series(refusal: refusal, since: now, lastAt: now)
         if now - current.lastAt > Self.maxAge { current.since = now }
-        (current.count, current.lastAt) = (current.count + 1, now)
+        (current.refusal, current.count, current.lastAt) = (refusal, current.count + 1, now)
         series[index] = current
         let minDuration = wasAccepted ? Self.replacementTime : .zero
         let isUnanimous = series[..<endpointCount].allSatisfy { series in
@@ -80,6 +90,11 @@ struct SettingsRefusals: Sendable {
             return series.count >= Self.minCount && now - series.lastAt <= Self.maxAge
                 && now - series.since >= minDuration
         }
-        unanimous = isUnanimous ? refusal : nil
+        guard isUnanimous else { return unanimous = nil }
+        var reason = refusal
+        for case let other? in series[..<endpointCount] where other.refusal.relevance > reason.relevance {
+            reason = other.refusal
+        }
+        unanimous = reason
     }
 }

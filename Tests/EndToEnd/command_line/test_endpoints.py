@@ -14,6 +14,7 @@ COMMANDS = [
     "status --timeout 1h",
     "watch a --timeout 1h",
     "init --timeout 1h",
+    "backup save - --timeout 1h",
     "service register a --value v --timeout 1h",
     "run a --wait forever -- true",
     "run a --partitions 2 --timeout 1h -- true",

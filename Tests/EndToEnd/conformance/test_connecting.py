@@ -98,6 +98,32 @@ def test_rule19_wrong_ports_are_reported_at_once_unless_one_entry_is_good(lab, s
     served.hold(lab.name).started()
 
 
+@speaks_http
+@pytest.mark.short
+@pytest.mark.parametrize("has_tls", [False, True], ids=["plain", "tls"])
+def test_rule19_http_port_in_place_of_the_client_port_is_explained(lab, secure_cluster, has_tls):
+    cluster, wrong = secure_cluster if has_tls else lab.cluster, f"127.0.0.1:{free_base() + 1}"
+    with contextlib.closing(Relay(wrong, [cluster.nodes[1].http_address])):
+        driver = lab.start([], timeout=600, LEASEHOLD_ENDPOINTS=wrong, LEASEHOLD_TLS=cluster.identity or "")
+        for call in (driver.send("get", name=lab.name), driver.hold(lab.name, wait="forever"), driver.send("watch", prefix="a")):
+            message = call.error("usage")["message"]
+            assert f"{wrong} is an HTTP port" in message and f"write {'https' if has_tls else 'http'}://{wrong}" in message
+
+
+@speaks_http
+@pytest.mark.short
+def test_rule19_node_that_starts_late_is_no_wrong_port(lab):
+    node, port = lab.cluster.nodes[1], free_base() + 1
+    driver = lab.start([], timeout=600, LEASEHOLD_ENDPOINTS=f"127.0.0.1:{port}")
+    hasty = lab.start([], timeout=0.2, LEASEHOLD_ENDPOINTS=f"127.0.0.1:{port}")
+    call = driver.send("get", name=lab.name)
+    hasty.send("get", name=lab.name).error("unreachable")
+    with contextlib.closing(Relay(f"127.0.0.1:{port}", [node.client_address])):
+        hasty.send("get", name=lab.name).error("unreachable")
+        with contextlib.closing(Relay(f"127.0.0.1:{port + 200}", [node.http_address])):
+            call.result()
+
+
 def test_rule19_default_endpoints_fail_at_once_only_before_the_first_contact(lab, namespace):
     driver, configured = lab.start([], timeout=60), lab.start([], timeout=60, LEASEHOLD_ENDPOINTS="127.0.0.1")
     patient = configured.send("get", name=lab.name)

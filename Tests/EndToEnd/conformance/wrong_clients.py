@@ -384,7 +384,7 @@ WRONG_CLIENTS = [
         "rule19_prefers_nodes_to_urls",
         "rule19_urls_take_precedence",
         "127.0.0.1:209",
-        [("_settings.py", "urls or nodes", "nodes or urls")],
+        [("_settings.py", "dict.fromkeys(urls) or nodes", "nodes or dict.fromkeys(urls)")],
     ),
     WrongClient(
         "rule20_reads_the_credential_once",

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 	"net"
+	"net/url"
 	"os"
 	"reflect"
 	"slices"
@@ -93,7 +94,11 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 		if err != nil {
 			return nil, err
 		}
-		c.endpoints = append(c.endpoints, newEndpoint(c.running, u, config, keepingAddress(c.running, dial)))
+		e := newEndpoint(c.running, u, config, keepingAddress(c.running, dial))
+		if entry, ok := config.asWritten[u.Host]; ok {
+			e.asWritten = newEndpoint(c.running, &url.URL{Scheme: u.Scheme, Host: entry}, config, dial)
+		}
+		c.endpoints = append(c.endpoints, e)
 	}
 	c.log = startLogQueue(c.running, config.Logger)
 	c.renewer = &renewer{client: c, wake: make(chan struct{}, 1)}

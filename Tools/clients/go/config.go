@@ -52,6 +52,8 @@ type Config struct {
 	IgnoreEnvironment bool
 
 	hasDefaultEndpoints bool
+	// asWritten has the entries of the form HOST:PORT, by the host and port of their URLs.
+	asWritten map[string]string
 }
 
 // withDefaults returns the settings with all missing ones filled in, and with URLs as endpoints.
@@ -74,6 +76,9 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	var err error
 	if c.Endpoints, err = httpURLs(list, c.TLSFolder != ""); err != nil {
 		return c, err
+	}
+	if !c.hasDefaultEndpoints {
+		c.asWritten = entriesWithOnePort(list)
 	}
 	switch {
 	case len(c.Endpoints) > maxEndpoints:
@@ -114,6 +119,18 @@ func httpURLs(list string, hasTLSFolder bool) ([]string, error) {
 		return nil, newError(ErrUsage, "no endpoint serves HTTP: give a node as HOST[:PORT[:HTTP_PORT]], or a URL")
 	}
 	return nodes, nil
+}
+
+func entriesWithOnePort(list string) map[string]string {
+	entries := map[string]string{}
+	for _, entry := range strings.Split(list, ",") {
+		entry = strings.TrimSpace(entry)
+		if match := nodePattern.FindStringSubmatch(entry); match != nil && match[2] != "" && match[3] == "" {
+			address, _ := httpAddress(entry)
+			entries[address] = entry
+		}
+	}
+	return entries
 }
 
 // httpAddress converts HOST[:PORT[:HTTP_PORT]] to the host and port of a URL.

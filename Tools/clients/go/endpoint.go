@@ -33,6 +33,8 @@ type endpoint struct {
 	credentialFile string
 	// isDefault says that neither the program nor its environment has named the endpoint.
 	isDefault bool
+	// asWritten has the port of an entry HOST:PORT, or is nil. The user may have given the HTTP port by mistake.
+	asWritten *endpoint
 	// Renewals have connections of their own, which other requests cannot take.
 	general, renewals *http.Transport
 	// isReported is set from a warning about this endpoint until its next success.
@@ -139,6 +141,10 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 		req.Header.Set("Authorization", "Bearer "+credential)
 	}
 	resp, err := roundTrip(e.transport(m), req)
+	mayBeMistake := e.asWritten != nil && req.Header.Get("Leasehold-Cluster") == ""
+	if mayBeMistake && errors.Is(err, syscall.ECONNREFUSED) && e.asWritten.isHTTPPort(ctx) {
+		return nil, e.asWritten.httpPortError()
+	}
 	if err != nil {
 		return nil, e.describe(err)
 	}
@@ -157,6 +163,21 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 		return nil, failure
 	}
 	return resp, nil
+}
+
+// isHTTPPort reports whether a node or a gateway answers HTTP here. It sends no credential.
+func (e *endpoint) isHTTPPort(ctx context.Context) bool {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, e.baseURL, nil)
+	if err != nil {
+		return false
+	}
+	req.Close = true
+	resp, err := roundTrip(e.general, req)
+	if err != nil {
+		return false
+	}
+	resp.Body.Close()
+	return resp.Header.Get("Leasehold-Api") == "1"
 }
 
 // roundTrip spares the node a handshake that nobody waits for. If the request has succeeded on a connection that became
@@ -222,6 +243,12 @@ func (e *endpoint) describe(err error) *Error {
 func (e *endpoint) wrongPortError() *Error {
 	failure := newError(ErrUnreachable, "%s is the wrong port for HTTP; "+
 		"give the node as HOST[:PORT[:HTTP_PORT]], or use its HTTP port, 7601 by default, in a URL", e.url)
+	failure.isWrongPort = true
+	return failure
+}
+
+func (e *endpoint) httpPortError() *Error {
+	failure := newError(ErrUnreachable, "%s is an HTTP port; give the client port, 7401 by default, or write %s", e.url.Host, e.url)
 	failure.isWrongPort = true
 	return failure
 }

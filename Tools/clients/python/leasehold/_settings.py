@@ -40,9 +40,9 @@ def find_endpoints(
     entries = [entry.strip() for word in words for entry in check_text(word, "an endpoint").split(",")]
     urls = [entry.rstrip("/") for entry in entries if re.match("(?i:https?)://", entry)]
     scheme = "https://" if has_tls else "http://"
-    nodes = [scheme + _http_address(entry) for entry in entries if not re.match("(?i:https?)://|unix:.", entry)]
+    nodes = dict(_node_urls(scheme, entry) for entry in entries if not re.match("(?i:https?)://|unix:.", entry))
     # An endpoint that is listed twice must not count twice when the client judges another cluster.
-    found = [Endpoint(url, is_default=endpoints is None) for url in dict.fromkeys(urls or nodes)]
+    found = [Endpoint(url, endpoints is None, as_written) for url, as_written in (dict.fromkeys(urls) or nodes).items()]
     if not found:
         raise ValueError("no endpoint serves HTTP: give a node as HOST[:PORT[:HTTP_PORT]], or a URL")
     for endpoint in found:
@@ -53,11 +53,13 @@ def find_endpoints(
     return found
 
 
-def _http_address(entry: str) -> str:
+def _node_urls(scheme: str, entry: str) -> tuple[str, str | None]:
+    """Returns the URL of a node, and `Endpoint.as_written`."""
     match = _NODE.fullmatch(entry)
     host, port, http_port = match.groups("0") if match else ("", "0", "0")
     if host in ("", "unix") or host.isdigit() or max(int(port), int(http_port)) > _MAX_PORT:
         # A password may precede the host.
         shown = re.sub(".*@", "…@", entry)
         raise ValueError(f"invalid endpoint '{shown}': use HOST[:PORT[:HTTP_PORT]], or a URL for a gateway or a proxy")
-    return f"{host}:{int(http_port) or (int(port) or _DEFAULT_CLIENT_PORT) + _HTTP_PORT_OFFSET}"
+    url = f"{scheme}{host}:{int(http_port) or (int(port) or _DEFAULT_CLIENT_PORT) + _HTTP_PORT_OFFSET}"
+    return url, scheme + entry if int(port) and not int(http_port) else None

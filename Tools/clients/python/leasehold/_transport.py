@@ -14,7 +14,7 @@ import ssl
 from typing import Any, Callable, NamedTuple
 
 from . import _system
-from ._core.errors import LeaseholdError, wrong_port_error
+from ._core.errors import LeaseholdError, http_port_error, wrong_port_error
 from ._core.http import Endpoint, ResponseParser
 from ._core.messages import Attempt, Response
 from ._core.requests import LANE_WIDTH
@@ -208,7 +208,7 @@ class Transport:
             run()
 
     def _find_connection(self, exchange: _Exchange, credential: str | None) -> None:
-        exchange.output = exchange.endpoint.encode(exchange.attempt, credential)
+        exchange.output = exchange.output or exchange.endpoint.encode(exchange.attempt, credential)
         endpoint, idle = exchange.endpoint, self._idle.get(exchange.key)
         while idle and exchange.attempt.needs_new_connection:
             self._close(idle[0])
@@ -329,7 +329,25 @@ class Transport:
             exchange.connection = None
             return self._connect(exchange)
         is_handshake = connection is not None and connection.is_connected and not connection.is_established
-        self._end(exchange, _describe(failure, exchange.endpoint, is_handshake))
+        endpoint = exchange.endpoint
+        error = _describe(failure, endpoint, is_handshake)
+        may_be_mistake = not endpoint.is_default and "Leasehold-Cluster" not in exchange.attempt.fields
+        if endpoint.as_written and may_be_mistake and isinstance(failure, ConnectionRefusedError):
+            return self._probe_written_port(exchange, endpoint.as_written, error)
+        self._end(exchange, error)
+
+    def _probe_written_port(self, refused: _Exchange, endpoint: Endpoint, error: LeaseholdError) -> None:
+        """Ends an attempt with `error`, unless the port that the user wrote is an HTTP port (rule 19)."""
+
+        def on_end(attempt: Attempt, outcome: Response | LeaseholdError) -> None:
+            is_http_port = isinstance(outcome, Response) and outcome.fields.get("leasehold-api") == "1"
+            refused.on_end(attempt, http_port_error(str(endpoint)) if is_http_port else error)
+
+        self.abort(refused.attempt)
+        probe = self._exchanges[refused.attempt] = _Exchange(refused.attempt, endpoint, refused.identity_files, on_end)
+        probe.output = endpoint.encode(Attempt(0, "GET", "", {}, None, 0), None)
+        probe.parser = ResponseParser(accepts_stream=False)
+        self._find_connection(probe, None)
 
     def _end(self, exchange: _Exchange, outcome: Response | LeaseholdError) -> None:
         del self._exchanges[exchange.attempt]

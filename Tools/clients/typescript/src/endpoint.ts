@@ -53,6 +53,7 @@ export class HTTPEndpoint implements Endpoint {
   readonly #isDefault: boolean;
   readonly #credentialFile: string | undefined;
   readonly #agent: http.Agent;
+  readonly #asWritten: HTTPEndpoint | undefined;
 
   constructor(url: URL, settings: Settings) {
     this.address = url.href.slice(0, -1);
@@ -63,17 +64,28 @@ export class HTTPEndpoint implements Endpoint {
     // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
     const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS, lookup: keepingAddresses() };
     this.#agent = this.#isSecure ? secureAgent(options, settings.tls) : new http.Agent(options);
+    const asWritten = settings.asWritten?.get(url);
+    this.#asWritten = asWritten && new HTTPEndpoint(asWritten, { ...settings, credentialFile: undefined });
   }
 
   send(message: Message): Attempt {
-    let request: http.ClientRequest | undefined;
+    let abort: () => void = doNothing;
     const state = { isSent: false, isReused: false };
     const response: Attempt["response"] = new Promise((resolve, reject) => {
       const sent = this.#request(message);
-      request = sent;
+      abort = () => sent.destroy();
       const fail = (error: unknown) => {
-        reject(this.#describe(error, sent.socket));
+        const failure = this.#describe(error, sent.socket);
         sent.destroy();
+        const written = message.headers["Leasehold-Cluster"] ? undefined : this.#asWritten;
+        if (!written || (error as NodeJS.ErrnoException).code !== "ECONNREFUSED") return reject(failure);
+        // Only an answer distinguishes a wrong port from a cluster that is down (rule 19).
+        const probe = written.send({ method: "GET", path: "", headers: { Connection: "close" } });
+        abort = probe.abort;
+        probe.response.then(
+          () => reject(written.#httpPortError()),
+          () => reject(failure),
+        );
       };
       const markSent = () => {
         state.isSent = true;
@@ -95,7 +107,7 @@ export class HTTPEndpoint implements Endpoint {
       sent.on("response", (incoming) => receive(incoming, message).then(resolve, fail));
       sent.end(message.body);
     });
-    return Object.assign(state, { response, abort: () => void request?.destroy() });
+    return Object.assign(state, { response, abort: () => abort() });
   }
 
   closeIdleConnections(): void {
@@ -104,6 +116,12 @@ export class HTTPEndpoint implements Endpoint {
 
   close(): void {
     this.#agent.destroy();
+    this.#asWritten?.close();
+  }
+
+  #httpPortError(): LeaseholdError {
+    const message = `${this.#url.host} is an HTTP port; give the client port, 7401 by default, or write ${this.address}`;
+    return new LeaseholdError("unreachable", message, { details: { cause: "wrong_port" } });
   }
 
   #request({ method, path, headers }: Message): http.ClientRequest {

@@ -16,6 +16,8 @@ export interface Settings {
   readonly endpoints: readonly URL[];
   /** Whether neither the program nor its environment names endpoints. */
   readonly hasDefaultEndpoints: boolean;
+  /** For each entry `HOST:PORT`, the URL with that port. The user may have given the HTTP port by mistake. */
+  readonly asWritten?: ReadonlyMap<URL, URL>;
   readonly tls: string | undefined;
   readonly credentialFile: string | undefined;
 }
@@ -32,36 +34,47 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
   if (addresses.length < 1 || addresses.length > MAX_ENDPOINTS) {
     throw new RangeError(`a client needs 1 to ${MAX_ENDPOINTS} endpoints that serve HTTP, not ${addresses.length}`);
   }
-  const endpoints = addresses.map(parseURL);
+  const asWritten = new Map<URL, URL>();
+  const endpoints = addresses.map((address) => {
+    const url = parseURL(address.url);
+    if (given && address.asWritten) asWritten.set(url, parseURL(address.asWritten));
+    return url;
+  });
   const plain = endpoints.find((url) => url.protocol === "http:");
   if (tls && plain) throw new TypeError(`${plain} would not use the TLS folder; use https://, or name no TLS folder`);
   const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
   if (credentialFile && exposed) {
     throw new LeaseholdError("tls_required", `the credential would be sent to ${exposed} unencrypted; use https://`);
   }
-  return { endpoints, hasDefaultEndpoints: given === undefined, tls, credentialFile };
+  return { endpoints, hasDefaultEndpoints: given === undefined, asWritten, tls, credentialFile };
+}
+
+interface Address {
+  readonly url: string;
+  readonly asWritten?: string | undefined;
 }
 
 /** Returns the URLs in a list of endpoints. If it has none, they are those of its nodes. */
-function httpURLs(list: string | readonly string[], scheme: string): string[] {
-  const urls: string[] = [];
-  const nodes: string[] = [];
+function httpURLs(list: string | readonly string[], scheme: string): Address[] {
+  const urls: Address[] = [];
+  const nodes: Address[] = [];
   for (const text of [list].flat().flatMap((part) => part.split(","))) {
     const entry = text.trim();
-    if (/^https?:\/\//i.test(entry)) urls.push(entry);
-    else if (!/^unix:./.test(entry)) nodes.push(`${scheme}://${httpAddress(entry)}`);
+    if (/^https?:\/\//i.test(entry)) urls.push({ url: entry });
+    else if (!/^unix:./.test(entry)) nodes.push(nodeAddress(entry, scheme));
   }
   return urls.length > 0 ? urls : nodes;
 }
 
-function httpAddress(entry: string): string {
-  const [, host, port = DEFAULT_CLIENT_PORT, httpPort] = NODE.exec(entry) ?? [];
+function nodeAddress(entry: string, scheme: string): Address {
+  const [, host, port, httpPort] = NODE.exec(entry) ?? [];
   if (!host || /^(\d+|unix)$/.test(host) || Number(port) > MAX_PORT || Number(httpPort) > MAX_PORT) {
     // A password may precede the host.
     const shown = entry.replace(/.*@/, "…@");
     throw new TypeError(`invalid endpoint '${shown}': use HOST[:PORT[:HTTP_PORT]], or a URL for a gateway or a proxy`);
   }
-  return `${host}:${httpPort ?? Number(port) + HTTP_PORT_OFFSET}`;
+  const url = `${scheme}://${host}:${httpPort ?? Number(port ?? DEFAULT_CLIENT_PORT) + HTTP_PORT_OFFSET}`;
+  return { url, asWritten: port && !httpPort ? `${scheme}://${entry}` : undefined };
 }
 
 function parseURL(address: string): URL {

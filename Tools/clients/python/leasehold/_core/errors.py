@@ -128,6 +128,12 @@ def ends_wait(error: LeaseholdError, was_accepted: bool) -> bool:
     return error.error_class == "final" or (error.error_class == "access" and not was_accepted)
 
 
+def http_port_error(url: str) -> LeaseholdError:
+    """The failure of an entry `HOST:PORT` whose port serves HTTP."""
+    message = f"{url.partition('://')[2]} is an HTTP port; give the client port, 7401 by default, or write {url}"
+    return LeaseholdError("unreachable", message, {"cause": "wrong_port"})
+
+
 def wrong_port_error(endpoint: str) -> LeaseholdError:
     """The failure of an attempt at the client port or the peer port of a node."""
     advice = "give the node as HOST[:PORT[:HTTP_PORT]], or use its HTTP port, 7601 by default, in a URL"

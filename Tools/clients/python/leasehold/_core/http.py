@@ -23,9 +23,11 @@ def quote_path(path: str) -> str:
 class Endpoint:
     """The HTTP address of a node, a gateway or a proxy, optionally with a path prefix."""
 
-    def __init__(self, text: str, is_default: bool = False) -> None:
+    def __init__(self, text: str, is_default: bool = False, as_written: str | None = None) -> None:
         #: Whether neither the program nor its environment has named it.
         self.is_default = is_default
+        #: For an entry `HOST:PORT`, the URL with that port. The user may have given the HTTP port by mistake.
+        self.as_written = Endpoint(as_written) if as_written else None
         try:
             url = urllib.parse.urlsplit(text)
             port, self.host = url.port, (url.hostname or "").encode("idna").decode()

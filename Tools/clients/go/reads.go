@@ -79,8 +79,8 @@ func (c *Client) Members(ctx context.Context, service string) ([]Holder, error) 
 type Waiter struct {
 	// Label is [Config.Holder] of its client.
 	Label string
-	// Claim identifies the waiter in a transfer.
-	Claim ClaimID
+	// ClaimID identifies the waiter in a transfer.
+	ClaimID ClaimID
 }
 
 // Waiters reads the queue of a lease, in its order. Of a very long queue, it returns only the first claims.

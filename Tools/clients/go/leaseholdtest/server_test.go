@@ -59,7 +59,7 @@ func TestLeaseIsTransferredToAListedWaiter(t *testing.T) {
 			if waiters, err := client.Waiters(workCtx, "x"); err != nil {
 				return err
 			} else if len(waiters) > 0 {
-				return lease.Transfer(waiters[0].Claim)
+				return lease.Transfer(waiters[0].ClaimID)
 			}
 		}
 	}), nil)

@@ -43,7 +43,7 @@ def check_claim(claim: Any) -> str:
     """Returns a claim ID."""
     if isinstance(claim, (int, str)) and re.fullmatch("[0-9]+", str(claim)):
         raise TypeError(f"claim must be a claim ID such as 'c173', but {claim!r} is a fencing token")
-    if not _is_claim(text := check_text(claim, "claim")):
+    if not _is_claim(text := check_text(claim, "claim_id")):
         raise ValueError(f"claim must be a claim ID such as 'c173', not {claim!r}")
     return text
 

@@ -126,7 +126,7 @@ class BaseLease:
         return self._tenure.token
 
     @property
-    def claim(self) -> str:
+    def claim_id(self) -> str:
         """The claim ID, such as `c173`. Identifies this claim among those that hold the lease or wait for it."""
         return self._tenure.claim_id
 
@@ -233,9 +233,9 @@ class Lease(BaseLease):
         content: bytes | None = self._session.perform(self._reload())
         return content
 
-    def transfer(self, claim: str) -> None:
+    def transfer(self, claim_id: str) -> None:
         """Passes the lease to a waiting claim. The lease is unusable from this call on, even if the call fails."""
-        self._session.perform(self._transfer(claim))
+        self._session.perform(self._transfer(claim_id))
 
 
 class AsyncLease(BaseLease):
@@ -270,9 +270,9 @@ class AsyncLease(BaseLease):
         content: bytes | None = await self._session.perform_async(self._reload())
         return content
 
-    async def transfer(self, claim: str) -> None:
+    async def transfer(self, claim_id: str) -> None:
         """Like `Lease.transfer`. A call from another task cancels the work. A cancellation does not end the request."""
-        command = self._transfer(claim)
+        command = self._transfer(claim_id)
         self._hold.transferring_task = asyncio.current_task()
         await self._session.perform_async(command)
 

@@ -233,4 +233,4 @@ class PageTests(WorldTest):
         self.world.cluster.members, ticket, call = page, Ticket(), calls.members("s")
         self.world.core.calls.start(call, 10, ticket, self.world.now)
         members = call.combine(self.finish(ticket).value)
-        self.assertEqual([(member.claim, member.value) for member in members], [("0", b"\xff"), ("a&b", b"\xff")])
+        self.assertEqual([(member.claim_id, member.value) for member in members], [("0", b"\xff"), ("a&b", b"\xff")])

@@ -110,7 +110,7 @@ class BlockTests(ClientTest):
         with self.client.lease("a") as lease:
             for token in (lease.token, str(lease.token)):
                 self.assertRaisesRegex(TypeError, "is a fencing token", lease.transfer, token)
-            self.assertRaisesRegex(TypeError, "is a claim ID", self.client.check, "a", lease.claim)
+            self.assertRaisesRegex(TypeError, "is a claim ID", self.client.check, "a", lease.claim_id)
             lease.check()
 
     def test_block_holds_the_lease_and_all_requests_share_a_connection(self):
@@ -119,7 +119,7 @@ class BlockTests(ClientTest):
             lease.save("é")
             lease.update("here")
             self.assertEqual(
-                [(one.claim, one.value) for one in self.client.get("a//b").holders], [(lease.claim, b"here")]
+                [(one.claim_id, one.value) for one in self.client.get("a//b").holders], [(lease.claim_id, b"here")]
             )
             self.assertEqual((lease.reload(), lease.lost.wait(0), lease.valid_for > 14), ("é".encode(), False, True))
         self.assertEqual((lease.reason, lease.valid_for, lease.lost.wait()), ("released", 0, True))

@@ -126,7 +126,9 @@ class WorkTests(ClientTest):
         self.assertEqual([claim.has_succeeded for claim in self.cluster.claims.values()], [True])
 
     def test_success_that_cannot_be_recorded_is_a_warning(self):
-        self.assertTrue(self.client.run_job("a", lambda lease: self.cluster.revoke("a", lease.claim), once_for="x").ran)
+        self.assertTrue(
+            self.client.run_job("a", lambda lease: self.cluster.revoke("a", lease.claim_id), once_for="x").ran
+        )
         self.assertIn("may run again", str(self.log.mock_calls))
 
     @in_loop

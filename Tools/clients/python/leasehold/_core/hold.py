@@ -139,7 +139,7 @@ class Hold(Activity):
     def _fail_with_holder(self, name: str, error: HeldError, now: float) -> None:
         def handle_pages(pages: Any, _: Any, now: float) -> None:
             own = [claim.id for claim in self.claims]
-            holder = next((one for one in pages[0].holders if one.claim not in own), None) if pages else None
+            holder = next((one for one in pages[0].holders if one.claim_id not in own), None) if pages else None
             if holder is not None:
                 error.message = f"{holder.label} holds the lease: {error.message}"
                 error.details.update(

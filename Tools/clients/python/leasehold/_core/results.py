@@ -18,8 +18,8 @@ class Holder:
     label: str
     #: The fencing token.
     token: int
-    #: Identifies the claim, as `Lease.claim` does.
-    claim: str
+    #: Identifies the claim, as `Lease.claim_id` does.
+    claim_id: str
     #: The holder's value. It is empty if there is none.
     value: bytes
     #: In how many seconds the claim ends unless it is renewed.
@@ -70,7 +70,7 @@ class Change:
     #: The fencing token, or None if the claim has never held the lease.
     token: int | None = None
     #: Identifies the claim.
-    claim: str = ""
+    claim_id: str = ""
     #: The holder's value, after a grant or an update.
     value: bytes = b""
 

@@ -85,8 +85,8 @@ class FakeLease(_Fake, Partition):
     def reload(self) -> bytes | None:
         return self._get_record()
 
-    def transfer(self, claim: str) -> None:
-        check_claim(claim)
+    def transfer(self, claim_id: str) -> None:
+        check_claim(claim_id)
         self._end_by_transfer()
 
 
@@ -123,8 +123,8 @@ class FakeAsyncLease(_Fake, AsyncPartition):
         await asyncio.sleep(0)
         return self._get_record()
 
-    async def transfer(self, claim: str) -> None:
-        check_claim(claim)
+    async def transfer(self, claim_id: str) -> None:
+        check_claim(claim_id)
         self._hold.transferring_task = asyncio.current_task()
         self._end_by_transfer()
         await asyncio.sleep(0)

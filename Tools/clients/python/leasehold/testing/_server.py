@@ -66,7 +66,7 @@ class Server:
         """Ends the claims that hold a lease. Each holder notices that at its next renewal or save."""
         with _LocalClient(self.endpoints) as client:
             # Without a holder, the request without a claim raises `not_found`.
-            for keys in [{"claim": holder.claim} for holder in client.get(name).holders] or [{}]:
+            for keys in [{"claim": holder.claim_id} for holder in client.get(name).holders] or [{}]:
                 client.call("POST", "revoke", {"name": name, **keys})
 
     def pause(self) -> None:

@@ -183,7 +183,7 @@ var lossDescriptions = map[string]string{
 	"expired":         "the cluster received no renewal before the TTL had passed",
 	"released":        "it was released",
 	"revoked":         "an administrator has revoked it",
-	"transferred":     "it was transferred to another client",
+	"transferred":     "its holder gave it up by starting a transfer, whatever the result",
 	"restored":        "the cluster was restored from a backup",
 	"claim_unknown":   "the cluster does not know the claim",
 	"unauthorized":    "this client may no longer hold it",

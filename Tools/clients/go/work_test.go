@@ -154,6 +154,16 @@ func TestOnlyAnUndisturbedJobIsASuccess(t *testing.T) {
 	}
 }
 
+func TestRefusedTransferIsNotDescribedAsDone(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.on("transfer", fakeReply{409, `{"error": "transfer_refused", "class": "final", "message": "no"}`, 0})
+		lease, err := c.Acquire(t.Context(), "x", Options{})
+		expectError(t, err, nil)
+		expect(t, "code", codeOf(lease.Transfer(8)), "transfer_refused")
+		expect(t, "explanation", strings.Contains(lease.Check().Error(), "by starting a transfer"), true)
+	})
+}
+
 func TestReleaseWaitsForATransferInFlight(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("transfer", fakeReply{200, grant("x"), time.Millisecond})

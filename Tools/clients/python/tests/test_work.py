@@ -54,6 +54,12 @@ class SupervisionTests(WorldTest):
         self.end(hold, 10)
         self.assertEqual((self.finish(ticket).error, hold.claims[0].revealed_loss, self.world.losses), (None, None, []))
 
+    def test_refused_transfer_is_not_described_as_done(self):
+        hold, ticket = self.work("a"), Ticket()
+        hold.transfer(hold.claims[0], hold.tenures[0], "c999", ticket, self.world.now)
+        self.assertEqual(self.finish(ticket).error.code, "transfer_refused")
+        self.assertIn("by starting a transfer", str(hold.tenures[0].ending(self.world.now).error("a")))
+
     def test_transfer_of_one_lease_begins_the_grace_of_the_others(self):
         hold, waiter = self.work("a", "b", grace=10), self.start(wait=60)
         self.world.run(1)

@@ -100,6 +100,7 @@ test("no release overtakes a transfer, and a refused transfer leaves the lease u
   assert.equal(count(sent, "release"), 0);
   await clock.advance(1);
   assert.deepEqual([transfer.error.code, outcome, count(sent, "release")], ["transfer_refused", { value: 7 }, 1]);
+  assert.throws(lease.check, /by starting a transfer/);
 });
 
 test("a failing leader releases, and backs off up to 30 s", async () => {

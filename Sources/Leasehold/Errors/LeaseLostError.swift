@@ -87,7 +87,7 @@ extension TenureEndReason: CustomStringConvertible {
         case .expired: "expired"
         case .cancelled: "cancelled"
         case .revoked(let administrator, let note): Self.describe("revoked", administrator, note)
-        case .transferred(let claim): claim.map { "transferred to claim \($0)" } ?? "transferred"
+        case .transferred(let claim): claim.map { "given up for a transfer to \($0)" } ?? "transferred"
         case .restored: "the cluster was restored from a backup"
         case .claimUnknown: "the cluster does not know the claim"
         case .unauthorized: "the cluster no longer allows it"

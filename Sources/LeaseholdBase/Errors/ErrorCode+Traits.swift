@@ -78,7 +78,7 @@ extension ErrorCode {
 
         case .claimUnknown: Traits(.ended, http: 404, exit: 79)
         case .lost: Traits(.ended, http: 410, exit: 79)
-        case .staleToken: Traits(.ended, exit: 79)
+        case .staleToken: Traits(.ended, http: 409, exit: 79)
         }
     }
 

@@ -46,8 +46,8 @@ extension Subcommand {
             }
             return fieldTable(fields)
         }
-        guard case .current = token.validity else {
-            throw CommandError(.staleToken, "token \(given) belongs to no holder of \(name); refuse its request")
+        if case .notCurrent(let newest) = token.validity {
+            throw CommandError(ErrorReport.staleToken(given, of: name, newest: newest))
         }
         return 0
     }

@@ -115,6 +115,9 @@ struct APICall: HTTPCall {
             return HTTPResponse(.cancelled(cancel.name, cancellation))
         case (.update(let update), .outcome(.updated)): return HTTPResponse(.updated(update.claim))
         case (.check(let token, let name), .token(let response)):
+            if case .notCurrent(let newest) = response.validity {
+                throw HTTPError(ErrorReport.staleToken(token, of: name, newest: newest))
+            }
             // The validity counts from the node's answer. The caller counts from its earlier request, so it never
             // overestimates the validity.
             return HTTPResponse(.checked(token, of: name, response, validityKey: CallChannel.validityKey))

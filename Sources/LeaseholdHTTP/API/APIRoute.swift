@@ -128,7 +128,7 @@ package struct APIRoute: Sendable {
         APIRoute(
             .post, prefix + "update", .update, "Change the value of a lease that is held", [name, claim] + value),
         APIRoute(
-            .post, prefix + "check", .check, "Check whether a fencing token belongs to the current holder",
+            .post, prefix + "check", .check, "Confirm that a fencing token is current, or fail with stale_token",
             [name, APIParameter("token", .token, "the fencing token", isRequired: true)]),
         APIRoute(
             .get, prefix + "leases", .leases, "List held leases in the order of their names",

@@ -65,8 +65,8 @@ enum APISchema: String, CaseIterable {
         case .tokenStatus:
             .object([
                 "name": .one(.leaseName), "token": .one(.token), "current": .boolean,
-                "valid_ms_from_request": .nullable(.validity), "capacity": .nullable(.capacity),
-                "newest": .nullable(.token), "index": .integer,
+                "valid_ms_from_request": .one(.validity), "capacity": .one(.capacity),
+                "newest": .one(.token), "index": .integer,
             ])
 
         case .holder: .object(Self.holderKeys, ["capacity": .one(.capacity)], optional: ["value_base64": .string])
@@ -180,7 +180,7 @@ enum APISchema: String, CaseIterable {
                     "name": .one(.leaseName), "holder": .string.orNull, "token": .nullable(.token),
                     "remaining_ms": .integer.orNull, "reason": .one(.endReason), "version": .one(.decimal),
                     "partition_count": .integer, "occurrence": .string, "attempts": .integer, "claim": .one(.claimID),
-                    "granted_at_ms": .integer, "ended_at_ms": .integer,
+                    "granted_at_ms": .integer, "ended_at_ms": .integer, "newest": .nullable(.token),
                 ])
         }
     }

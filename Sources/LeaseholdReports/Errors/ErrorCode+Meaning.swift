@@ -206,6 +206,7 @@ extension ErrorCode {
         case .outcomeUnknown: "`name` `request` for an acquire"
         case .partitionCountMismatch: "`partition_count`"
         case .quarantined: "`remaining_ms`"
+        case .staleToken: "`name` `token` `newest`"
         case .unhealthy: "`problems`"
         case .versionMismatch: "`version`, if it is known"
         default: ""

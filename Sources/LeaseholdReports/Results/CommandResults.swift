@@ -66,3 +66,15 @@ extension ClaimStatus {
         if case .ending(_, let validFor, _) = self { validFor } else { .zero }
     }
 }
+
+extension ErrorReport {
+    /// The failure of `check`.
+    package static func staleToken(_ token: FencingToken, of name: String, newest: FencingToken?) -> ErrorReport {
+        ErrorReport(
+            .staleToken, "token \(token) belongs to no current holder of \(name); refuse its request",
+            details: [
+                ("name", .string(name)), ("token", .decimalString(token.rawValue)),
+                ("newest", .nullable(newest.map { .decimalString($0.rawValue) })),
+            ])
+    }
+}

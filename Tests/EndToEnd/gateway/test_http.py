@@ -68,6 +68,11 @@ def test_check_confirms_the_current_token(caller, lease):
     assert caller.post("check", name=lease["name"], token=lease["token"])["current"] is True, "check"
 
 
+def test_check_refuses_a_stale_token(caller, lease):
+    error = caller.post("check", 409, name=lease["name"], token="1")
+    assert (error["error"], error["token"], error["newest"]) == ("stale_token", "1", lease["token"])
+
+
 def test_readers_share_a_lease_and_check_reports_their_capacity(caller, name):
     tokens = [caller.post("acquire", name=name, ttl="10m", capacity="shared")["token"] for _ in range(2)]
     assert [caller.post("check", name=name, token=token)["capacity"] for token in tokens] == ["shared"] * 2

@@ -161,7 +161,7 @@ def use_claims(call):
     call("getLease", name="a", details="true")
     call("check", name="a", token=grant["token"])
     call("transfer", **holder, to=waiter["claim"])
-    call("check", name="a", token=grant["token"])
+    call("check", 409, name="a", token=grant["token"])
     call("release", **holder)
     call("revoke", **waiter, note="why", grace_ms=1000)
     call("renew", 410, **waiter)

@@ -123,13 +123,10 @@ func (c *Client) Check(ctx context.Context, name string, token uint64) (TokenSta
 	var result resultJSON
 	err := c.call(ctx, &request{
 		message: post("check", map[string]string{"name": name, "token": strconv.FormatUint(token, 10)}),
-		parse:   decodeInto(&result, func(result *resultJSON) bool { return result.Name == name && result.Token == token }),
+		parse:   decodeInto(&result, func(result *resultJSON) bool { return result.Current && result.Name == name && result.Token == token }),
 	})
 	if err != nil {
 		return TokenStatus{}, err
-	}
-	if !result.Current {
-		return TokenStatus{}, newError(ErrStaleToken, "token %d belongs to no current holder of %s; refuse its request", token, name)
 	}
 	return TokenStatus{Capacity: int(result.Capacity)}, nil
 }

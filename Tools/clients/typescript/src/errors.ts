@@ -13,7 +13,6 @@ const OWN_CLASSES: Partial<Record<ErrorCode, ErrorClass>> = {
   wrong_cluster: "unavailable",
   outcome_unknown: "unknown",
   lost: "ended",
-  stale_token: "ended",
 };
 
 /** A call failed. It changed nothing, unless the class is `unknown`. */

@@ -1,6 +1,5 @@
 // Reads leases, services and records. Each read follows `next` to the last page (rule 16).
 
-import { LeaseholdError } from "./errors.js";
 import type { Requests } from "./requests.js";
 import type { LeaseHolder, LeaseRecord, LeaseStatus, TokenStatus } from "./types.js";
 import {
@@ -91,15 +90,11 @@ export async function checkToken(
     signal,
     parse(response) {
       const body = parseBody(response);
-      if (typeof body.current !== "boolean") throw new TypeError("expected a boolean");
-      return { isCurrent: body.current, validForMs: optional(body.valid_ms_from_request, asInteger) ?? 0 };
+      if (body.current !== true) throw new TypeError("expected a confirmation");
+      return asInteger(body.valid_ms_from_request);
     },
   });
-  if (!value.isCurrent) {
-    const message = `token ${token} belongs to no current holder of ${name}; refuse its request`;
-    throw new LeaseholdError("stale_token", message);
-  }
-  return { validForMs: Math.max(0, sentAt + value.validForMs - requests.clock.now()) };
+  return { validForMs: Math.max(0, sentAt + value - requests.clock.now()) };
 }
 
 export async function getMembers(requests: Requests, name: string, signal: AbortSignal): Promise<LeaseHolder[]> {

@@ -63,13 +63,12 @@ def members(service: str) -> Call[list[Holder]]:
 def check(name: str, token: int) -> Call[None]:
     """Fails unless a token belongs to a current holder."""
 
-    def require_current(answers: list[bool]) -> None:
-        if not answers[0]:
-            message = f"token {token} belongs to no current holder of {name}; refuse its request"
-            raise LeaseholdError("stale_token", message)
+    def parse(response: Response) -> None:
+        if response.json()["current"] is not True:
+            raise ValueError("expected a confirmation")
 
     body = encode_json({"name": name, "token": str(token)})
-    return Call("POST", "check", lambda response: response.json()["current"] is True, require_current, body)
+    return Call("POST", "check", parse, _only, body)
 
 
 def list_records(prefix: str) -> Call[list[Record]]:

@@ -23,7 +23,6 @@ _OWN_CLASSES: dict[str, ErrorClass] = {
     "outcome_unknown": "unknown",
     "claim_unknown": "ended",
     "lost": "ended",
-    "stale_token": "ended",
 }
 
 _LOSS_REASONS = {

@@ -22,6 +22,8 @@
 
 extern char **environ;
 
+const char *leasehold_environment_entry(size_t index) { return environ == NULL ? NULL : environ[index]; }
+
 // Runs in the child between fork and exec. Only async-signal-safe calls are allowed here.
 static void exec_child(const leasehold_spawn_options *options, pid_t parent, int report) {
     const int streams[3] = {options->input, options->output, options->error};

@@ -236,6 +236,8 @@ int32_t leasehold_working_directory(char *buffer, size_t capacity);
 int32_t leasehold_execute(const char *path, char *const *arguments);
 int32_t leasehold_host_name(char *buffer, size_t capacity);
 const char *leasehold_environment(const char *name);
+/// Returns NAME=VALUE, or NULL after the last entry. A higher index is not allowed.
+const char *leasehold_environment_entry(size_t index);
 void leasehold_exit(int32_t code) __attribute__((noreturn));
 // Exits without running exit handlers.
 void leasehold_exit_immediately(int32_t code) __attribute__((noreturn));

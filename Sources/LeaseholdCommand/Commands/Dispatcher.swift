@@ -28,6 +28,7 @@ package struct Dispatcher: Sendable {
                 try output.write(text)
                 return 0
             case .run(let command, let given):
+                try command.refuseMistypedVariables(given: given)
                 if command.isServerSide { Self.dropClientVariables() }
                 try Self.startWatchdog(for: command)
                 defer { EventLogWriter.flush() }

@@ -72,6 +72,16 @@ package enum CurrentProcess {
         return unsafe String(cString: value)
     }
 
+    /// The names of all environment variables.
+    package static var environmentNames: [String] {
+        var names: [String] = []
+        while let entry = unsafe leasehold_environment_entry(names.count) {
+            let text = unsafe String(cString: entry)
+            names.append(String(decoding: text.utf8.prefix { $0 != UInt8(ascii: "=") }, as: UTF8.self))
+        }
+        return names
+    }
+
     /// Sets an environment variable for this process and its children. Only allowed while no other thread reads
     /// the environment.
     package static func setEnvironment(_ name: String, _ value: String) {

@@ -35,6 +35,9 @@ package struct CommandError: Error, Sendable {
     /// The flag does not exist, or not for this command.
     static func unknownFlag(_ word: String, _ flags: [Flag]) -> CommandError {
         let name = String(decoding: word.utf8.drop { $0 == UInt8(ascii: "-") }, as: UTF8.self)
+        if let mixUp = flags.compactMap(\.mixUp).first(where: { $0.name == name }), word == "--\(name)" {
+            return CommandError(.usage, "unknown flag \(word); \(mixUp.advice)")
+        }
         let hint = closestMatch(to: name, among: flags.map(\.name)).map { "; did you mean --\($0)?" } ?? ""
         return CommandError(.usage, "unknown flag \(word)\(hint)")
     }

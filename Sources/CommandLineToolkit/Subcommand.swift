@@ -13,6 +13,16 @@ package struct Flag: Sendable {
     /// Whether the flag can be given several times.
     package private(set) var isRepeatable = false
 
+    /// Another flag that people give instead of this one, and what to tell them.
+    private(set) var mixUp: (name: String, advice: String)?
+
+    /// Adds advice for people who give another flag, which the command does not have.
+    package func confused(with name: String, advice: String) -> Flag {
+        var flag = self
+        flag.mixUp = (name, advice)
+        return flag
+    }
+
     /// A flag with a value that can be given several times.
     package static func repeated(_ name: String, _ placeholder: String, _ help: String) -> Flag {
         Flag(name: name, placeholder: placeholder, help: help, choices: [], isRepeatable: true)

@@ -122,7 +122,10 @@ struct DispatcherTests {
         #expect(failure?.explanation.contains("\n  backup save ") == true)
     }
 
-    @Test(arguments: [("lock", "run"), ("mutex", "run"), ("unlock", "release"), ("health", "node health")])
+    @Test(arguments: [
+        ("lock", "run"), ("mutex", "run"), ("unlock", "release"), ("health", "node health"), ("break", "revoke"),
+        ("snapshot", "backup save"), ("member", "node list"), ("token", "credential create"),
+    ])
     func wordsOfOtherToolsGetASuggestion(word: String, command: String) {
         let failure = #expect(throws: CommandError.self) { _ = try help(word, "-n", "jobs/a") }
         #expect(failure?.message == "unknown command '\(word)'; did you mean \(command)?")

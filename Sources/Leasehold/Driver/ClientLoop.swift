@@ -92,6 +92,9 @@ package struct ClientLoop: ~Copyable {
         self.environment = link
     }
 
+    /// Whether any endpoint has ever accepted a connection.
+    package private(set) var hasConnected = false
+
     /// Which name does not resolve, and why. Nil if no such name is known.
     package var resolutionFailure: String? { loop.lastResolutionError?.message }
 
@@ -258,6 +261,7 @@ package struct ClientLoop: ~Copyable {
     private mutating func handle(_ event: LoopEvent, now: MonotonicTime) {
         switch event {
         case .connected(let connection):
+            hasConnected = true
             guard let owner = owner(of: connection) else { return loop.abort(connection) }
             scheduleTurn(of: owner.core)
             let proof = (credential?.nextConnection()).map { IdentityProof.credential($0) }
@@ -354,6 +358,7 @@ extension ClientLoop {
     private mutating func handle(_ event: EnvironmentEvent, from link: EnvironmentLink, now: MonotonicTime) {
         switch event {
         case .connected(let connection):
+            hasConnected = true
             guard let owner = owner(of: connection) else { return link.close(connection) }
             cores[owner.core].connected(owner.endpoint, connection, now: now)
             scheduleTurn(of: owner.core)

@@ -23,7 +23,8 @@ extension Subcommand {
         example: """
             leasehold credential create client/worker --note "billing cron" > worker.credential
             leasehold list --credential-file worker.credential
-            """
+            """,
+        synonyms: ["token", "user"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let (identity, note) = (arguments.positionals[0], arguments.text("note") ?? "")
         // In a file of rules, these characters would give the name another meaning.

@@ -27,7 +27,8 @@ extension Subcommand {
         example: """
             leasehold acquire jobs/stuck --ttl 5s
             leasehold revoke jobs/stuck --grace 10s --note "its host is drained"
-            """
+            """,
+        synonyms: ["break", "evict"]
     ) { (arguments) throws(CommandError) -> Int32 in
         guard arguments.text("grace") == nil || !arguments.has("now") else {
             throw CommandError(.usage, "give either --grace or --now, not both")

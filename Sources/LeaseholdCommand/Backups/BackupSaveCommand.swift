@@ -35,7 +35,8 @@ extension Subcommand {
             entries that may never have been committed.
             """,
         prerequisite: "while leasehold dev runs",
-        example: "leasehold backup save /tmp/leases.backup"
+        example: "leasehold backup save /tmp/leases.backup",
+        synonyms: ["snapshot"]
     ) { (arguments) throws(CommandError) -> Int32 in
         let (path, arguments) = (arguments.positionals[0], arguments)
         guard !path.isEmpty else { throw CommandError(.usage, "FILE is empty: name the backup file") }

@@ -12,6 +12,7 @@ extension Flag {
 
     /// The claim that a command applies to.
     static let claim = Flag.value("claim", "CLAIM", "the claim ID that acquire printed, such as c173")
+        .confused(with: "token", advice: "give the claim ID, such as --claim c173, and not the fencing token")
 
     /// The folder with the identity of a command.
     static let tls = Flag.value(

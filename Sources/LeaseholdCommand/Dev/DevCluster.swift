@@ -177,6 +177,7 @@ struct DevCluster: ~Copyable {
         return """
             ready leader=\(leader) endpoints=\(plan.endpoints)
 
+            Live page: \(plan.certificates == nil ? "http" : "https")://\(plan.httpEndpoint(1))
             In another terminal:\(identity)
               \(program) acquire jobs/nightly --ttl 60s\(flags)
               \(program) get jobs/nightly\(flags)

@@ -9,7 +9,10 @@ extension Subcommand {
     static let check = Subcommand(
         name: "check",
         parameters: [.required("NAME")],
-        flags: [.value("token", "TOKEN", "the fencing token to check")] + Flag.client,
+        flags: [
+            Flag.value("token", "TOKEN", "the fencing token to check")
+                .confused(with: "claim", advice: "give the fencing token, such as --token 173, and not the claim ID")
+        ] + Flag.client,
         summary: "Check whether a fencing token belongs to a current holder.",
         details: """
             For resources that cannot store the highest token that they have seen, which is safer. The lease can change
@@ -42,7 +45,8 @@ extension Subcommand {
                     ("capacity", LeaseReport.text(capacity: capacity)),
                 ]
             case .notCurrent(let newest):
-                fields.append(("current", newest.map { "no, token \($0) is" } ?? "no, nobody holds the lease"))
+                let reason = newest.map { "the newest holder has token \($0)" } ?? "nobody holds the lease"
+                fields.append(("current", "no, \(reason)"))
             }
             return fieldTable(fields)
         }

@@ -12,7 +12,8 @@ extension Subcommand {
         summary: "Show the nodes, their votes and addresses.",
         details: "The list comes from the leader and includes a change in progress.",
         prerequisite: "while leasehold dev runs",
-        example: "leasehold node list"
+        example: "leasehold node list",
+        synonyms: ["member"]
     ) { (arguments) throws(CommandError) -> Int32 in
         var session = try ClientSession(arguments)
         let answer = try session.perform { (core, now) throws(SubmissionError) in try core.getMembers(now: now) }

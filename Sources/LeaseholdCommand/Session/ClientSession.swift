@@ -164,7 +164,8 @@ package struct ClientSession: ~Copyable {
     /// The error for a request that was not done.
     package func notDoneError(_ reason: NotDone) -> CommandError {
         if case .unreachable = reason, let error = portError ?? identityError ?? limitError { return error }
-        let error = CommandError(reason, endpoints: endpoints, timeout: timeout)
+        var error = CommandError(reason, endpoints: endpoints, timeout: timeout)
+        if case .unreachable = reason, !loop.hasConnected { error = .notConnected(endpoints, within: timeout) }
         guard case .unreachable = reason, let failure = loop.resolutionFailure else { return error }
         return CommandError(error.code, "\(error.message); \(failure)")
     }

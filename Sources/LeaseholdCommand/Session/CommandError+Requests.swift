@@ -51,6 +51,14 @@ extension CommandError {
         CommandError(.usage, "wrong port in \(list(endpoints)); \(SettingsRefusal.wrongPortAdvice)")
     }
 
+    /// No endpoint has accepted a connection.
+    static func notConnected(_ endpoints: [Endpoint], within timeout: Nanoseconds) -> CommandError {
+        CommandError(
+            .unreachable,
+            "nothing was done: no endpoint accepted a connection within \(formatDuration(timeout)) at "
+                + "\(list(endpoints)); check the addresses, and that the nodes are running")
+    }
+
     /// Nothing listens at the default endpoints.
     static var notListening: CommandError { CommandError(.unreachable, SettingsRefusal.notListeningAdvice) }
 

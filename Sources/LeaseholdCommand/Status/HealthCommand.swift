@@ -37,7 +37,7 @@ extension Subcommand {
         if arguments.has("ready"), let reason = health.notReadyReason {
             throw CommandError(.notReady, "the node at \(address) is alive but not ready: \(reason)")
         }
-        try arguments.output.write(health.json) { health.table }
+        try arguments.output.write(health.json) { health.table(at: address) }
         return 0
     }
 }
@@ -106,8 +106,8 @@ package struct NodeHealth: Sendable {
         ])
     }
 
-    package var table: String {
+    func table(at address: Endpoint) -> String {
         let name = status.map { "node \($0.identity.node), \($0.role.name)" } ?? "a node"
-        return "\(name): alive, \(notReadyReason.map { "not ready: \($0)" } ?? "ready")\n"
+        return "\(name) at \(address): alive, \(notReadyReason.map { "not ready: \($0)" } ?? "ready")\n"
     }
 }

@@ -170,6 +170,8 @@ class Dev:
         threading.Thread(target=self._read, daemon=True).start()
         ready = wait_for(lambda: self.find(READY_LINE), 30, f"ready line of dev (output: {self.lines})")
         self.ready_after = boot_time() - began
+        page = re.compile(rf"^Live page: https?://127.0.0.1:{base + 201}$")
+        wait_for(lambda: self.find(page), 30, "the address of the live page")
         found = [NODE_LINE.match(line) for line in self.lines[:nodes]]
         assert all(found), f"unexpected first lines of dev: {self.lines[:nodes]}"
         self.pids = {int(line[1]): int(line[2]) for line in found}

@@ -13,7 +13,7 @@ extension Subcommand {
         var session = try ClientSession(arguments)
         while true {
             var observed = ObservedHolders(try session.read(name))
-            lines.append(CurrentHolderReport(name: name, observed: observed))
+            lines.append(HoldersReport(name: name, observed: observed))
             guard try lines.flush() else { return 0 }
             var mustReadAgain = false
             try session.watch(.name(name), after: observed.position) {
@@ -21,14 +21,15 @@ extension Subcommand {
                 switch update {
                 case .events(let range):
                     for event in events[range] where !lines.isFull && observed.apply(event) {
-                        lines.append(CurrentHolderReport(name: name, observed: observed))
+                        lines.append(HoldersReport(name: name, observed: observed))
                     }
+                    mustReadAgain = observed.needsRead
                 case .begins(_, let isResync): mustReadAgain = isResync
                 case .refused(let error): throw CommandError(error)
                 }
                 return try lines.flush() && !mustReadAgain
             }
-            guard mustReadAgain else { return 0 }
+            guard mustReadAgain, !lines.isFull else { return 0 }
         }
     }
 }
@@ -43,29 +44,38 @@ extension ClientSession {
     }
 }
 
-/// The holder of a lease as `watch --holders` writes it.
-package struct CurrentHolderReport: LineReport, Sendable {
+/// The holders of a lease as `watch --holders` writes them.
+package struct HoldersReport: LineReport, Sendable {
     let name: String
     let observed: ObservedHolders
 
-    private var text: String? { observed.holder.flatMap { String(validating: $0.value, as: UTF8.self) } }
-
     package var line: String {
-        guard let holder = observed.holder else { return "\(observed.position)  nobody" }
-        let value = holder.value.isEmpty ? "" : "  " + (text ?? "base64:" + base64(holder.value))
-        return "\(observed.position)  \(holder.label)  token \(holder.token)" + value
+        let holders = observed.holders.map(\.line).joined(separator: "; ")
+        return "\(observed.position)  \(holders.isEmpty ? "nobody" : holders)"
     }
 
     package var json: JSON {
-        let holder = observed.holder
-        var members: [JSON.Member] = [
+        .object([
             ("position", .string(observed.position.description)), ("name", .string(name)),
-            ("claim", .nullable(holder.map { .claim($0.claim) })),
-            ("token", .nullable(holder.map { .decimalString($0.token.rawValue) })),
-            ("holder", .nullable(holder.map { .string($0.label) })),
-            ("value", .nullable(holder.flatMap { $0.value.isEmpty ? nil : text.map(JSON.string) })),
+            ("holders", .array(observed.holders.map(\.json))),
+        ])
+    }
+}
+
+extension ObservedHolders.Holder {
+    private var text: String? { String(validating: value, as: UTF8.self) }
+
+    fileprivate var line: String {
+        let shown = text ?? "base64:" + base64(value)
+        return "\(label)  token \(token)" + (value.isEmpty ? "" : "  \(shown)")
+    }
+
+    fileprivate var json: JSON {
+        var members: [JSON.Member] = [
+            ("claim", .claim(claim)), ("token", .decimalString(token.rawValue)), ("holder", .string(label)),
+            ("value", .nullable(value.isEmpty ? nil : text.map(JSON.string))),
         ]
-        if let holder, text == nil { members.append(("value_base64", .string(base64(holder.value)))) }
+        if text == nil { members.append(("value_base64", .string(base64(value)))) }
         return .object(members)
     }
 }

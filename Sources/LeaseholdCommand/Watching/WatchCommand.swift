@@ -14,7 +14,7 @@ extension Subcommand {
         flags: [
             .boolean("exact", "watch only the lease with exactly this name"),
             .boolean(
-                "holders", "show the holder of the lease with exactly this name, and each change of holder or value"),
+                "holders", "show all holders of the lease with exactly this name, at first and after each change"),
             .boolean("records", "show changes of records instead of claims"),
             .boolean("wide", "with --records: show the contents too"),
             .value("after", "POSITION", "continue after the position of a line or the index of a read (default now)"),
@@ -27,7 +27,7 @@ extension Subcommand {
             line resync_required says so: run leasehold list for the current state. All events after that line's
             position follow.
 
-            --holders is for leases with one holder at a time. Its first line has the present state.
+            With --holders, each line lists the holders and their values: the oldest first, and at most 1000.
 
             --timeout limits only the start. Then the watch waits through outages without a message: leasehold status
             shows whether the cluster has a leader.

@@ -52,6 +52,13 @@ def test_check_reports_the_capacity_of_a_current_token(line):
         assert (status, json.loads(output)["capacity"]) == (79, None) and "(stale_token)" in error
 
 
+def test_watch_of_holders_lists_all_of_them(line):
+    tokens = [line.value(None, "acquire", "watched", "--ttl", "10m", "--shared")["token"] for _ in range(2)]
+    words = ("watch", "watched", "--holders", "--count", "1")
+    assert [holder["token"] for holder in line.value(None, *words)["holders"]] == tokens
+    assert re.findall(r"token (\d+)", line.table(*words)) == tokens
+
+
 def test_waiting_writer_holds_back_readers_and_gets_the_lease_after_the_last_one(line):
     first, second = (line.value(None, "acquire", "queued", "--ttl", "10m", "--shared")["claim"] for _ in range(2))
     writer = processes.start([line.binary, "acquire", "queued", "--ttl", "10m", "--wait", "forever"], env=line.environment)

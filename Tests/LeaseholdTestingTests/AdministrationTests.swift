@@ -9,16 +9,18 @@ struct AdministrationTests {
     @Test func tokenIsCurrentDuringItsTenure() async throws {
         let client = cluster.client()
         let first = try await client.acquire("jobs/nightly", ttl: .seconds(15))
-        guard case .current(let remaining, 1) = try await client.check("jobs/nightly", token: first.token) else {
-            Issue.record("the token of a holder is not current")
-            return
-        }
-        #expect((Duration.seconds(1)...(.seconds(15))).contains(remaining))
+        let status = try await client.check("jobs/nightly", token: first.token)
+        #expect(status.capacity == 1)
+        #expect((Duration.seconds(1)...(.seconds(15))).contains(status.remaining))
 
         try await first.release()
-        #expect(try await client.check("jobs/nightly", token: first.token) == .notCurrent(newest: nil))
+        await #expect(throws: LeaseholdError.refused(.staleToken(newest: nil))) {
+            try await client.check("jobs/nightly", token: first.token)
+        }
         let second = try await client.acquire("jobs/nightly", ttl: .seconds(15))
-        #expect(try await client.check("jobs/nightly", token: first.token) == .notCurrent(newest: second.token))
+        await #expect(throws: LeaseholdError.refused(.staleToken(newest: second.token))) {
+            try await client.check("jobs/nightly", token: first.token)
+        }
         await client.close()
     }
 

@@ -39,10 +39,7 @@ struct ReadersAndWritersTests {
         let waiters = try await client.waiters(for: "catalog")
         #expect(waiters.map(\.capacity) == [1, Lease.shared])
         #expect(try await client.get("catalog").holders.map(\.capacity) == [Lease.shared, Lease.shared])
-        guard case .current(_, Lease.shared) = try await client.check("catalog", token: readers[0].token) else {
-            Issue.record("the token is not that of a current reader")
-            return
-        }
+        #expect(try await client.check("catalog", token: readers[0].token).capacity == Lease.shared)
 
         for reader in readers { try await reader.release() }
         let writer = try await writing.value

@@ -54,6 +54,7 @@ extension LeaseholdError {
     /// ```
     public var isTransient: Bool {
         if case .notDone(.leaseLost) = self { return false }
+        if case .refused(.staleToken) = self { return false }
         return errorClass != .final && !isStop
     }
 

@@ -59,6 +59,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
         case .budgetInvalid: .usage
         case .recordTooLong: .tooLarge
         case .versionMismatch: .versionMismatch
+        case .staleToken: .staleToken
         case .versionRequired: .versionRequired
         case .nameReserved: .nameInvalid
         case .requestExpired: .requestExpired
@@ -109,6 +110,7 @@ extension LeaseholdError.Refusal: CustomStringConvertible {
             "a record can have at most \(Limits.recordBytes) bytes; store larger data elsewhere and its address here"
         case .versionMismatch(0): "the record does not exist"
         case .versionMismatch(let current): "the record has version \(current): read it again, then repeat the change"
+        case .staleToken: "the token belongs to no current holder: refuse its request"
         case .versionRequired: "the write must name the version that it replaces, or the claim of an exclusive lease"
         case .recordQuotaExceeded(""):
             "the records of the cluster or of this identity have reached their limit: delete some"

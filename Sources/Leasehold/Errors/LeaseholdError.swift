@@ -52,6 +52,8 @@ internal import LeaseholdBase
         case ended(TenureEndReason)
         /// The cluster does not know the claim.
         case claimUnknown
+        /// The checked token belongs to no current holder. Contains the newest token of the holders, if there are any.
+        case staleToken(newest: Lease.Token?)
         /// The lease cannot be transferred, because the claim is not in its queue.
         case notWaiting
         /// The capacity of the recipient of a transfer does not allow the other holders, or an earlier waiter has a

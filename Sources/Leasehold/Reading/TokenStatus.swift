@@ -3,21 +3,12 @@ internal import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdWire
 
-/// Whether a token belongs to a current holder.
-@nonexhaustive public enum TokenStatus: Hashable, Sendable {
-    /// The tenure holds the lease, for at least the remaining time unless it ends earlier. With capacity 1 it is the
-    /// only holder. Refuse writes of holders with another capacity, such as ``Lease/shared``.
-    case current(remaining: Duration, capacity: Int)
-    /// The tenure has ended, or never existed. The newest token of the current holders, if there are any.
-    case notCurrent(newest: Lease.Token?)
-
-    init(_ status: TokenValidity) {
-        self =
-            switch status {
-            case .current(let validFor, let capacity): .current(remaining: Duration(validFor), capacity: Int(capacity))
-            case .notCurrent(let newest): .notCurrent(newest: newest.map { Lease.Token($0) })
-            }
-    }
+/// The tenure of a current token.
+public struct TokenStatus: Hashable, Sendable {
+    /// The tenure holds the lease for at least this time, unless it ends earlier.
+    public let remaining: Duration
+    /// With 1, it is the only holder. Refuse writes of holders with another capacity, such as ``Lease/shared``.
+    public let capacity: Int
 }
 
 extension LeaseClient {
@@ -27,7 +18,7 @@ extension LeaseClient {
     /// this gap.
     ///
     /// ```swift
-    /// guard case .current(_, capacity: 1) = try await client.check("jobs/nightly", token: token) else {
+    /// guard try await client.check("jobs/nightly", token: token).capacity == 1 else {
     ///     return .refuse
     /// }
     /// ```
@@ -35,6 +26,8 @@ extension LeaseClient {
     ///   - name: The name of the lease.
     ///   - token: The token that the writer sent.
     ///   - timeout: Limits the whole call. The default is ``Configuration/requestTimeout``.
+    /// - Throws: ``LeaseholdError/Refusal/staleToken(newest:)`` unless the token belongs to a current holder.
+    @discardableResult
     public func check(
         _ name: String, token: Lease.Token, timeout: Duration? = nil
     ) async throws -> TokenStatus {
@@ -43,7 +36,10 @@ extension LeaseClient {
         } answer: {
             if case .token(let response) = $0 { response.validity } else { nil }
         }
-        return TokenStatus(try await thread.call(request, timeout: timeout))
+        switch try await thread.call(request, timeout: timeout) {
+        case .current(let time, let capacity): return TokenStatus(remaining: Duration(time), capacity: Int(capacity))
+        case .notCurrent(let newest): throw LeaseholdError.refused(.staleToken(newest: newest.map { Lease.Token($0) }))
+        }
     }
 }
 

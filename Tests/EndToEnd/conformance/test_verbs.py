@@ -25,10 +25,7 @@ def test_rule32_lease_without_a_block_is_current_until_its_release(lab):
     lease.check_unusable()
     assert driver.hold(lab.name).started().records == ["saved"]
     stale = driver.send("check", name=lab.name, token=token)
-    if lab.library.is_native:
-        assert not stale.result()["is_current"], "an old token is current"
-    else:
-        assert stale.error("stale_token")["class"] == "ended"
+    assert stale.error("stale_token")["class"] == "ended"
 
 
 def test_rule32_lease_without_a_block_is_renewed_until_the_client_closes(lab):

@@ -102,9 +102,11 @@ enum ArticleCode {
     static func checkingATokenForAProxy(client: LeaseClient, token: Lease.Token, request: String) async throws {
         func forward(_ request: String, within time: Duration) {}
         func refuse(_ request: String) {}
-        switch try await client.check("ledger/writer", token: token) {
-        case .current(let remaining, capacity: 1): forward(request, within: remaining)
-        default: refuse(request)
+        do {
+            let status = try await client.check("ledger/writer", token: token)
+            if status.capacity == 1 { forward(request, within: status.remaining) } else { refuse(request) }
+        } catch LeaseholdError.refused(.staleToken) {
+            refuse(request)
         }
     }
 

@@ -82,7 +82,7 @@ enum CommentCode {
     enum Decision { case accept, refuse }
 
     static func checking(client: LeaseClient, token: Lease.Token) async throws -> Decision {
-        guard case .current(_, capacity: 1) = try await client.check("jobs/nightly", token: token) else {
+        guard try await client.check("jobs/nightly", token: token).capacity == 1 else {
             return .refuse
         }
         return .accept

@@ -72,8 +72,7 @@ extension Command {
                 "is_valid": isValid, "valid_for_ms": validFor, "stopping": lease.isStopping, "interrupted": NSNull(),
             ]
         case "check":
-            let status = try await client.check(name, token: .init(rawValue: UInt64(token ?? "") ?? 0))
-            guard case .current = status else { return ["is_current": false] }
+            try await client.check(name, token: .init(rawValue: UInt64(token ?? "") ?? 0))
             return ["is_current": true]
         case "observe":
             for try await change in client.observe(name) {

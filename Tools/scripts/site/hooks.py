@@ -5,6 +5,7 @@ A link can leave the manual. The site then gets a copy of its target below `repo
 import os
 import pathlib
 import re
+import textwrap
 
 from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File
@@ -17,6 +18,7 @@ API_PAGE, API_URL = TOP / "Sources/Leasehold/Leasehold.docc/Leasehold.md", "api.
 API_REDIRECT = '<!doctype html><title>API reference</title><meta http-equiv="refresh" content="0; url=api/documentation/leasehold/">'
 #: Code, which stays as it is, or the path of a relative link.
 CODE_OR_LINK = re.compile(r"```.*?```|``[^`]+``|`[^`]*`|\]\((?![a-z]+:)(?P<path>[^)#\s]+)", re.DOTALL)
+TABS = re.compile(r"^<!-- tabs -->\n(.*?)^<!-- /tabs -->$", re.DOTALL | re.MULTILINE)
 
 #: The file in the repository for each page of the site.
 origins = {}
@@ -85,7 +87,15 @@ def on_page_markdown(markdown, page, **_):
         target = site_path((origin.parent / match["path"]).resolve())
         return "](" + os.path.relpath(target, os.path.dirname(page.file.src_uri) or ".")
 
-    return indent_lists(CODE_OR_LINK.sub(relink, markdown))
+    markdown = TABS.sub(make_tabs, indent_lists(CODE_OR_LINK.sub(relink, markdown)))
+    if re.search(r"^ *<!-- /?tabs -->", markdown, re.MULTILINE):
+        raise PluginError(f"{origin.relative_to(TOP)} has a group of tabs without a beginning or an end")
+    return markdown
+
+
+def make_tabs(group):
+    """Turns each heading of level 4 into a tab. A repository host shows the headings, and hides the comments around them."""
+    return re.sub(r"^    #### (.+)", r'\n=== "\1"', textwrap.indent(group[1], "    "), flags=re.MULTILINE)
 
 
 def indent_lists(markdown):

@@ -15,6 +15,10 @@ package struct DevClusterLayout: Hashable, Sendable {
     package var auditPath: String?
     /// Whether the cluster serves a test: its files are small, and it ends with the process that has started it.
     package var isTemporary = false
+    /// The wildcard address at which the nodes accept clients. Nil: only at loopback, like the peer ports.
+    var listenHost: String?
+    /// The value of `--http-host` for all nodes.
+    var httpHosts: String?
 
     /// The host of all nodes, which therefore share one certificate.
     static var host: String { "127.0.0.1" }
@@ -44,6 +48,10 @@ package struct DevClusterLayout: Hashable, Sendable {
     package func httpEndpoint(_ id: Int) -> Endpoint {
         .internet(host: Self.host, port: UInt16(clamping: basePort + 200 + id))
     }
+    /// Where a node listens for connections to its client or HTTP endpoint.
+    func listenEndpoint(for endpoint: Endpoint) -> Endpoint {
+        .internet(host: listenHost ?? Self.host, port: endpoint.port)
+    }
     /// A node's data directory.
     package func dataDirectory(_ id: Int) -> String { "\(directory)/\(id)" }
     /// A node's log file.
@@ -52,14 +60,24 @@ package struct DevClusterLayout: Hashable, Sendable {
     /// The client endpoints of all nodes, separated by commas.
     package var endpoints: String { ids.map { clientEndpoint($0).description }.joined(separator: ",") }
 
+    /// Whether other machines can connect without TLS.
+    var isUnprotected: Bool { listenHost != nil && certificates == nil }
+
     /// The arguments of `leasehold serve` for a node.
     package func serveArguments(_ id: Int) -> [String] {
-        [
+        var words = [
             "serve", "--nodes", endpoints, "--node-name", clientEndpoint(id).description, "--data", dataDirectory(id),
             "--http-direct",
-        ] + (isTemporary ? ["--snapshot-log", "1048576"] : [])
-            + (certificates.map { ["--tls", "\($0)/node-\(Self.host)"] } ?? [])
-            + (auditPath.map { ["--audit", "\($0).\(id)"] } ?? [])
+        ]
+        if isTemporary { words += ["--snapshot-log", "1048576"] }
+        if let certificates { words += ["--tls", "\(certificates)/node-\(Self.host)"] }
+        if let auditPath { words += ["--audit", "\(auditPath).\(id)"] }
+        if let httpHosts { words += ["--http-host", httpHosts] }
+        if listenHost != nil {
+            words += ["--listen-client", listenEndpoint(for: clientEndpoint(id)).description]
+            words += ["--listen-http", listenEndpoint(for: httpEndpoint(id)).description]
+        }
+        return isUnprotected ? words + ["--insecure"] : words
     }
 
     /// The layout as it is saved with the data, so that the next start continues with the same cluster.

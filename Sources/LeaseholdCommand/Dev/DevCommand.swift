@@ -15,6 +15,8 @@ extension Subcommand {
             .value(
                 "port", "PORT",
                 "the first client port, or 0 for free ones; peers use PORT+100, HTTP PORT+200 (default 7401)"),
+            .value("listen", "HOST", "0.0.0.0 or :: also accepts clients from other machines (default 127.0.0.1)"),
+            .httpHost,
             .boolean("temporary", "for tests: one node by default, whose data is deleted at the end"),
         ],
         summary: "Start a cluster on this machine, and show the next steps.",
@@ -26,6 +28,10 @@ extension Subcommand {
             shows how to restart it. It refuses directories that another user owns or can write to.
             With --tls, the first start sets the rule "* hold", which lets every client hold all leases.
 
+            In a container, use --listen 0.0.0.0. Without --tls, everyone who can connect can then do everything.
+            If HTTP clients use a host name, such as that of the container's service, list it in --http-host.
+            The certificate of --tls is valid only for 127.0.0.1.
+
             With --temporary, the cluster also ends with the process that has started it.
             With -o json, the only output is one line when the cluster is ready. It has the keys endpoints and pids.
             """,
@@ -33,6 +39,7 @@ extension Subcommand {
     ) { (arguments) throws(CommandError) -> Int32 in
         let parent = CurrentProcess.parentID
         let size = try arguments.positionals.first.map(DevClusterLayout.parseSize)
+        let listenHost = try DevClusterLayout.parseListenHost(arguments.text("listen"))
         let isTemporary = arguments.has("temporary")
         let directory = try DevClusterLayout.directory(
             isTemporary
@@ -57,6 +64,8 @@ extension Subcommand {
             nodes: size ?? (isTemporary ? 1 : nil),
             basePort: port.map { $0 - 1 }, directory: directory)
         plan.isTemporary = isTemporary
+        plan.listenHost = listenHost
+        plan.httpHosts = arguments.text(Flag.httpHost.name)
         var reservation: Listener?
         if port == 0 { reservation = try plan.reserveFreePorts() }
         // The nodes must not inherit the settings of a real node.
@@ -65,6 +74,10 @@ extension Subcommand {
         if let folder = arguments.text("tls") { try plan.useCertificates(in: DevClusterLayout.directory(folder)) }
         if let path = arguments.text("audit") { plan.auditPath = try DevClusterLayout.directory(path) }
         try plan.checkPorts()
+        if plan.isUnprotected {
+            StandardStream.error.write(
+                "leasehold: warning: there is no TLS: everyone who can connect can read, change and destroy all data\n")
+        }
         let output = arguments.output
         var cluster: DevCluster
         do throws(SystemError) { cluster = try DevCluster.prepare(plan, parent: parent, output: output) } catch {
@@ -83,6 +96,16 @@ extension DevClusterLayout {
             throw CommandError(.usage, "SIZE is a number of nodes from 1 to \(nodesMax), not '\(text)'")
         }
         return size
+    }
+
+    /// The nodes keep their loopback names, so that the data survives a new address. They must also listen there.
+    static func parseListenHost(_ text: String?) throws(CommandError) -> String? {
+        guard let text, text != host else { return nil }
+        guard text == "0.0.0.0" || text == "::" else {
+            throw CommandError(
+                .usage, "--listen takes 0.0.0.0, :: or \(host), not '\(text)'; a host name belongs in --http-host")
+        }
+        return text
     }
 
     static func directory(_ given: String?) throws(CommandError) -> String {
@@ -212,7 +235,8 @@ extension DevClusterLayout {
                 "node \(stray) of this cluster is already running, started manually; stop it first: "
                     + "\(killCommand(for: stray))")
         }
-        for endpoint in ids.flatMap({ [clientEndpoint($0), peerEndpoint($0), httpEndpoint($0)] }) {
+        let forClients = ids.flatMap { [clientEndpoint($0), httpEndpoint($0)] }.map(listenEndpoint)
+        for endpoint in forClients + ids.map(peerEndpoint) {
             do throws(ListenError) { _ = try Listener(at: endpoint) } catch {
                 if case .addressInUse = error {
                     throw CommandError(.inUse, "\(error); choose other ports with --port")

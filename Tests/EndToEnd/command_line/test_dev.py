@@ -1,10 +1,13 @@
 """`leasehold dev`: its output, its data and its nodes."""
 
+import contextlib
+import http.client
 import json
 import os
 import pathlib
 import shutil
 import signal
+import socket
 import subprocess
 import time
 
@@ -133,10 +136,10 @@ def test_cluster_is_founded_again_after_all_its_directories_were_deleted(stage, 
     again.stop()
 
 
-def start_temporary(stage, *launcher, output=subprocess.PIPE):
+def start_temporary(stage, *launcher, output=subprocess.PIPE, flags=(), **options):
     """Starts a temporary cluster with its files in the test's directory."""
-    command = [*launcher, stage.binary, "dev", "--temporary", "--port", "0", "-o", "json"]
-    return processes.start(command, stdout=output, env=os.environ | {"TMPDIR": str(stage.directory)})
+    command = [*launcher, stage.binary, "dev", "--temporary", "--port", "0", "-o", "json", *flags]
+    return processes.start(command, stdout=output, env=os.environ | {"TMPDIR": str(stage.directory)}, **options)
 
 
 def temporary_files(stage):
@@ -174,3 +177,43 @@ def test_temporary_cluster_ends_if_nobody_reads_its_line(stage):
     orphan = start_temporary(stage, output=writer)
     os.close(writer)
     assert orphan.wait(30) == 1 and not temporary_files(stage)
+
+
+#: A node that listens at 127.0.0.1 does not answer here.
+OTHER_ADDRESS = "127.0.0.2"
+
+
+def first_port(process):
+    return int(json.loads(process.stdout.readline())["endpoints"].split(",")[0].split(":")[1])
+
+
+def open_ports(first):
+    """Whether the client, peer and HTTP ports accept connections at another address."""
+
+    def is_open(port):
+        with socket.socket() as probe:
+            return probe.connect_ex((OTHER_ADDRESS, port)) == 0
+
+    return [is_open(first + offset) for offset in (0, 100, 200)]
+
+
+def test_only_loopback_is_served_by_default(stage):
+    assert open_ports(first_port(start_temporary(stage))) == [False, False, False]
+
+
+def test_listen_serves_other_addresses_and_only_listed_host_names(stage):
+    process = start_temporary(stage, flags=["3", "--listen", "0.0.0.0", "--http-host", "leasehold"], stderr=subprocess.PIPE)
+    port = first_port(process)
+    assert open_ports(port) == [True, False, True]
+    CommandLine(stage.binary, f"{OTHER_ADDRESS}:{port}").value(GRANT, "acquire", "a")
+    for host, status in ("leasehold:7601", 200), ("localhost:30080", 200), ("rebound.example:7601", 421):
+        with contextlib.closing(http.client.HTTPConnection(OTHER_ADDRESS, port + 200, timeout=30)) as connection:
+            connection.request("GET", "/leasehold/v1/leases", headers={"Host": host})
+            assert connection.getresponse().status == status, host
+    process.terminate()
+    assert b"there is no TLS" in process.stderr.read()
+
+
+def test_listen_refuses_an_address_that_excludes_loopback(stage):
+    status, _, error = processes.run([stage.binary, "dev", "--temporary", "--listen", "leasehold"], 30)
+    assert status == 64 and "belongs in --http-host" in error

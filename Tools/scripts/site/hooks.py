@@ -98,6 +98,11 @@ def make_tabs(group):
     return re.sub(r"^    #### (.+)", r'\n=== "\1"', textwrap.indent(group[1], "    "), flags=re.MULTILINE)
 
 
+def on_page_content(html, **_):
+    """Marks the flags in inline code, which browsers would break at their hyphens."""
+    return re.sub(r"<code>[^<\n]*</code>", lambda code: re.sub(r"--[a-z][a-z-]*", r'<span class="flag">\g<0></span>', code[0]), html)
+
+
 def indent_lists(markdown):
     """Indents the content of list items by four spaces. Python-Markdown ends a list at less."""
     lines, missing, is_code = [], 0, False

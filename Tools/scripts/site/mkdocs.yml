@@ -1,6 +1,6 @@
 # Tools/scripts/documentation builds this site. The navigation comes from the tables in Tools/manual/README.md.
 site_name: Leasehold
-site_description: A lease store with fencing tokens
+site_description: Distributed locks and leader election with fencing tokens
 site_url: !ENV [SITE_URL, ""]
 docs_dir: ../../manual
 site_dir: ../../../.build/documentation
@@ -25,15 +25,19 @@ theme:
   name: material
   # Fonts would come from another server.
   font: false
-  icon:
-    logo: material/key-variant
+  logo: diagrams/logo.svg
+  favicon: diagrams/logo.svg
   features: [content.code.copy, content.tabs.link, navigation.footer, navigation.tabs, search.highlight]
   palette:
     - media: "(prefers-color-scheme: light)"
       scheme: default
+      primary: custom
+      accent: custom
       toggle: {icon: material/weather-night, name: Use dark colors}
     - media: "(prefers-color-scheme: dark)"
       scheme: slate
+      primary: custom
+      accent: custom
       toggle: {icon: material/weather-sunny, name: Use light colors}
 
 markdown_extensions:

@@ -53,6 +53,7 @@ struct WordTests {
         let session = try #require(sections.first { $0.hasPrefix("A first session") })
         let used = Set(session.lowercased().split { !$0.isLetter && !"-/".contains($0) }.map(String.init))
         let others = words.dropFirst(5).flatMap { $0.components(separatedBy: ", ") }
-        #expect(others.filter { !used.isDisjoint(with: [$0, "\($0)s", "--\($0)"]) } == [])
+        // The reader also kills a part of the cluster.
+        #expect(others.filter { !used.isDisjoint(with: [$0, "\($0)s", "--\($0)"]) } == ["leader", "node"])
     }
 }

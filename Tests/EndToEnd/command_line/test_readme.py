@@ -7,7 +7,7 @@ import re
 
 import pytest
 
-from harness import processes
+from harness import first_session, processes
 from harness.command_line import Dev
 from harness.paths import TOP
 from harness.timing import avoid_midnight, wait_for
@@ -46,19 +46,9 @@ def terminal(home, script):
     return output
 
 
-def without_numbers(text):
-    """Replaces IDs and durations."""
-    return re.sub(r"(?<= )\d[\dhms.]*", "N", text)
-
-
-def test_first_session_prints_what_the_readme_shows(home):
-    lines = block(README, "$ leasehold").splitlines(keepends=True)
-    script = "".join(line.removeprefix("$ ") for line in lines if line.startswith("$ "))
-    shown = "".join(line for line in lines if not line.startswith("$ "))
-    # A person types the next command after the grant, and begins the second session after the release.
-    script = script.replace(" &\n", " &\nuntil leasehold list | grep -q jobs/nightly; do sleep 0.1; done\n") + "wait\n"
-    for _ in range(2):
-        assert without_numbers(terminal(home, script)) == without_numbers(shown)
+@pytest.mark.nightly
+def test_first_session_survives_the_kill_of_the_holder_and_of_the_leader(dev):
+    first_session.play(dev, dev.line)
 
 
 @pytest.mark.parametrize("page", [README, HTTP_PAGE], ids=["readme", "http"])
@@ -77,6 +67,12 @@ def responses(output):
 def test_curl_lines_renew_the_claim_of_an_acquire_that_does_not_block(home):
     [renewed] = responses(terminal(home, block(HTTP_PAGE, '"block": false')))
     assert renewed["token"] and renewed["ttl_ms"] >= MINIMUM_TTL_MS
+
+
+def test_example_of_json_output_prints_what_the_page_shows(home):
+    command, shown = block(TOP / "Tools/manual/reference/json-output.md", "$ leasehold").removeprefix("$ ").split("\n", 1)
+    output = terminal(home, f"PATH=$PWD/.build/release:$PATH\n{command}")
+    assert re.sub(r"\d+", "N", output) == re.sub(r"\d+", "N", shown)
 
 
 def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):

@@ -56,8 +56,8 @@ func StartProgram(t testing.TB, program string) *Server {
 		err = process.Start()
 	}
 	if err != nil {
-		t.Fatalf("cannot start the Leasehold server: %v; build it with \"swift build -c release\" in the repository of "+
-			"Leasehold, and add .build/release to PATH", err)
+		t.Fatalf("cannot start the Leasehold server: %v; install it with \"pipx install leasehold-server\" or as the manual's "+
+			"page Installation says, and add its folder to PATH", err)
 	}
 
 	var ready struct {

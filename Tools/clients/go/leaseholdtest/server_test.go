@@ -80,7 +80,7 @@ type panickingTest struct{ testing.TB }
 func (panickingTest) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
 
 func TestFailedStartIsExplained(t *testing.T) {
-	for program, words := range map[string]string{"/missing": "swift build", "false": "exit status 1"} {
+	for program, words := range map[string]string{"/missing": "install leasehold-server", "false": "exit status 1"} {
 		t.Run(words, func(t *testing.T) {
 			defer func() {
 				if message := fmt.Sprint(recover()); !strings.Contains(message, words) {

@@ -2,6 +2,7 @@
 
 import asyncio
 import concurrent.futures
+import shutil
 from unittest import mock
 
 import pytest
@@ -49,7 +50,17 @@ def test_autospec_has_all_public_members(kind, fake):
     assert [name for name in dir(fake()) if name[0] != "_" and not hasattr(double, name)] == ["lose", "stop", "value"]
 
 
-@pytest.mark.parametrize("program, words", [("/missing/leasehold", "add its folder to PATH"), ("false", "not started")])
+@pytest.mark.parametrize("program, words", [("/missing", "pip install leasehold-server"), ("false", "not started")])
 def test_server_that_cannot_start_says_why(program, words):
     with pytest.raises(RuntimeError, match=words):
         Server(program)
+
+
+def test_server_of_the_wheel_is_found_outside_the_path(tmp_path, monkeypatch):
+    metadata = tmp_path / "site-packages/leasehold_server-1.dist-info"
+    metadata.mkdir(parents=True)
+    (metadata / "RECORD").write_text("../leasehold,,\n")
+    (tmp_path / "leasehold").symlink_to(shutil.which("false"))
+    monkeypatch.syspath_prepend(metadata.parent)
+    with pytest.raises(RuntimeError, match="site-packages/../leasehold dev"):
+        Server()

@@ -25,6 +25,6 @@ test("a fake lease is unusable, but not lost, after a release or a transfer", as
 });
 
 test("a server that cannot start says why", async () => {
-  await assert.rejects(startServer({ program: "/missing/leasehold" }), /is missing; build or install it/);
+  await assert.rejects(startServer({ program: "/missing/leasehold" }), /install leasehold-server/);
   await assert.rejects(startServer({ program: "false" }), /has ended with 1/);
 });

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import importlib.metadata
 import json
 import os
 import signal
@@ -18,6 +19,15 @@ from .._core.messages import PARSE_ERRORS
 _TIMEOUT = 60.0
 
 
+def _locate(program: str) -> str:
+    """Prefers the program of `leasehold-server`. It is not in PATH unless the virtual environment is active."""
+    with contextlib.suppress(importlib.metadata.PackageNotFoundError):
+        for file in importlib.metadata.files("leasehold-server") or []:
+            if file.name == program and os.access(file.locate(), os.X_OK):
+                return os.fspath(file.locate())
+    return program
+
+
 class _LocalClient(Client):
     def _variables(self) -> Mapping[str, str]:
         # The credentials in the environment belong to another cluster.
@@ -31,7 +41,7 @@ class Server:
 
     def __init__(self, program: str | os.PathLike[str] = "leasehold") -> None:
         """Starts the program, and waits until it is ready. Raises `RuntimeError` if that fails."""
-        command = [os.fspath(program), "dev", "--temporary", "--port", "0", "-o", "json"]
+        command = [_locate(os.fspath(program)), "dev", "--temporary", "--port", "0", "-o", "json"]
         variables = {name: value for name, value in os.environ.items() if not name.startswith("LEASEHOLD_")}
         with tempfile.TemporaryFile("a+") as log:
             try:
@@ -40,8 +50,8 @@ class Server:
                 )
             except OSError as cause:
                 raise RuntimeError(
-                    f"cannot run {program}: this package does not contain the server; install it, or build it with "
-                    "`swift build -c release`, and add its folder to PATH"
+                    f"cannot run {program}: install the server with `pip install leasehold-server`, "
+                    "or add its folder to PATH"
                 ) from cause
             line = self._read_line()
             try:

@@ -57,7 +57,7 @@ export async function startServer(options: TestServerOptions = {}): Promise<Test
     await terminate(child);
     const problem =
       (error as NodeJS.ErrnoException).code === "ENOENT"
-        ? "the program is missing; build or install it as Leasehold's README says, and add it to the PATH or pass its path"
+        ? "the program is missing; install it with `pipx install leasehold-server` or as the manual's page Installation says, and add its folder to PATH"
         : messageOf(error);
     throw new Error(`cannot start ${program}: ${problem}`, { cause: error });
   }

@@ -35,7 +35,7 @@ struct LayoutTests {
 
     @Test func topLevelFoldersAreKnown() throws {
         let allowed: Set = [
-            "Package.swift", "Package.resolved", "Sources", "Tests", "Simulation", "Tools", "README.md",
+            "Package.swift", "Package.resolved", "Sources", "Tests", "Simulation", "Tools", "README.md", "LICENSE",
         ]
         let found = try FileManager.default.contentsOfDirectory(atPath: Repository.root.path())
         #expect(found.filter { !$0.hasPrefix(".") && !allowed.contains($0) } == [])

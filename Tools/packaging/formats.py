@@ -8,13 +8,15 @@ import json
 import os
 import pathlib
 import re
+import stat
 import string
 import tarfile
 import time
+import zipfile
 from typing import NamedTuple
 
 from manual_pages import manual_pages
-from release import FOLDER, MAINTAINER, REPOSITORY, SUMMARY, TOP, PackagingError, git, run
+from release import FOLDER, IMAGE, MAINTAINER, REPOSITORY, SUMMARY, TOP, PackagingError, git, run
 
 #: The user and group of the image.
 IMAGE_USER = 10001
@@ -31,6 +33,16 @@ class Entry(NamedTuple):
 
 def copy_of(path, mode=0o644):
     return Entry(pathlib.Path(path).read_bytes(), mode)
+
+
+def own_license(prefix=""):
+    """The license of the project, if it has one, by its path in a package."""
+    return {f"{prefix}LICENSE": copy_of(path) for path in TOP.glob("LICENSE")}
+
+
+def notices(prefix=""):
+    """The licenses of everything in the program."""
+    return own_license(prefix) | {f"{prefix}THIRD-PARTY-NOTICES": copy_of(FOLDER / "notices.txt")}
 
 
 def compress(content, level=9):
@@ -55,9 +67,18 @@ def tar(entries, release):
     return buffer.getvalue()
 
 
+def write_zip(path, entries, release):
+    with zipfile.ZipFile(path, "w") as archive:
+        for name, entry in entries.items():
+            header = zipfile.ZipInfo(name, time.gmtime(release.time)[:6])
+            header.external_attr = (stat.S_IFREG | entry.mode) << 16
+            archive.writestr(header, entry.content, zipfile.ZIP_DEFLATED)
+    return path
+
+
 def installed_files(release, zsh_folder):
     """What the archive and the package have in common, relative to /usr or /usr/local."""
-    entries = {"bin/leasehold": copy_of(release.program, 0o755)}
+    entries = {"bin/leasehold": copy_of(release.program, 0o755)} | notices("share/doc/leasehold/")
     for shell, path in {
         "bash": "bash-completion/completions/leasehold",
         "zsh": f"zsh/{zsh_folder}/_leasehold",
@@ -114,7 +135,7 @@ def build_deb(release, output):
     entries |= {f"DEBIAN/{script}": copy_of(debian / script, 0o755) for script in ("postinst", "prerm", "postrm")} | {
         "etc/leasehold/leasehold.conf": copy_of(FOLDER / "leasehold.conf"),
         "DEBIAN/conffiles": Entry(b"/etc/leasehold/leasehold.conf\n"),
-        "DEBIAN/control": Entry((control + (f"Homepage: {REPOSITORY}\n" if REPOSITORY else "")).encode()),
+        "DEBIAN/control": Entry(f"{control}Homepage: {REPOSITORY}\n".encode()),
         "DEBIAN/md5sums": Entry(sums.encode()),
     }
     root = release.scratch / "package"
@@ -149,13 +170,15 @@ def image_libraries(release):
         if match := re.match(r"(([^\s:]+):\w+): /", owner):
             entries[f"var/lib/dpkg/status.d/{match[2]}"] = Entry(run("dpkg-query", "--status", match[1]).encode())
             entries[f"usr/share/doc/{match[2]}/copyright"] = copy_of(f"/usr/share/doc/{match[2]}/copyright")
-    return entries
+    # The copyright files refer to these texts.
+    return entries | {str(path).lstrip("/"): copy_of(path) for path in pathlib.Path("/usr/share/common-licenses").iterdir()}
 
 
 def build_image(release, output, is_for_tests=False):
     """Writes an OCI image layout as a tar file. With `manifest.json`, it is also in the format of `docker save`."""
     entries = image_libraries(release) | {
         "usr/bin/leasehold": copy_of(release.program, 0o755),
+        **notices("usr/share/doc/leasehold/"),
         "etc/passwd": Entry(f"leasehold:x:{IMAGE_USER}:{IMAGE_USER}::/data:/nonexistent\n".encode()),
         "etc/group": Entry(f"leasehold:x:{IMAGE_USER}:\n".encode()),
         "etc/nsswitch.conf": Entry(b"hosts: files dns\n"),
@@ -191,7 +214,7 @@ def build_image(release, output, is_for_tests=False):
             "Entrypoint": ["leasehold"],
             "Cmd": ["--help"],
             "ExposedPorts": {f"{port}/tcp": {} for port in (7401, 7501, 7601)},
-            "Labels": {f"org.opencontainers.image.{key}": value for key, value in labels.items() if value},
+            "Labels": {f"org.opencontainers.image.{key}": value for key, value in labels.items()},
         },
         "rootfs": {"type": "layers", "diff_ids": [digest(files)]},
         "history": [{"created": created, "created_by": "Tools/packaging/build"}],
@@ -201,8 +224,7 @@ def build_image(release, output, is_for_tests=False):
     manifest = add_blob("manifest.v1+json", json.dumps(contents | {"layers": [layer]}).encode())
     # A cluster that tests share can have the images of earlier runs.
     tag = f"test-{config['digest'][-12:]}" if is_for_tests else release.version
-    # With a host in the name, no engine looks for the image in a public registry.
-    name = f"localhost/leasehold:{tag}"
+    name = f"{IMAGE}:{tag}"
     names = {"org.opencontainers.image.ref.name": tag, "io.containerd.image.name": name}
     index = {"schemaVersion": 2, "manifests": [manifest | {"platform": platform, "annotations": names}]}
     docker = [{"Config": blob_path(config), "RepoTags": [name], "Layers": [blob_path(layer)]}]

@@ -3,7 +3,7 @@
 import re
 import shutil
 
-from formats import compress, copy_of, tar
+from formats import compress, copy_of, own_license, tar
 from release import FOLDER, TOP, PackagingError, run
 
 CHART = FOLDER / "chart"
@@ -18,7 +18,7 @@ def build_chart(release, output):
         raise PackagingError(f"the program has version {release.version}: change both versions in {CHART}/Chart.yaml")
     entries = {f"leasehold/{path.relative_to(CHART)}": copy_of(path) for path in CHART.rglob("*") if path.is_file()}
     path = output / f"leasehold-{release.version}.tgz"
-    path.write_bytes(compress(tar(entries, release)))
+    path.write_bytes(compress(tar(entries | own_license("leasehold/"), release)))
     return path
 
 

@@ -4,10 +4,9 @@ import os
 import re
 import shutil
 import sys
-import time
-import zipfile
 
-from release import TOP, PackagingError, git, run
+from formats import copy_of, own_license, write_zip
+from release import GO_MODULE, TOP, PackagingError, git, run
 
 CLIENTS = TOP / "Tools/clients"
 SEARCH_PATH = f"{TOP}/.build/languages/bin:{os.environ['PATH']}"
@@ -24,6 +23,12 @@ def _check_version(checkout, path):
         raise PackagingError(f"the program has version {checkout.version}: change the version in {path}")
 
 
+def _add_license(folder):
+    """setuptools and npm include it by its name."""
+    for name, entry in own_license().items():
+        (folder / name).write_bytes(entry.content)
+
+
 def build_wheel(checkout, output):
     _check_version(checkout, CLIENTS / "python/pyproject.toml")
     # setuptools writes into the folder that it builds.
@@ -31,21 +36,17 @@ def build_wheel(checkout, output):
     for name in _tracked_files("python"):
         (source / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(CLIENTS / "python" / name, source / name)
+    _add_license(source)
     environment = os.environ | {"SOURCE_DATE_EPOCH": str(checkout.time)}
     run(sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", output, source, env=environment)
-    return output / f"leasehold-{checkout.version}-py3-none-any.whl"
+    return output / f"leasehold_client-{checkout.version}-py3-none-any.whl"
 
 
 def build_go_module(checkout, output):
     """The file that a module proxy serves: https://go.dev/ref/mod#zip-files."""
-    module = re.match(r"module (\S+)", (CLIENTS / "go/go.mod").read_text())[1]
-    path = output / f"leasehold-{checkout.version}-go.zip"
-    with zipfile.ZipFile(path, "w") as archive:
-        for name in _tracked_files("go"):
-            entry = zipfile.ZipInfo(f"{module}@v{checkout.version}/{name}", time.gmtime(checkout.time)[:6])
-            entry.external_attr = 0o100644 << 16
-            archive.writestr(entry, (CLIENTS / "go" / name).read_bytes(), zipfile.ZIP_DEFLATED)
-    return path
+    prefix = f"{GO_MODULE}@v{checkout.version}/"
+    entries = {prefix + name: copy_of(CLIENTS / "go" / name) for name in _tracked_files("go")}
+    return write_zip(output / f"leasehold-{checkout.version}-go.zip", entries | own_license(prefix), checkout)
 
 
 def missing_for_npm_package():
@@ -58,6 +59,7 @@ def build_npm_package(checkout, output):
     environment = os.environ | {"PATH": SEARCH_PATH}
     folder = checkout.scratch / "npm"
     run(CLIENTS / "typescript/build", folder, env=environment)
+    _add_license(folder)
     packed = run("npm", "pack", "--ignore-scripts", "--offline", cwd=folder, env=environment).split()[-1]
     # The name that npm chooses is that of the Helm chart.
     return shutil.move(folder / packed, output / f"leasehold-{checkout.version}-npm.tgz")

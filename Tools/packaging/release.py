@@ -5,9 +5,11 @@ import re
 import subprocess
 import time
 
-#: The public address of the repository. It has none yet. The package and the image name it once it is set.
-REPOSITORY = ""
-#: Debian requires a mail address. The project has none yet, and RFC 2606 reserves this domain for such cases.
+#: The public addresses. They are placeholders until `set-address` has run.
+REPOSITORY = "https://leasehold.invalid/leasehold"
+GO_MODULE = "leasehold.invalid/leasehold"
+#: With a host in the name, no engine looks for the image in another registry.
+IMAGE = "localhost/leasehold"
 MAINTAINER = "Leasehold maintainers <maintainers@leasehold.invalid>"
 SUMMARY = "replicated lease store with fencing tokens"
 
@@ -15,6 +17,9 @@ FOLDER = pathlib.Path(__file__).resolve().parent
 TOP = FOLDER.parents[1]
 #: The size of the section .leasehold_commit, which Sources/CLeaseholdSystem/Service.c reserves.
 COMMIT_BYTES = 64
+#: The newest versions of symbols that the program may need, and its only libraries. They are within manylinux_2_34.
+NEWEST_SYMBOLS = {"GLIBC": "2.34", "GLIBCXX": "3.4.29", "CXXABI": "1.3.13", "GCC": "7.0.0"}
+SYSTEM_LIBRARIES = ("libc.so.6", "libm.so.6", "libstdc++.so.6", "libgcc_s.so.1", "ld-linux-")
 
 
 class PackagingError(Exception):
@@ -28,7 +33,7 @@ def run(*command, **options):
     except FileNotFoundError:
         raise PackagingError(f"{command[0]} is missing: see the requirements in Tools/packaging/README.md") from None
     if result.returncode != 0:
-        raise PackagingError(f"{' '.join(map(str, command))} failed: {result.stderr.strip()}")
+        raise PackagingError(f"{' '.join(map(str, command))} failed: {(result.stderr or result.stdout).strip()}")
     return result.stdout
 
 
@@ -46,6 +51,30 @@ def compile_program():
     if subprocess.run(command.split(), cwd=TOP).returncode != 0:
         raise PackagingError("the program does not compile: see the messages above")
     return TOP / ".build/static/release/leasehold"
+
+
+def check_portability(headers):
+    """Refuses a program that would not start on the oldest supported system. Takes the output of `objdump -p`."""
+
+    def numbers(version):
+        return [int(part) for part in version.split(".")]
+
+    def is_supported(symbol_version):
+        match = re.fullmatch(r"([A-Z]+)_([\d.]+)", symbol_version)
+        return match and numbers(match[2]) <= numbers(NEWEST_SYMBOLS.get(match[1], "0"))
+
+    if "libswiftCore" in headers:
+        raise PackagingError("the program needs the Swift runtime: build it with --static-swift-stdlib, or omit --binary")
+    versions = re.findall(r"^ +0x\w+ 0x\w+ \d+ (\S+)$", headers, re.MULTILINE)
+    if not versions:
+        raise PackagingError("objdump shows no versions of symbols: link the program dynamically with glibc")
+    unsupported = [name for name in re.findall(r"NEEDED +(\S+)", headers) if not name.startswith(SYSTEM_LIBRARIES)]
+    unsupported += [version for version in versions if not is_supported(version)]
+    if unsupported:
+        raise PackagingError(
+            f"the program needs {', '.join(unsupported)}, but must run on any system with glibc {NEWEST_SYMBOLS['GLIBC']}: "
+            "build it on Debian 12, or find the symbols with `objdump -T`"
+        )
 
 
 class Checkout:

@@ -23,7 +23,21 @@ def unpacked(archive, tmp_path_factory):
 
 
 def test_checksums_cover_all_files(packages):
-    assert succeed(["sha256sum", "--check", "SHA256SUMS"], cwd=packages).count(": OK") == 8
+    assert succeed(["sha256sum", "--check", "SHA256SUMS"], cwd=packages).count(": OK") == len(os.listdir(packages)) - 1
+
+
+def test_auditwheel_agrees_with_the_platform_of_the_wheel(packages):
+    (wheel,) = packages.glob("leasehold_server-*.whl")
+    variables = os.environ | {"PYTHONPATH": str(install("auditwheel", ["auditwheel==6.8.2"]))}
+    report = " ".join(succeed([sys.executable, "-m", "auditwheel", "show", wheel], env=variables).split())
+    assert f'consistent with the following platform tag: "{wheel.stem.split("-")[-1]}"' in report
+
+
+def test_packages_of_the_program_have_the_notices(packages, unpacked, deb, tmp_path):
+    succeed(["dpkg-deb", "--extract", deb, tmp_path / "deb"])
+    succeed([sys.executable, "-m", "zipfile", "--extract", *packages.glob("leasehold_server-*.whl"), tmp_path / "wheel"])
+    for folder in (unpacked, tmp_path / "deb", tmp_path / "wheel"):
+        assert [path.read_bytes() for path in folder.rglob("THIRD-PARTY-NOTICES")] == [(PACKAGING / "notices.txt").read_bytes()]
 
 
 def test_second_build_has_the_same_bytes(packages, tmp_path):

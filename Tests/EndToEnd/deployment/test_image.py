@@ -60,6 +60,12 @@ def test_image_has_one_program_and_at_most_15_megabytes(containers, image):
     assert image.stat().st_size <= 15_000_000
 
 
+def test_image_has_the_notices_of_its_libraries(containers):
+    documents = containers.root / "usr/share/doc"
+    assert {path.parent.name for path in documents.glob("*/copyright")} == {"libc6", "libgcc-s1", "libssl3", "libstdc++6"}
+    assert (documents / "leasehold/THIRD-PARTY-NOTICES").exists() and (documents / "../common-licenses/LGPL-2.1").exists()
+
+
 def test_services_of_the_compose_file_form_a_cluster_with_tls(stage, lan, containers, services):
     machines = {name: lan.add() for name, service in services.items() if "profiles" not in service}
     hosts, nodes = write_hosts(stage, machines), {}

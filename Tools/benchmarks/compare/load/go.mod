@@ -1,3 +1,3 @@
-module leasehold.invalid/load
+module example.com/load
 
 go 1.25

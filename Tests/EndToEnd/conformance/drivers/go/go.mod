@@ -1,4 +1,4 @@
-module leasehold.invalid/driver
+module example.com/driver
 
 go 1.23
 

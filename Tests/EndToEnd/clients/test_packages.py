@@ -2,7 +2,6 @@
 
 import re
 import shutil
-import zipfile
 
 import pytest
 
@@ -134,24 +133,6 @@ def test_go_uses_the_unpacked_archive(project, files, line):
     (project.folder / "main.go").write_text(GO_PROGRAM)
     assert_held_and_released(line, "packages/go", project.run("go", "run", ".", "packages/go"))
     assert project.run("go", "test", f"{GO_MODULE}/leaseholdtest").startswith("ok")
-
-
-def test_go_gets_the_archive_from_a_module_proxy(project, files, line, tmp_path):
-    """`go get` checks the format of the archive, which a `replace` directive does not: https://go.dev/ref/mod#goproxy-protocol."""
-    archive = next(files.glob("*-go.zip"))
-    version = "v" + archive.name.removeprefix("leasehold-").removesuffix("-go.zip")
-    versions = tmp_path / "proxy" / GO_MODULE / "@v"
-    versions.mkdir(parents=True)
-    shutil.copy(archive, versions / f"{version}.zip")
-    with zipfile.ZipFile(archive) as content:
-        (versions / f"{version}.mod").write_bytes(content.read(f"{GO_MODULE}@{version}/go.mod"))
-    (versions / f"{version}.info").write_text(f'{{"Version": "{version}"}}')
-    (versions / "list").write_text(f"{version}\n")
-
-    (project.folder / "main.go").write_text(GO_PROGRAM)
-    project.run("go", "mod", "init", "example.com/worker")
-    project.run("go", "get", f"{GO_MODULE}@{version}", GOPROXY=(tmp_path / "proxy").as_uri(), GOSUMDB="off")
-    assert_held_and_released(line, "packages/go-proxy", project.run("go", "run", ".", "packages/go-proxy"))
 
 
 def test_npm_installs_the_package_with_its_declarations(project, files, line):

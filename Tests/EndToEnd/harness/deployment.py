@@ -41,15 +41,15 @@ def block(page, words):
     return textwrap.dedent(blocks[0])
 
 
-def debian_root():
-    """A minimal Debian with systemd. The first call downloads it to `.build`."""
-    root, unfinished = BUILD / "debian-root", BUILD / "debian-root.new"
-    with open(BUILD / "debian-root.lock", "wb") as lock:
+def debian_root(name="debian-root", packages="systemd,dbus"):
+    """A minimal Debian with these packages. The first call downloads it to `.build/NAME`."""
+    root, unfinished = BUILD / name, BUILD / f"{name}.new"
+    with open(BUILD / f"{name}.lock", "wb") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not root.exists():
             shutil.rmtree(unfinished, ignore_errors=True)
             debootstrap = system_program("debootstrap", "debootstrap")
-            succeed([debootstrap, "--variant=minbase", "--include=systemd,dbus", "bookworm", unfinished], 900)
+            succeed([debootstrap, "--variant=minbase", f"--include={packages}", "bookworm", unfinished], 900)
             unfinished.rename(root)
     return root
 

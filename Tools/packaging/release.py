@@ -1,5 +1,6 @@
 """The program that is packaged, and what all formats need to know about it."""
 
+import os
 import pathlib
 import re
 import subprocess
@@ -48,7 +49,12 @@ def compile_program():
     # In the usual folder, the flag would make this build and the next `swift build` start from nothing.
     # The C library stays dynamic: a fully static program crashes when it loads the OpenSSL of another system.
     command = "swift build -c release --product leasehold --static-swift-stdlib --scratch-path .build/static"
-    if subprocess.run(command.split(), cwd=TOP).returncode != 0:
+    # The folder's path would reach the program through __FILE__, the hashes of modules, and the build ID.
+    flags = ["-debug-info-format", "none", "-Xcc", f"-ffile-prefix-map={TOP}=."]
+    flags += "-Xswiftc -Xfrontend -Xswiftc -disable-incremental-llvm-codegen -Xlinker --build-id=none".split()
+    # Otherwise, the sets and dictionaries in the build tools have another order in each run.
+    environment = os.environ | {"SWIFT_DETERMINISTIC_HASHING": "1"}
+    if subprocess.run(command.split() + flags, cwd=TOP, env=environment).returncode != 0:
         raise PackagingError("the program does not compile: see the messages above")
     return TOP / ".build/static/release/leasehold"
 

@@ -14,13 +14,17 @@ concurrency:
 
 jobs:
   check:
-    name: ${{ matrix.stages }}
+    name: ${{ matrix.stages }} (${{ matrix.runner }})
     strategy:
       fail-fast: false
       matrix:
         # The last two stages share the optimised build.
         stages: [lint, clients, planted, docs, unit, simulate end-to-end]
-    runs-on: ubuntu-24.04
+        runner: [ubuntu-24.04]
+        include:
+          - { stages: unit, runner: ubuntu-24.04-arm }
+          - { stages: simulate end-to-end, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 40
     container:
       image: swift:6.3-bookworm
@@ -47,6 +51,19 @@ jobs:
           path: |
             .build
             ~/.cache/go-build
-          key: ${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-${{ github.sha }}
-          restore-keys: ${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-
+          key: ${{ runner.arch }}-${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-${{ github.sha }}
+          restore-keys: ${{ runner.arch }}-${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-
       - run: .ci/run ${{ matrix.stages }}
+
+  # macOS is supported for development only: see Tools/manual/reference/platforms.md.
+  macos:
+    runs-on: macos-26
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      # The default Xcode can be too old for Swift 6.3.
+      - run: sudo xcode-select --switch "$(printf '%s\n' /Applications/Xcode_26*.app | sort -V | tail -n 1)"
+      - run: brew install openssl@3
+      - run: Tools/scripts/check-development

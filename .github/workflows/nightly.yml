@@ -38,8 +38,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The step `upgrade` builds the last release.
+          fetch-depth: 0
+      # The checkout belongs to another user, and some steps clone it.
+      - run: git config --global --add safe.directory '*'
       # The next step unpacks micromamba with bzip2.
-      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 python3
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 dpkg-dev python3
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba

@@ -143,7 +143,7 @@ def install_programs(name, packages, what):
     (BUILD / name / "ready").write_text(_description(packages))
 
 
-def _install_node_types():
+def install_node_types():
     """Copies `@types/node` from Debian's own package of Node.js to `.build/node-types`. It installs nothing else."""
     folder = BUILD / "node-types"
     if (folder / "node").exists():
@@ -168,6 +168,6 @@ if __name__ == "__main__":
     for entry in (REQUIRED | NIGHTLY if "--nightly" in sys.argv else REQUIRED).items():
         install(*entry)
     install_programs("languages", LANGUAGES, "Go and TypeScript")
-    _install_node_types()
+    install_node_types()
     if "--nightly" in sys.argv:
         install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")

@@ -2,7 +2,7 @@ import Leasehold
 import LeaseholdTesting
 import Testing
 
-/// Readers, writers, and semaphores that change their size. Runs the examples of the manual.
+/// Readers, writers, and semaphores that change their size.
 struct ReadersAndWritersTests {
     let cluster = InMemoryCluster()
 

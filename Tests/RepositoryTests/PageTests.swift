@@ -9,9 +9,8 @@ struct PageTests {
     }
 
     /// `Tests/EndToEnd/clients/test_examples.py` runs this program.
-    @Test(arguments: ["README.md", "Sources/Leasehold/Leasehold.docc/SingletonWorker.md"])
-    func pageShowsTheWholeWorker(file: String) throws {
-        let page = try Repository.text(file)
+    @Test func readmeShowsTheWholeWorker() throws {
+        let page = try Repository.text("README.md")
         let program = try Repository.text("Tools/examples/worker/main.swift")
         #expect(page.contains("```swift\n\(program)```\n"))
     }

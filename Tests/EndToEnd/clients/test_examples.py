@@ -10,7 +10,6 @@ import pytest
 from harness import processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
-from harness.paths import TOP
 from harness.timing import boot_time, say, wait_for
 
 
@@ -114,12 +113,6 @@ def test_partitions_are_divided_equally_among_the_running_instances(stage, clust
         offsets = [line[3] for line in lines(f"{directory}/partition-{number}")]
         assert sorted(set(offsets)) == list(range(offsets[-1] + 1)), "a message was skipped"
         assert offsets == sorted(offsets), "an owner did not continue at the saved offset"
-
-
-def test_manual_shows_the_partition_consumer():
-    source = (TOP / "Tools/examples/PartitionConsumer.swift").read_text()
-    page = (TOP / "Tools/manual/use/partitions.md").read_text()
-    assert " ".join(page.split("```swift")[1].split("```")[0].split()) in " ".join(source.split())
 
 
 @pytest.mark.parametrize(

@@ -15,20 +15,9 @@ from harness.timing import wait_for
 
 #: What each example prints, by its heading and its number there. The example for FastAPI runs in test_python_servers.py.
 OUTPUTS = {
-    ("Elect a leader", 0): ["leading with token"],
-    ("Elect a leader", 1): ["leading with token"],
-    ("Hold a lease", 0): ["writing invoice 2 with token"],
-    ("Hold a lease", 1): ["shipping part 1", "shipping part 2"],
-    ("Readers and semaphores", 0): ["2 readers", "one of five permits"],
-    ("Hold several leases", 0): ["copying from volumes/main to volumes/new"],
-    ("Save progress", 0): ["saved 100"],
-    ("Consume partitions", 0): [f"partition {number} is at 1\n" for number in range(6)],
-    ("Consume partitions", 1): [f"partition {number} is at 1\n" for number in range(6)],
     ("Acquire without a block", 0): ["the token is current"],
-    ("Read and watch", 1): ["members: ['10.0.0.8:9200']"],
-    ("Use asyncio", 0): ["sending invoices\nsending reminders"],
-    ("Run a job once per period", 0): ["report for 2026-Q4\nskipped: "],
-    ("Register and find services", 0): ["members: ['10.0.0.7:8080']"],
+    ("Use asyncio", 0): ["leading with token"],
+    ("Use asyncio", 1): ["sending invoices\nsending reminders"],
     ("Read and watch", 0): ["held: []", "granted reports/daily\nreleased reports/daily"],
     ("Stop work that cannot be interrupted", 0): ["solved"],
     ("Start", 0): ["writing invoice 2 with token"],
@@ -42,9 +31,8 @@ def address(module_stage):
     return start_http(module_stage).nodes[1].http_address
 
 
-def test_every_example_is_run_and_the_singleton_worker_is_short():
+def test_every_example_is_run():
     assert set(EXAMPLES) == {*OUTPUTS, ("Lead in a web server", 0), ("Test your code", 0)}
-    assert len(EXAMPLES["Elect a leader", 0].splitlines()) <= 12
 
 
 @pytest.mark.parametrize("example", OUTPUTS, ids=lambda example: f"{example[0]} {example[1]}")
@@ -58,9 +46,6 @@ def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
         process.terminate()
     assert (process.wait(timeout=30), errors.read_text()) == (0, ""), "exit status and errors"
     assert Caller(address).get(API + "leases")["leases"] == []
-    if example[0] in ("Save progress", "Consume partitions"):
-        prefix, count = ("imports/", 1) if example[0] == "Save progress" else (["events/", "clicks/"][example[1]], 6)
-        assert len(Caller(address).get(f"{API}records?prefix={prefix}")["records"]) == count
 
 
 def test_tests_of_the_manual_pass_with_the_fixture_and_leave_no_files(stage):

@@ -91,9 +91,6 @@ def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
 def test_examples_of_several_leases_acquire_in_byte_order_and_release(home):
     page = TOP / "Tools/manual/use/several-leases.md"
     path = "PATH=$PWD/.build/release:$PATH\n"
-    output = terminal(home, path + block(page, "leasehold run"))
-    new, main = re.fullmatch(r"copying from volumes/new \(token (\d+)\) to volumes/main \(token (\d+)\)\n", output).groups()
-    assert int(main) < int(new), "order of the grants"
     script = block(page, "release_all")
     output = terminal(home, script)
     claims = {release["name"]: int(release["claim"][1:]) for release in responses(output) if release["released"]}

@@ -4,7 +4,6 @@ import collections
 import json
 import os
 import pathlib
-import re
 import signal
 import sys
 import time
@@ -420,20 +419,3 @@ def test_worker_outlasts_the_loss_of_the_majority(stage):
     wait_for(lambda: group.owners() == before, 30, "the same tenures")
     assert group.workers[label].poll() is None
     group.stop()
-
-
-def test_example_of_the_manual_continues_at_its_saved_offset(stage, line):
-    page = (paths.TOP / "Tools/manual/use/running-commands.md").read_text(encoding="utf-8")
-    [example] = re.findall(r"```sh\nleasehold (run orders --partitions.*?)```", page, re.DOTALL)
-    log = pathlib.Path(stage.directory) / "example.log"
-    for _ in range(2):
-        records = line.value(None, "record", "list", "orders/", "--wide")
-        offsets = {record["name"]: record["content"] for record in records}
-        with open(log, "wb") as output:
-            worker = processes.start(["sh", "-c", f'exec "$0" {example}', line.binary], stdout=output, env=line.environment)
-        wait_for(lambda: log.read_text().count("\n") == 4, 30, "four commands")
-        worker.terminate()
-        assert worker.wait(30) == 0
-        expected = [f"partition {number} of 4 starts at {offsets.get(f'orders/{number}', 0)}" for number in range(4)]
-        assert sorted(log.read_text().splitlines()) == expected
-    assert len(offsets) == 4, "records after the first run"

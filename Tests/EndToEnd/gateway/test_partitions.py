@@ -32,7 +32,7 @@ def test_index_from_the_future_is_named_as_the_cause(address):
 
 
 def test_example_of_the_manual(address):
-    example = block("use/partitions.md", "assignments/orders").replace("127.0.0.1:7601", address)
+    example = block("clients/write-a-client.md", "assignments/orders").replace("127.0.0.1:7601", address)
     example = example.replace("curl ", "curl -sf ")
     # A follower may apply an acquire a moment after the leader has answered it, so the reads are repeated below.
     member, _, lease, _ = map(json.loads, succeed(["bash", "-ec", example], 60).splitlines())

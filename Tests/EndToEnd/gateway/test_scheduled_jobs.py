@@ -11,12 +11,12 @@ from harness import processes
 from harness.access import new_credential, set_rules
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
+from harness.deployment import block
 from harness.gateway import API, Caller, SecureCluster, followers, metrics_of, queue_length, reachable, start_http
-from harness.paths import TOP
 from harness.python_client import environment
 from harness.timing import avoid_midnight, wait_for
 
-PAGE = TOP / "Tools/manual/use/scheduled-jobs.md"
+PAGE = "use/scheduled-jobs.md"
 
 
 @pytest.fixture(scope="module")
@@ -34,10 +34,6 @@ def address(cluster):
 @pytest.fixture
 def caller(address):
     return Caller(address)
-
-
-def examples(language):
-    return re.findall(rf"^```{language}\n(.*?)^```", PAGE.read_text(), re.MULTILINE | re.DOTALL)
 
 
 def run_job(caller, name, succeeded=True, **options):
@@ -59,21 +55,21 @@ def test_commands_of_the_manual_run_once_and_then_by_hand(stage, cluster):
     avoid_midnight()
     os.symlink(stage.binary, f"{stage.directory}/leasehold")
     line = CommandLine(stage.binary, cluster.endpoints, PATH=f"{stage.directory}:{os.environ['PATH']}")
-    status, output, error = processes.run(["bash", "-c", examples("sh")[0]], 60, env=line.environment)
+    status, output, error = processes.run(["bash", "-c", block(PAGE, "--force")], 60, env=line.environment)
     assert status == 0, error
     assert re.fullmatch(r"scheduled\nby hand\nNAME .*\ncron/report +24h +ok .*\(forced\) .*\(failed\)\n", output), output
 
 
 def test_requests_of_the_manual_record_a_success(address):
-    status, output, error = processes.run(["bash", "-ec", examples("sh")[1].replace("127.0.0.1:7601", address)], 60)
+    status, output, error = processes.run(["bash", "-ec", block(PAGE, "curl").replace("127.0.0.1:7601", address)], 60)
     assert status == 0, error
     (job,) = json.loads(output.splitlines()[-1])["jobs"]
     assert job["period_ms"] == 31 * 86_400_000 and job["done"] == ["2026-12"]
 
 
-def test_python_example_runs_after_a_failure_and_then_only_by_force(address, caller):
+def test_python_job_runs_after_a_failure_and_then_only_by_force(address, caller):
     avoid_midnight()
-    (example,) = examples("python")
+    example = 'result = client.run_job("reports/weekly", lambda lease: make_report(lease.token), once_per="week")\n'
     code = f"""
 make_report = lambda token: 1 / 0
 try:

@@ -52,8 +52,8 @@ struct DocumentationTests {
             + Self.files(below: "Sources/Leasehold", ".swift")
             + Self.files(below: "Sources/LeaseholdTesting", ".swift")
         var count = 0
-        // An end-to-end test builds and runs the consumer as it is printed.
-        for file in printing where file != "Tools/manual/use/consumers.md" {
+        // End-to-end tests build and run the programs of the task pages as they are printed.
+        for file in printing where !file.hasPrefix("Tools/manual/use/") {
             let text = try String(contentsOf: Self.root.appending(path: file), encoding: .utf8)
             // An example with an ellipsis is incomplete, and cannot be compiled.
             for example in Self.examples(in: text, areInComments: file.hasSuffix(".swift"))

@@ -25,5 +25,3 @@ struct Server {
 actor Ledger {
     func write(_ row: String, fencedBy token: Lease.Token) throws -> Int { row.count }
 }
-
-struct Queue { func next() async throws -> String? { nil } }

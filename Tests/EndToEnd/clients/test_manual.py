@@ -1,0 +1,386 @@
+"""Runs the examples of the task pages and the guides as printed. Only addresses and paths are replaced."""
+
+import json
+import os
+import re
+import shutil
+import signal
+
+import pytest
+
+from harness import libraries, manual
+from harness.cluster import Cluster
+from harness.manual import LIBRARIES, MANUAL, TIMEOUT, Program, examples, run_tool
+from harness.paths import BUILD, TESTS
+from harness.timing import avoid_midnight, wait_for
+
+#: The first build also compiles Go's standard library.
+pytestmark = pytest.mark.timeout(600)
+
+TABS = {"Shell": "sh", "Swift": "swift", "Python": "python", "Go": "go", "TypeScript": "js"}
+PAGES = sorted(f"{folder}/{path.name}" for folder in ("use", "clients") for path in (MANUAL / folder).glob("*.md"))
+#: The page, heading, language and number of each example that a test of this file starts.
+RUN_HERE = set()
+#: The tests of other examples, and how many they run below each heading.
+RUN_ELSEWHERE = {
+    ("use/consumers.md", "clients/test_consumers.py"): {"Create the tables": 1, "Start the consumers": 6},
+    ("use/fencing.md", "leases/test_sql_fencing.py"): {"SQL": 3},
+    ("use/readers-and-writers.md", "command_line/test_capacities.py"): {"Share a lock": 1},
+    ("use/semaphores.md", "command_line/test_capacities.py"): {"Change the capacity": 1},
+    ("use/scheduled-jobs.md", "gateway/test_scheduled_jobs.py"): {"Run a job by hand": 1, "Over HTTP": 1},
+    ("use/several-leases.md", "command_line/test_readme.py"): {"Over HTTP": 1},
+    ("clients/go.md", "clients/test_manual.py"): {"Test your code": 1},
+    ("clients/http.md", "command_line/test_readme.py"): {"": 1, "Wait for a lease in a program": 1},
+    ("clients/http.md", "gateway/test_guides.py"): {"Security": 1},
+    ("clients/consul.md", "gateway/test_guides.py"): {
+        "": 1,
+        "curl": 1,
+        "Python": 1,
+        "The fencing token": 1,
+        "End a lock": 1,
+        "Rights": 2,
+    },
+    ("clients/kubernetes-lease-api.md", "gateway/test_guides.py"): {
+        "": 2,
+        "Elect a leader with Python": 1,
+        "Use the fencing token": 1,
+        "Replace a leader": 1,
+        "Use TLS and rights": 1,
+    },
+    ("clients/write-a-client.md", "gateway/test_partitions.py"): {"Partitions": 1},
+}
+
+
+def runs(page, *headings):
+    """Gives a test the examples below these headings, once for each tab. A section without tabs serves all languages."""
+    found, cases = examples(page), []
+    for language in [key[1] for key in found if key[::2] == (headings[0], 0)]:
+        keys = [[key for key in found if key[0] == heading and key[1] != "json"] for heading in headings]
+        keys = [key for section in keys for key in section if len(section) == 1 or key[1] == language]
+        RUN_HERE.update((page, *key) for key in keys)
+        cases.append(pytest.param([(key[1], found[key]) for key in keys], id=language))
+    assert cases, f"{page} has no example below {headings[0]!r}"
+    return pytest.mark.parametrize("starters", cases, indirect=True)
+
+
+@pytest.fixture
+def cluster(stage):
+    cluster = Cluster(stage, "manual", nodes=1, http=True)
+    cluster.start()
+    return cluster
+
+
+def as_script(table):
+    """The command of a crontab or a systemd unit, with `echo` in place of the reader's program."""
+    command = re.search(r"^(?:ExecStart=|(?:[\d*]+ +){5})/usr/bin/(.*)", table, re.MULTILINE)[1]
+    return command.replace("/usr/local/bin/", "echo ")
+
+
+@pytest.fixture
+def starters(request, stage, cluster, tmp_path_factory):
+    """A function for each example, which starts it. The test must call all of them."""
+    unused = set(request.param)
+
+    def starter(example):
+        language, source = ("sh", as_script(example[1])) if example[0] in ("cron", "ini") else example
+        source = re.sub(r"127\.0\.0\.1:760\d", cluster.nodes[1].http_address, source)
+        command = manual.build(language, source, tmp_path_factory.mktemp(language), stage.binary)
+
+        def start():
+            unused.discard(example)
+            return Program(command, stage, cluster)
+
+        start.is_shell = language == "sh"
+        return start
+
+    yield [starter(example) for example in request.param]
+    assert stage.has_failed or not unused, "examples that the test has not started"
+
+
+@pytest.fixture
+def start(starters):
+    return starters[0]
+
+
+def holders(line, name):
+    return line.value(None, "get", name)["holders"]
+
+
+def await_waiter(line, name):
+    wait_for(lambda: line.value(None, "get", name)["waiter_count"], TIMEOUT, f"a waiter for {name}")
+
+
+def responses(output):
+    return [json.loads(text) for text in re.findall(r"\{.*\}", output)]
+
+
+# test_python_manual.py checks its page in the same way.
+@pytest.mark.parametrize("page", [page for page in PAGES if page != "clients/python.md"])
+def test_every_example_has_a_test(page):
+    others = [key[0] for key in examples(page) if key[1] not in ("json", "text") and (page, *key) not in RUN_HERE]
+    expected = {}
+    for (tested, file), counts in RUN_ELSEWHERE.items():
+        if tested == page:
+            assert page in (TESTS / file).read_text(), f"{file} no longer reads the page"
+            expected |= counts
+    assert {heading: others.count(heading) for heading in others} == expected, "write a test with @runs for a new example"
+
+
+@pytest.mark.parametrize("task", ["locks", "leader-election", "scheduled-jobs", "partitions", "semaphores", "services"])
+def test_task_has_a_tab_for_each_language(task):
+    groups = re.findall(r"<!-- tabs -->(.*?)<!-- /tabs -->", (MANUAL / f"use/{task}.md").read_text(), re.DOTALL)
+    assert {tuple(re.findall(r"#### (.*)\n\n```(\w+)", group)) for group in groups} == {tuple(TABS.items())}
+
+
+@pytest.mark.parametrize(("library", "language"), [("go", "go"), ("typescript", "js")])
+def test_readme_of_a_library_shows_the_tested_leader(library, language):
+    shown = [code for key, code in examples(LIBRARIES / library / "README.md").items() if key[1] == language]
+    assert shown == [examples("use/leader-election.md")["Elect a leader", language, 0]]
+
+
+@pytest.mark.parametrize("language", TABS.values())
+def test_leader_has_at_most_12_lines(language):
+    # gofmt gives each import a line.
+    code = examples("use/leader-election.md")["Elect a leader", language, 0].split("func main")[-1]
+    assert len(code.splitlines()) <= 12
+
+
+@runs("use/locks.md", "Hold a lock", "Wait for a lock")
+def test_work_waits_for_the_lock_and_releases_it(starters, line):
+    start_work, start_holder = starters
+    holder = start_holder()
+    [first] = wait_for(lambda: holders(line, "jobs/invoices"), TIMEOUT, "the first holder")
+    work = start_work()
+    await_waiter(line, "jobs/invoices")
+    assert "sending" not in work.output
+    holder.process.send_signal(signal.SIGINT)
+    tokens = re.findall(r"sending invoice \d with token (\d+)", work.result())
+    assert len(tokens) == 3 and int(tokens[0]) > int(first["token"])
+    assert not holders(line, "jobs/invoices")
+
+
+@pytest.mark.nightly
+@runs("use/locks.md", "Wait for a lock", "Lose a lock")
+def test_revocation_ends_the_command(starters, line):
+    start_holder, revoke = starters
+    holder = start_holder()
+    wait_for(lambda: holders(line, "jobs/invoices"), TIMEOUT, "the holder")
+    revoke().result()
+    holder.result(status=79)
+
+
+@pytest.mark.parametrize("ending", ["SIGINT", pytest.param("SIGKILL", marks=pytest.mark.nightly)])
+@runs("use/leader-election.md", "Elect a leader", "Find the leader")
+def test_standby_takes_over_with_a_higher_token(starters, line, ending):
+    start, observe = starters
+    leader, observer = start(), observe()
+    first = leader.wait_for(r"leading with token (\d+)\n")[1]
+    observer.wait_for(first)
+    standby = start()
+    await_waiter(line, "jobs/scheduler")
+    assert "leading" not in standby.output
+    leader.process.send_signal(signal.Signals[ending])
+    second = standby.wait_for(r"leading with token (\d+)\n")[1]
+    assert int(second) > int(first)
+    observer.wait_for(second)
+    standby.process.terminate()
+    standby.result(status=143 if start.is_shell else 0)
+    assert not holders(line, "jobs/scheduler")
+
+
+@runs("use/leader-election.md", "Keep a command running")
+def test_command_of_the_unit_waits_for_its_lease(start, line):
+    claim = line.value(None, "acquire", "services/mailer", "--ttl", "10m")["claim"]
+    standby = start()
+    await_waiter(line, "services/mailer")
+    line.value(None, "release", "services/mailer", "--claim", claim)
+    assert standby.result().endswith("mailer\n")
+
+
+@runs("use/scheduled-jobs.md", "Run a job once a day")
+def test_second_run_of_a_job_is_skipped(start, line):
+    avoid_midnight()
+    first, second = start().result(), start().result()
+    [job] = line.value(None, "job", "list")
+    assert first == f"writing the report for {job['done'][0]}\n"
+    assert second == ("" if start.is_shell else f"already done by {job['last_success']['holder']}\n")
+
+
+@runs("use/scheduled-jobs.md", "Add it to cron", "Name the time zone")
+def test_command_of_a_crontab_runs_once_for_each_day(starters, line):
+    for start in starters:
+        output = start().result() + start().result()
+        # The day can end between the runs.
+        assert output == "report\n" * len(line.value(None, "job", "list")[0]["done"])
+        line.value(None, "job", "forget", "cron/report")
+
+
+@runs("use/partitions.md", "Consume partitions", "See who owns what")
+def test_partitions_move_with_their_offsets(starters, line):
+    start, show = starters
+    first = start()
+    for number in range(4):
+        first.wait_for(f"partition {number} at offset 0")
+    second = start()
+    for number in 2, 3:
+        second.wait_for(f"partition {number} at offset")
+    assert re.findall(r" (\d-\d)\n", show().result()) == ["0-1", "2-3"]
+    offsets = [int(offset) for offset in re.findall(r"partition 3 at offset (\d+)", first.stop() + second.stop())]
+    assert offsets == list(range(len(offsets)))
+    assert line.value(None, "record", "get", "orders/3")["content"] == str(len(offsets))
+
+
+@runs("use/semaphores.md", "Limit the number of holders")
+def test_third_export_waits_for_a_free_place(start, line):
+    claim = line.value(None, "acquire", "exports", "--capacity", "5", "--ttl", "10m")["claim"]
+    start().wait_for("exporting")
+    third = start()
+    await_waiter(line, "exports")
+    assert "exporting" not in third.output
+    line.value(None, "release", "exports", "--claim", claim)
+    third.wait_for("exporting")
+    assert [holder["capacity"] for holder in holders(line, "exports")] == [2, 2]
+
+
+@runs("use/services.md", "Register a member", "Find the members")
+def test_member_is_found_until_it_stops(starters, line):
+    member, observer = (start() for start in starters)
+    observer.wait_for("10.0.0.7:8080")
+    member.stop()
+    assert not holders(line, "services/api")
+    observer.wait_for(r"10.0.0.7:8080.*\n(?!.*10\.0\.0\.7).+\n")
+
+
+@runs("use/services.md", "Upgrade one member at a time", "Register a member")
+def test_upgrade_waits_for_another_one(starters, line):
+    start_upgrade, register = starters
+    register()
+    wait_for(lambda: holders(line, "services/api"), TIMEOUT, "the member")
+    other = line.value(None, *"acquire drains/host-8 --ttl 10m --budget-of services/api --max-unavailable 1".split())
+    upgrade = start_upgrade()
+    await_waiter(line, "drains/host-7")
+    line.value(None, "release", "drains/host-8", "--claim", other["claim"])
+    assert upgrade.result().endswith("upgrading\n")
+
+
+@runs("use/several-leases.md", "Name them in one call")
+def test_several_leases_are_acquired_in_byte_order(start, line):
+    claim = line.value(None, "acquire", "volumes/new", "--ttl", "10m")["claim"]
+    copy = start()
+    await_waiter(line, "volumes/new")
+    assert holders(line, "volumes/main")
+    line.value(None, "release", "volumes/new", "--claim", claim)
+    assert "from volumes/new to volumes/main" in copy.result()
+    assert line.value(None, "list", "volumes/") == []
+
+
+@runs("use/records.md", "Save progress", "Who can write")
+def test_each_run_continues_the_last_until_a_reset(starters):
+    start, reset = starters
+    assert [start().result().split()[-1] for _ in range(2)] == ["0", "100"]
+    reset().result()
+    assert start().result() == "importing 100 orders from 0\n"
+
+
+@runs("use/records.md", "Over HTTP")
+def test_curl_saves_a_record_and_releases(start, line):
+    assert re.search(r"(?s)ETag: .*4711", start().result())
+    assert not holders(line, "imports/users")
+
+
+@runs("use/fencing.md", "Memory of a process")
+def test_fenced_resource_accepts_the_holder(start):
+    assert start().result() == '["paid"]\n'
+
+
+@runs("use/fencing.md", "Resources that cannot store a token")
+def test_check_accepts_only_the_current_token(start):
+    assert re.search(r"(?s)\naccepted\n.*stale_token.*\nrefused\n", start().result())
+
+
+@runs("use/choosing-a-ttl.md", "Resources that cannot check a token")
+def test_lease_with_a_lock_delay_is_granted(start, line):
+    start().result()
+    assert line.value(None, "list", "mail/")
+
+
+@runs("use/running-commands.md", "Scripts")
+def test_script_works_only_with_the_lease(start, line):
+    assert "importing" in start().result()
+    line.value(None, "acquire", "jobs/import", "--ttl", "10m")
+    assert "importing" not in start().result(status=75)
+
+
+@runs("clients/http.md", "Wait for a lease in a script", "Retry safely in a script", "Follow events")
+def test_curl_waits_retries_and_watches(starters, line):
+    wait, retry, watch = starters
+    watcher = watch()
+    [grant] = responses(wait().result())
+    assert grant["token"]
+    first, second = responses(retry().result())
+    assert first["claim"] == second["claim"]
+    # The watch reports only changes after its start.
+    wait_for(lambda: line.run("run", "jobs/other", "--", "true") and "jobs/other" in watcher.output, TIMEOUT, "an event")
+
+
+def check_acquire(start, line):
+    assert re.search("is current(: true)?\n", start().result())
+    assert line.value(None, "list") == []
+
+
+def check_watch(start, line):
+    line.value(None, "acquire", "deploys/old", "--ttl", "10m")
+    watcher = start()
+    watcher.wait_for("deploys/old is held")
+    line.value(None, "acquire", "deploys/new")
+    watcher.wait_for("granted deploys/new")
+    watcher.process.terminate()
+    watcher.result()
+
+
+@runs("clients/go.md", "Acquire without a block", "Read and watch")
+def test_go_acquires_and_watches(starters, line):
+    check_acquire(starters[0], line)
+    check_watch(starters[1], line)
+
+
+@runs("clients/typescript.md", "Acquire without a block", "Read and watch")
+def test_typescript_acquires_and_watches(starters, line):
+    check_acquire(starters[0], line)
+    check_watch(starters[1], line)
+
+
+def test_tests_in_go_pass_with_the_fake_and_the_real_server(binary, tmp_path):
+    manual.build("go", examples("use/partitions.md")["Consume partitions", "go", 0], tmp_path, binary)
+    (tmp_path / "main_test.go").write_text(examples("clients/go.md")["Test your code", "go", 0])
+    path = f"{os.path.dirname(binary)}:{libraries.tool_environment()['PATH']}"
+    tested = [".", "leasehold.invalid/leasehold/leaseholdtest"]
+    output = run_tool(["go", "test", "-v", "-vet=off", "-count=1", "-tags=server", *tested], tmp_path, PATH=path)
+    assert "PASS: TestConsumerReturnsAfterALoss" in output and "PASS: TestRealLeaseFollowsTheRules" in output
+
+
+@runs("clients/typescript.md", "Test without a server", "Test with a real server")
+def test_tests_in_typescript_pass_with_the_fake_and_the_real_server(starters):
+    for start in starters:
+        assert "pass 1" in start().result()
+
+
+@pytest.mark.nightly
+def test_example_functions_of_go_print_their_output(cluster):
+    output = run_tool(
+        ["go", "test", "-v", "-count=1", "-run", "Example"], LIBRARIES / "go", LEASEHOLD_ENDPOINTS=cluster.endpoints
+    )
+    assert output.count("--- PASS: Example") == (LIBRARIES / "go/example_test.go").read_text().count("func Example")
+
+
+@pytest.mark.nightly
+def test_examples_are_strict_typescript(tmp_path):
+    shutil.copytree(libraries.node_modules(), tmp_path / "node_modules")
+    sources = [examples(page)[tuple(key)] for page, *key in sorted(RUN_HERE) if key[1] == "js"]
+    for number, source in enumerate(sources):
+        (tmp_path / f"example-{number}.mts").write_text(source)
+    names = list(tmp_path.glob("*.mts"))
+    compiler = ["tsc", "--strict", "--noUncheckedIndexedAccess", "--noEmit", "--module", "nodenext", "--target", "es2022"]
+    run_tool([*compiler, "--skipLibCheck", "--typeRoots", BUILD / "node-types", "--types", "node", *names], tmp_path)
+    # The declarations need no types of Node.js.
+    run_tool([*compiler, "node_modules/leasehold/dist/index.d.ts"], tmp_path)

@@ -90,6 +90,8 @@ class Election:
         self.electors, self.takeovers, self.exits = [], [], 0
         #: The round in progress: its beginning, and the number of tenures and of killed nodes before it.
         self.round = None
+        #: The IDs of the processes that a round has ended. One that is slow to exit still looks like a leader.
+        self.signalled = set()
 
     @property
     def tenures(self):
@@ -105,7 +107,7 @@ class Election:
     def leaders(self):
         """The processes that have worked for two seconds, and still do."""
         working = {pid for first, last, pid, _ in self.tenures if last - first > 2 and boot_time() - last < 1}
-        return [process for process in self.electors if process.pid in working]
+        return [process for process in self.electors if process.pid in working - self.signalled]
 
     @property
     def is_done(self):
@@ -132,6 +134,7 @@ class Election:
                 self.round = None
         elif not self.is_done and len(leaders := self.leaders) == self.limit:
             self.round = (boot_time(), len(self.tenures), kills)
+            self.signalled.add(leaders[0].pid)
             leaders[0].send_signal(ROUNDS[len(self.takeovers)])
 
     def check_exclusion(self):

@@ -31,6 +31,10 @@ def before_call(context, case, kwargs):
         if isinstance(values, dict) and re.fullmatch(r"[0-9]{3,13}", str(values.get("wait_ms"))):
             if int(values["wait_ms"]) < 2**63 / 10**6:
                 values["wait_ms"] = 20
+        # A read waits for an index that the log has not reached, and then rightly gets 503.
+        if isinstance(values, dict) and re.fullmatch(r"c?[0-9]{16,}", index := str(values.get("min_index"))):
+            if int(index.lstrip("c")) < 2**64:
+                values["min_index"] = "1"
 
 # With allowEmptyValue, Schemathesis takes the text "true" for an invalid Boolean, although a query has only texts.
 @schemathesis.hook

@@ -69,6 +69,13 @@ def test_curl_lines_renew_the_claim_of_an_acquire_that_does_not_block(home):
     assert renewed["token"] and renewed["ttl_ms"] >= MINIMUM_TTL_MS
 
 
+def test_example_of_the_home_page_takes_turns(home):
+    command = block(TOP / "Tools/manual/README.md", "leasehold run").strip().replace("sleep 5", "sleep 0.2")
+    output = terminal(home, f"PATH=$PWD/.build/release:$PATH\n{command} & {command} && wait $!")
+    first, second = map(int, re.findall(r"my turn, with token (\d+)", output))
+    assert first < second
+
+
 def test_example_of_json_output_prints_what_the_page_shows(home):
     command, shown = block(TOP / "Tools/manual/reference/json-output.md", "$ leasehold").removeprefix("$ ").split("\n", 1)
     output = terminal(home, f"PATH=$PWD/.build/release:$PATH\n{command}")

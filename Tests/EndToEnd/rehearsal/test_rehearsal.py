@@ -1,6 +1,7 @@
 """Builds, signs and publishes a release to stand-ins, and follows the manual as a new user. No packet leaves the namespace."""
 
 import contextlib
+import json
 import pathlib
 import re
 import shutil
@@ -75,6 +76,18 @@ def test_signatures_are_valid_only_for_their_key(registries, references):
 def test_published_chart_names_the_published_image(registries, references):
     chart = f"oci://{references[1].split('@')[0]}"
     assert f"{IMAGE}:{TAG[1:]}" in registries.run("helm", "template", chart, "--version", TAG[1:])
+
+
+def test_images_of_two_architectures_get_one_tag(registries, tmp_path):
+    """The second image is a copy with another label."""
+    image = shutil.copy(*registries.downloads.glob("*/*-image-*.tar"), tmp_path)
+    shutil.unpack_archive(image, tmp_path / "copy")
+    index = tmp_path / "copy/index.json"
+    index.write_text(index.read_text().replace('"amd64"', '"riscv64"'))
+    shutil.make_archive(image.replace("amd64.tar", "riscv64"), "tar", index.parent)
+    registries.run(PACKAGING / "publish", tmp_path, "--only", "image")
+    published = json.loads(registries.run("skopeo", "inspect", "--raw", f"docker://{IMAGE}:{TAG[1:]}"))
+    assert [manifest["platform"]["architecture"] for manifest in published["manifests"]] == ["amd64", "riscv64"]
 
 
 def test_tag_of_the_go_module_is_never_replaced(registries):

@@ -72,7 +72,7 @@ def test_curl_lines_renew_the_claim_of_an_acquire_that_does_not_block(home):
 def test_example_of_the_home_page_takes_turns(home):
     command = block(TOP / "Tools/manual/README.md", "leasehold run").strip().replace("sleep 5", "sleep 0.2")
     output = terminal(home, f"PATH=$PWD/.build/release:$PATH\n{command} & {command} && wait $!")
-    first, second = map(int, re.findall(r"my turn, with token (\d+)", output))
+    first, second = map(int, re.findall(r"token (\d+)", output))
     assert first < second
 
 

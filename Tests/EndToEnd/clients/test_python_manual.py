@@ -9,21 +9,23 @@ import pytest
 
 from harness import processes
 from harness.gateway import API, Caller, start_http
+from harness.manual import examples
 from harness.paths import PYTHON_CLIENT
-from harness.python_client import environment, examples
+from harness.python_client import environment
 from harness.timing import wait_for
 
-#: What each example prints, by its heading and its number there. The example for FastAPI runs in test_python_servers.py.
+#: What each example prints, by its heading, language and number. The example for FastAPI runs in test_python_servers.py.
 OUTPUTS = {
-    ("Acquire without a block", 0): ["the token is current"],
-    ("Use asyncio", 0): ["leading with token"],
-    ("Use asyncio", 1): ["sending invoices\nsending reminders"],
-    ("Read and watch", 0): ["held: []", "granted reports/daily\nreleased reports/daily"],
-    ("Stop work that cannot be interrupted", 0): ["solved"],
-    ("Start", 0): ["writing invoice 2 with token"],
-    ("Start", 1): ["working with token"],
+    ("Acquire without a block", "python", 0): ["the token is current"],
+    ("Use asyncio", "python", 0): ["leading with token"],
+    ("Use asyncio", "python", 1): ["sending invoices\nsending reminders"],
+    ("Read and watch", "python", 0): ["held: []", "granted reports/daily\nreleased reports/daily"],
+    ("Stop work that cannot be interrupted", "python", 0): ["solved"],
+    ("Start", "python", 0): ["writing invoice 2 with token"],
+    ("Start", "python", 1): ["working with token"],
 }
-EXAMPLES = examples() | examples(PYTHON_CLIENT / "README.md")
+README = {key: code for key, code in examples(PYTHON_CLIENT / "README.md").items() if key[1] == "python"}
+EXAMPLES = examples("clients/python.md") | README
 
 
 @pytest.fixture(scope="module")
@@ -32,10 +34,10 @@ def address(module_stage):
 
 
 def test_every_example_is_run():
-    assert set(EXAMPLES) == {*OUTPUTS, ("Lead in a web server", 0), ("Test your code", 0)}
+    assert set(EXAMPLES) == {*OUTPUTS, ("Lead in a web server", "python", 0), ("Test your code", "python", 0)}
 
 
-@pytest.mark.parametrize("example", OUTPUTS, ids=lambda example: f"{example[0]} {example[1]}")
+@pytest.mark.parametrize("example", OUTPUTS, ids=lambda example: f"{example[0]} {example[2]}")
 def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
     output, errors = pathlib.Path(stage.directory, "output.log"), pathlib.Path(stage.directory, "errors.log")
     with open(output, "wb") as out, open(errors, "wb") as err:
@@ -50,7 +52,7 @@ def test_example_does_its_work_and_leaves_no_lease(address, stage, example):
 
 def test_tests_of_the_manual_pass_with_the_fixture_and_leave_no_files(stage):
     folder = pathlib.Path(stage.directory)
-    (folder / "test_consumer.py").write_text(EXAMPLES["Test your code", 0])
+    (folder / "test_consumer.py").write_text(EXAMPLES["Test your code", "python", 0])
     (folder / "leasehold").symlink_to(stage.binary)
     (folder / "temporary").mkdir()
     plugin = tomllib.loads((PYTHON_CLIENT / "pyproject.toml").read_text())["project"]["entry-points"]["pytest11"]["leasehold"]

@@ -11,14 +11,15 @@ import pytest
 
 from harness import packages, processes
 from harness.gateway import API, Caller, paused, queue_length, start_http
+from harness.manual import examples
 from harness.ports import free_base
-from harness.python_client import environment, examples
+from harness.python_client import environment
 from harness.timing import boot_time, in_time, wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
 
 FRAMEWORKS = ["fastapi==0.168.5", "uvicorn==0.58.0", "celery==5.7.0"]
-WEB_SERVER = examples()["Lead in a web server", 0]
+WEB_SERVER = examples("clients/python.md")["Lead in a web server", "python", 0]
 SCHEDULER = "services/web-scheduler"
 
 #: The parent uses the client before it forks its workers. Each task holds the lease for longer than its TTL.

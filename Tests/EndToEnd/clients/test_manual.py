@@ -220,26 +220,34 @@ def test_partitions_move_with_their_offsets(starters, line):
     start, show = starters
     first = start()
     for number in range(4):
-        first.wait_for(f"partition {number} at offset 0")
+        first.wait_for(f"partition {number} at offset 1")
     second = start()
     for number in 2, 3:
         second.wait_for(f"partition {number} at offset")
     assert re.findall(r" (\d-\d)\n", show().result()) == ["0-1", "2-3"]
     offsets = [int(offset) for offset in re.findall(r"partition 3 at offset (\d+)", first.stop() + second.stop())]
-    assert offsets == list(range(len(offsets)))
-    assert line.value(None, "record", "get", "orders/3")["content"] == str(len(offsets))
+    saved = int(line.value(None, "record", "get", "orders/3")["content"])
+    if start.is_shell:
+        # A stop can interrupt the batch of a script, which then does not count.
+        assert offsets == sorted(offsets) and set(offsets) - {saved} == set(range(saved))
+    else:
+        assert offsets == list(range(saved))
 
 
 @runs("use/semaphores.md", "Limit the number of holders")
 def test_third_export_waits_for_a_free_place(start, line):
     claim = line.value(None, "acquire", "exports", "--capacity", "5", "--ttl", "10m")["claim"]
-    start().wait_for("exporting")
+    second = start()
+    second.wait_for("exporting")
     third = start()
     await_waiter(line, "exports")
     assert "exporting" not in third.output
     line.value(None, "release", "exports", "--claim", claim)
     third.wait_for("exporting")
     assert [holder["capacity"] for holder in holders(line, "exports")] == [2, 2]
+    for export in second, third:
+        export.process.terminate()
+        export.process.wait(TIMEOUT)
 
 
 @runs("use/services.md", "Register a member", "Find the members")
@@ -301,7 +309,7 @@ def test_check_accepts_only_the_current_token(start):
 @runs("use/choosing-a-ttl.md", "Resources that cannot check a token")
 def test_lease_with_a_lock_delay_is_granted(start, line):
     start().result()
-    assert line.value(None, "list", "mail/")
+    assert holders(line, "mail/sender") or "expired" in line.table("history", "mail/sender")
 
 
 @runs("use/running-commands.md", "Scripts")

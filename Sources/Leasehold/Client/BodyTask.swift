@@ -1,5 +1,9 @@
 internal import LeaseholdSystem
 
+// `withoutActuallyEscaping` compiles the length of this file's path into the program, also with -file-prefix-map.
+// A fixed name keeps releases reproducible. With the file's real name, the compiler would warn of a conflict.
+#sourceLocation(file:"BodyTask",line:6)
+
 /// The task of a body. It can be cancelled before it has started.
 final class BodyTask: Sendable {
     private let state = Monitor<(task: Task<Void, any Error>?, isCancelled: Bool)>((nil, false))

@@ -12,7 +12,7 @@ from formats import image_libraries
 from release import run
 
 #: The repositories of Swift whose code --static-swift-stdlib links. Their version is that of the toolchain.
-SWIFT_LIBRARIES = ("swift", "swift-corelibs-libdispatch", "swift-experimental-string-processing")
+SWIFT_LIBRARIES = ("swift", "swift-corelibs-libdispatch")
 
 
 def _library(name, version, purl):

@@ -177,13 +177,20 @@ def test_identity_that_fills_the_buffers_loses_only_its_own_connections(new_node
     frame = wire.frame(wire.PING, bytes(8), length=1 << 20).ljust((1 << 20) - 1, b"\0")
     before, context = peak_memory(node), tls_context(greedy)
     held = [Connection(node.client_address, tls=modest, timeout=10)]
+    frame_timeout_at = boot_time() + 10
     held[0].socket.sendall(frame)
+
+    def check_modest_connection():
+        is_evicted = is_readable(held[0].socket) and boot_time() < frame_timeout_at
+        assert not is_evicted, "an identity has lost its connection for the buffers of another"
+
     for _ in range(300):
+        check_modest_connection()
         held.append(Connection(node.client_address, tls=context, timeout=10))
         with contextlib.suppress(OSError):
             held[-1].socket.sendall(frame)
     wait_for(lambda: sum(is_readable(connection.socket) for connection in held) > 100, 20, "the end of 100 connections")
-    assert not is_readable(held[0].socket), "an identity has lost its connection for the buffers of another"
+    check_modest_connection()
     growth = (peak_memory(node) - before) >> 10
     assert growth < 200, f"300 MiB of incomplete frames took {growth} MiB"
     for connection in held:

@@ -28,9 +28,9 @@ extension Subcommand {
             in the queue does not count for --timeout. On a terminal, the command shows the queue position and the claim
             ID, to which the holder can transfer the lease. A wait also covers outages and full quotas.
 
-            A claim holds only while the number of holders is at most its own capacity: 1 for a lock or a writer, 5 for a
-            semaphore with five permits, no limit for a reader (--shared). Clients of one lease may give different
-            capacities. Members of a service have the capacity unlimited, and cannot use the same name as other claims.
+            With --capacity 5, up to five clients hold the lease at once. With --shared, any number of readers do, but
+            never beside a writer. If clients give different capacities, the smallest one among the holders applies.
+            Members of a service have the capacity unlimited, and cannot use the same name as other claims.
 
               leasehold acquire jobs/nightly --wait 30s
               leasehold acquire databases/orders --capacity 5 --wait forever

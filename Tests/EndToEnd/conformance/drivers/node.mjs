@@ -291,6 +291,7 @@ async function perform(command) {
     emit("done", { id, error: describe(error) });
   } finally {
     calls.delete(id);
+    if (command.forget) handles.delete(id);
   }
 }
 

@@ -40,6 +40,9 @@ class Call:
             result = await self.perform(self.command)
         except (Exception, asyncio.CancelledError) as error:
             return write("done", id=self.command["id"], error=describe(error))
+        finally:
+            if self.command.get("forget"):
+                del calls[self.command["id"]]
         if self.command["op"] != "block":
             write("done", id=self.command["id"], result=result)
 

@@ -38,6 +38,9 @@ class Call(threading.Thread):
             result = self.perform(self.command)
         except Exception as error:
             return write("done", id=self.command["id"], error=describe(error))
+        finally:
+            if self.command.get("forget"):
+                del calls[self.command["id"]]
         if self.command["op"] != "block":
             write("done", id=self.command["id"], result=result)
 

@@ -65,6 +65,8 @@ class Call(threading.Thread):
             else:
                 write("log", message=line.strip())
         output, status = self.process.stdout.read(), self.process.wait()
+        if self.command.get("forget"):
+            del calls[self.command["id"]]
         if status == 0:
             # Either `run` has reported a skip, or the work has printed its result.
             report = json.loads(output) if self.command["op"] == "job" else None
@@ -97,5 +99,5 @@ try:
     for text in sys.stdin:
         perform(json.loads(text))
 finally:
-    for call in calls.values():
+    for call in list(calls.values()):
         call.process.terminate()

@@ -39,6 +39,7 @@ type command struct {
 	Token     uint64            `json:"token,string"`
 	Claim     leasehold.ClaimID `json:"claim"`
 	Contended bool              `json:"contended"`
+	Forget    bool              `json:"forget"`
 
 	LockDelayMS       int      `json:"lock_delay_ms"`
 	GraceMS           int      `json:"grace_ms"`

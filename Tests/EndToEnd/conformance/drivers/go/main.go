@@ -56,6 +56,9 @@ func main() {
 				defer cancel()
 				result, err := d.run(ctx, c)
 				emitDone(c.ID, result, err)
+				if c.Forget {
+					d.calls.Delete(c.ID)
+				}
 			}()
 		}
 	}

@@ -18,7 +18,7 @@ struct Command: Decodable {
     let target, ttlMs, cleanupMs, ms, count, workers, maxAttempts: Int?
     let graceMs, progressTimeoutMs, lossAfterMs, lockDelayMs, finishMs: Int?
     let waitMs, capacity, oncePer: Amount?
-    let steps, failAtEnd, force, contended: Bool?
+    let steps, failAtEnd, force, contended, forget: Bool?
 
     var ttl: Duration { .milliseconds(ttlMs ?? 15_000) }
     var grace: Duration { .milliseconds(graceMs ?? 10_000) }

@@ -16,6 +16,10 @@ extension Command {
                     emitFailure(error, of: id)
                 }
                 tasks.withLock { $0[id] = nil }
+                if forget == true {
+                    latestLeases.withLock { $0[id] = nil }
+                    Work.running.withLock { $0[id] = nil }
+                }
             }
         }
     }

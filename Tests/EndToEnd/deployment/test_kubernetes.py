@@ -108,7 +108,8 @@ def test_install_and_init_are_the_only_commands(prepared):
 def test_manifests_install_a_cluster(prepared):
     (file,) = prepared.folder.glob("*-manifests.yaml")
     file.write_text(file.read_text().replace("leasehold-system", prepared.namespace))
-    prepared.follow("-manifests.yaml", {"|registry.example.com/leasehold|": f":[0-9.]*|localhost/leasehold:{prepared.tag}|"})
+    image = f"localhost/leasehold:{prepared.tag}"
+    prepared.follow("-manifests.yaml", {"|registry.example.com/leasehold|": f":[0-9.]*|{image}|"})
     prepared.follow("leasehold init")
     assert len(prepared.ready_pods()) == 3
     prepared.wait_until_settled(3)

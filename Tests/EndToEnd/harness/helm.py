@@ -188,8 +188,9 @@ class Holders:
         self._release = release
         with release.administrator():
             release.follow("cert client certs worker")
-        manifest = release.text("kind: DaemonSet").replace("registry.example.com/", "localhost/")
-        (release.folder / "worker.yaml").write_text(re.sub(r"(localhost/leasehold):\S+", rf"\1:{release.tag}", manifest))
+        image = f"localhost/leasehold:{release.tag}"
+        manifest = re.sub(r"registry.example.com/leasehold:\S+", image, release.text("kind: DaemonSet"))
+        (release.folder / "worker.yaml").write_text(manifest)
         release.shell("kubectl apply -f worker.yaml; kubectl rollout status daemonset/worker --timeout 2m")
         self._pods = list(release.pods("app=worker"))
         self.tokens = self.wait_for_tokens()

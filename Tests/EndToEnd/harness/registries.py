@@ -21,6 +21,8 @@ _RELEASE = runpy.run_path(PACKAGING / "release.py")
 REPOSITORY, GO_MODULE, IMAGE = (_RELEASE[name] for name in ("REPOSITORY", "GO_MODULE", "IMAGE"))
 _SITE, _REGISTRY = urllib.parse.urlsplit(REPOSITORY), urllib.parse.urlsplit(f"//{IMAGE}")
 _SITE_ADDRESS, _INDEX_PORT = "127.0.0.2", 8080
+#: Another name of the site. npm takes every address at github.com for a Git repository.
+_NPM_HOST = "npm.test"
 _GO_IMPORT = f'<meta name="go-import" content="{GO_MODULE} git https://{GO_MODULE}">'
 
 
@@ -37,7 +39,7 @@ class _Site(http.server.SimpleHTTPRequestHandler):
     def do_PUT(self):
         package = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         (version,), (attachment,) = package["versions"].values(), package.pop("_attachments").values()
-        version["dist"]["tarball"] = f"https://{_SITE.hostname}{self.path}.tgz"
+        version["dist"]["tarball"] = f"https://{_NPM_HOST}{self.path}.tgz"
         path = pathlib.Path(self.translate_path(self.path))
         _write(path, json.dumps(package))
         path.with_suffix(".tgz").write_bytes(base64.b64decode(attachment["data"]))
@@ -66,13 +68,13 @@ class Registries:
         self._site, self._key, self._certificate = (self.folder / name for name in ("site", "site.key", "site.crt"))
         #: The folder that has the files of each release below its tag.
         self.downloads = self._site / _SITE.path.lstrip("/") / "releases/download"
-        self.hosts = ["127.0.0.1 localhost", f"{_SITE_ADDRESS} {_SITE.hostname}", f"127.0.0.1 {_REGISTRY.hostname}"]
+        self.hosts = ["127.0.0.1 localhost", f"{_SITE_ADDRESS} {_SITE.hostname} {_NPM_HOST}", f"127.0.0.1 {_REGISTRY.hostname}"]
         #: What points the tools of a user at the stand-ins.
         self.variables = dict.fromkeys(("SSL_CERT_FILE", "CURL_CA_BUNDLE", "NODE_EXTRA_CA_CERTS"), str(self._certificate)) | {
             "PIP_INDEX_URL": f"http://127.0.0.1:{_INDEX_PORT}/simple",
             "GOPROXY": f"https://{_SITE.hostname}/go/cache/download",
             "GOSUMDB": "off",
-            "npm_config_registry": f"https://{_SITE.hostname}/npm/",
+            "npm_config_registry": f"https://{_NPM_HOST}/npm/",
         }
         # With this home, the publisher has none of the real credentials.
         self._publisher = self.variables | tools | {"HOME": stage.directory, "COSIGN_PASSWORD": ""}
@@ -87,10 +89,10 @@ class Registries:
         self.run("git", "init", "--bare", "mirror.git")
         self.run("git", "config", "--global", f"url.file://{self.folder}/mirror.git.insteadOf", f"https://{GO_MODULE}")
         _write(self._site / GO_MODULE.split("/", 1)[1] / "index.html", _GO_IMPORT)
-        _write(self.folder / ".npmrc", f"//{_SITE.hostname}/npm/:_authToken=unused\n")
+        _write(self.folder / ".npmrc", f"//{_NPM_HOST}/npm/:_authToken=unused\n")
 
     def _start_site(self):
-        names = f"subjectAltName=DNS:{_SITE.hostname},DNS:{_REGISTRY.hostname}"
+        names = f"subjectAltName=DNS:{_SITE.hostname},DNS:{_NPM_HOST},DNS:{_REGISTRY.hostname}"
         request = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=rehearsal"
         succeed([*request.split(), "-addext", names, "-keyout", self._key, "-out", self._certificate])
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

@@ -92,9 +92,13 @@ let instructions: [Target] = [.target(name: "CChecksum")]
 /// The page for browsers, compiled into the program.
 let page: [Target] = [.target(name: "CLeaseholdPage", exclude: ["page.html"])]
 
+/// Selects on Linux the event loop that macOS uses, so that tests can run it.
+let backend: [CSetting] =
+    Context.environment["PORTABLE_LEASEHOLD_BACKEND"] == "1" ? [.define("LEASEHOLD_PORTABLE")] : []
+
 /// What touches the kernel, and what is built on it.
 let impure: [Target] = [
-    .target(name: "CLeaseholdSystem"),
+    .target(name: "CLeaseholdSystem", cSettings: backend),
     .target(name: "CLeaseholdTLS"),
     .target(
         name: "LeaseholdSystem", dependencies: ["CLeaseholdSystem", "CLeaseholdTLS", "LeaseholdBase"],

@@ -37,7 +37,12 @@ void leasehold_error_text(int32_t number, char *buffer, size_t capacity) {
 }
 
 // Never retried after EINTR. The descriptor is closed anyway, and another thread may already have reused its number.
-int32_t leasehold_close(int32_t descriptor) { return (int32_t)checked(close(descriptor)); }
+int32_t leasehold_close(int32_t descriptor) {
+#ifdef LEASEHOLD_PORTABLE
+    leasehold_forget_descriptor(descriptor);
+#endif
+    return (int32_t)checked(close(descriptor));
+}
 
 long leasehold_read(int32_t descriptor, void *buffer, size_t count) { return checked(read(descriptor, buffer, count)); }
 
@@ -55,9 +60,13 @@ int32_t leasehold_is_terminal(int32_t descriptor) { return isatty(descriptor) ==
 long leasehold_raise_descriptor_limit(void) {
     struct rlimit limit;
     if (getrlimit(RLIMIT_NOFILE, &limit) < 0) return -(long)errno;
-    if (limit.rlim_cur < limit.rlim_max) {
+    rlim_t wanted = limit.rlim_max;
+#ifdef LEASEHOLD_PORTABLE
+    if (wanted > portable_descriptors_max) wanted = portable_descriptors_max;
+#endif
+    if (limit.rlim_cur != wanted) {
         struct rlimit raised = limit;
-        raised.rlim_cur = limit.rlim_max;
+        raised.rlim_cur = wanted;
         if (setrlimit(RLIMIT_NOFILE, &raised) == 0) limit = raised;
     }
     return limit.rlim_cur > INT32_MAX ? INT32_MAX : (long)limit.rlim_cur;

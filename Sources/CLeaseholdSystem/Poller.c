@@ -7,11 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#ifdef __linux__
+#ifndef LEASEHOLD_PORTABLE
 
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
-#include <sys/random.h>
 #include <sys/signalfd.h>
 #include <sys/syscall.h>
 
@@ -80,18 +79,6 @@ void leasehold_wake_up_clear(int32_t descriptor) {
     while (read(descriptor, &count, sizeof count) < 0 && errno == EINTR) {}
 }
 
-int32_t leasehold_random(void *buffer, size_t count) {
-    uint8_t *next = buffer;
-    while (count > 0) {
-        ssize_t length = getrandom(next, count, 0);
-        if (length < 0 && errno == EINTR) continue;
-        if (length < 0) return -errno;
-        next += length;
-        count -= (size_t)length;
-    }
-    return 0;
-}
-
 int32_t leasehold_signals_create(const int32_t *signals, int32_t count) {
     sigset_t set;
     sigemptyset(&set);
@@ -110,30 +97,37 @@ int32_t leasehold_signals_next(int32_t descriptor) {
     return length == sizeof information ? (int32_t)information.ssi_signo : -EIO;
 }
 
+#endif
+
+#ifdef __linux__
+
+#include <sys/random.h>
+
+int32_t leasehold_random(void *buffer, size_t count) {
+    uint8_t *next = buffer;
+    while (count > 0) {
+        ssize_t length = getrandom(next, count, 0);
+        if (length < 0 && errno == EINTR) continue;
+        if (length < 0) return -errno;
+        next += length;
+        count -= (size_t)length;
+    }
+    return 0;
+}
+
 #define MONOTONIC_CLOCK CLOCK_BOOTTIME
 
 #else
 
 #include <stdlib.h>
 
-int32_t leasehold_poller_create(void) { return -ENOSYS; }
-int32_t leasehold_poller_add(int32_t p, int32_t d, uint32_t i, uint64_t u) { return -ENOSYS; }
-int32_t leasehold_poller_change(int32_t p, int32_t d, uint32_t i, uint64_t u) { return -ENOSYS; }
-int32_t leasehold_poller_remove(int32_t p, int32_t d) { return -ENOSYS; }
-int32_t leasehold_poller_wait(int32_t p, leasehold_event *e, int32_t c, int64_t n) { return -ENOSYS; }
-int32_t leasehold_wake_up_create(void) { return -ENOSYS; }
-void leasehold_wake_up_signal(int32_t descriptor) {}
-void leasehold_wake_up_clear(int32_t descriptor) {}
-int32_t leasehold_signals_create(const int32_t *signals, int32_t count) { return -ENOSYS; }
-int32_t leasehold_signals_next(int32_t descriptor) { return -ENOSYS; }
-
 int32_t leasehold_random(void *buffer, size_t count) {
     arc4random_buf(buffer, count);
     return 0;
 }
 
-// On Darwin, this clock advances while the machine sleeps.
-#define MONOTONIC_CLOCK CLOCK_MONOTONIC
+// On Darwin, this is mach_continuous_time: it advances while the machine sleeps, and time adjustments do not affect it.
+#define MONOTONIC_CLOCK CLOCK_MONOTONIC_RAW
 
 #endif
 

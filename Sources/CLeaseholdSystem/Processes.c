@@ -35,12 +35,14 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
     if (options->terminal >= 0) leasehold_terminal_set_group(options->terminal, getpid());
     if (options->inherited_descriptor >= 0 && fcntl(options->inherited_descriptor, F_SETFD, 0) < 0) goto failed;
     if (options->directory != NULL && chdir(options->directory) < 0) goto failed;
-#ifdef __linux__
+#ifndef LEASEHOLD_PORTABLE
     if (options->dies_with_parent) {
         if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0) goto failed;
         // The parent may have died before the kernel was asked to watch it.
         if (getppid() != parent) _exit(127);
     }
+#else
+    if (options->dies_with_parent && leasehold_start_parent_watch() < 0) goto failed;
 #endif
     // The witness must be in the group before the program can handle a signal.
     char byte;
@@ -68,9 +70,11 @@ failed:;
 
 int32_t leasehold_spawn(const leasehold_spawn_options *options) {
     int report[2];
-#ifdef __linux__
+#ifndef LEASEHOLD_PORTABLE
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, report) < 0) return -errno;
 #else
+    int32_t prepared = options->dies_with_parent ? leasehold_prepare_parent_watch() : 0;
+    if (prepared < 0) return prepared;
     if (socketpair(AF_UNIX, SOCK_STREAM, 0, report) < 0) return -errno;
     fcntl(report[0], F_SETFD, FD_CLOEXEC);
     fcntl(report[1], F_SETFD, FD_CLOEXEC);
@@ -139,8 +143,11 @@ int64_t leasehold_resident_bytes(int32_t pid) {
 #include <mach-o/dyld.h>
 
 long leasehold_executable_path(char *buffer, size_t capacity) {
-    uint32_t size = (uint32_t)capacity;
-    if (_NSGetExecutablePath(buffer, &size) != 0) return -ENAMETOOLONG;
+    char path[PATH_MAX];
+    uint32_t size = sizeof path;
+    if (capacity < PATH_MAX || _NSGetExecutablePath(path, &size) != 0) return -ENAMETOOLONG;
+    // That path can be relative, and contain links.
+    if (realpath(path, buffer) == NULL) return -errno;
     return (long)strlen(buffer);
 }
 
@@ -221,7 +228,14 @@ int32_t leasehold_thread_start(const char *name, void (*body)(void *), void *con
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pthread_t created;
-    int failure = pthread_create(&created, NULL, run_thread, start);
+    pthread_attr_t attributes;
+    pthread_attr_init(&attributes);
+#ifdef LEASEHOLD_PORTABLE
+    // The usual size on Linux. Darwin's default is 512 KiB.
+    pthread_attr_setstacksize(&attributes, 8 << 20);
+#endif
+    int failure = pthread_create(&created, &attributes, run_thread, start);
+    pthread_attr_destroy(&attributes);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failure != 0) {
         free(start);

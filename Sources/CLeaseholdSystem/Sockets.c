@@ -118,17 +118,25 @@ int32_t leasehold_resolve(
     return count;
 }
 
-static int open_socket(int family) {
-#ifdef __linux__
-    return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-#else
-    int descriptor = socket(family, SOCK_STREAM, 0);
+#ifdef LEASEHOLD_PORTABLE
+// Sets what Linux sets through the flags of socket, accept4 and send. Passes -1 through.
+static int configure_socket(int descriptor) {
     if (descriptor < 0) return -1;
-    int on = 1;
     fcntl(descriptor, F_SETFD, FD_CLOEXEC);
     fcntl(descriptor, F_SETFL, O_NONBLOCK);
+#ifdef SO_NOSIGPIPE
+    int on = 1;
     setsockopt(descriptor, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
+#endif
     return descriptor;
+}
+#endif
+
+static int open_socket(int family) {
+#ifndef LEASEHOLD_PORTABLE
+    return socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+#else
+    return configure_socket(socket(family, SOCK_STREAM, 0));
 #endif
 }
 
@@ -239,17 +247,12 @@ int32_t leasehold_bound_port(int32_t descriptor) {
 }
 
 int32_t leasehold_accept(int32_t listener) {
-#ifdef __linux__
+#ifndef LEASEHOLD_PORTABLE
     int descriptor = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
-    if (descriptor < 0) return -errno;
 #else
-    int descriptor = accept(listener, NULL, NULL);
-    if (descriptor < 0) return -errno;
-    int on = 1;
-    fcntl(descriptor, F_SETFD, FD_CLOEXEC);
-    fcntl(descriptor, F_SETFL, O_NONBLOCK);
-    setsockopt(descriptor, SOL_SOCKET, SO_NOSIGPIPE, &on, sizeof on);
+    int descriptor = configure_socket(accept(listener, NULL, NULL));
 #endif
+    if (descriptor < 0) return -errno;
     send_without_delay(descriptor);
     reduce_retransmission_delay(descriptor);
     enable_keep_alive(descriptor);

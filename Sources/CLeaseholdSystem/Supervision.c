@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#ifdef __linux__
+#ifndef LEASEHOLD_PORTABLE
 #include <sys/prctl.h>
 #include <sys/timerfd.h>
 #endif
@@ -83,7 +83,9 @@ int32_t leasehold_terminal_set_group(int32_t terminal, int32_t group) {
     return result;
 }
 
-#ifdef __linux__
+#ifndef LEASEHOLD_PORTABLE
+
+const bool leasehold_has_supervision = true;
 
 int32_t leasehold_become_subreaper(void) {
     // If this signal is ignored, the exit status of children is lost.
@@ -233,6 +235,8 @@ int32_t leasehold_timer_set(int32_t timer, uint64_t time) {
 
 #else
 
+const bool leasehold_has_supervision = false;
+
 int32_t leasehold_become_subreaper(void) { return -ENOSYS; }
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
 int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
@@ -240,7 +244,5 @@ int32_t leasehold_probe_supervision(void) { return -ENOSYS; }
 int32_t leasehold_start_witness(void) { return -ENOSYS; }
 int32_t leasehold_is_pending(int32_t pid, int32_t signal) { return 0; }
 int32_t leasehold_channel_create(int32_t ends[2]) { return -ENOSYS; }
-int32_t leasehold_timer_create(void) { return -ENOSYS; }
-int32_t leasehold_timer_set(int32_t timer, uint64_t time) { return -ENOSYS; }
 
 #endif

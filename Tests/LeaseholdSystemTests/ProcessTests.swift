@@ -42,7 +42,8 @@ struct ProcessTests {
         #expect(error == SystemError(call: .spawn, code: .notFound))
     }
 
-    @Test func childDiesWithTheThreadThatStartedIt() throws {
+    @Test(.enabled(if: Descendants.canBeSupervised))
+    func childDiesWithTheThreadThatStartedIt() throws {
         let started = Monitor<ChildProcess?>(nil)
         let thread = try SystemThread(name: "parent") {
             var options = ChildProcess.Options(arguments: ["sleep", "1000"])

@@ -20,7 +20,8 @@ struct SupervisionCallsTests {
         #expect(ProcessTable.groupsLed(by: [Self.entry(4, 1, 3)], including: 3) == [3])
     }
 
-    @Test func processTableContainsThisProcessAndItsChildren() throws {
+    @Test(.enabled(if: Descendants.canBeSupervised))
+    func processTableContainsThisProcessAndItsChildren() throws {
         let child = try ChildProcess.spawn(executable: "/bin/sleep", .init(arguments: ["a (b) c", "1000"]))
         #expect(ProcessTable.current().isComplete && !ProcessTable([]).isComplete)
         let found = ProcessTable.current().entries.first { $0.id == child.id }
@@ -30,7 +31,8 @@ struct SupervisionCallsTests {
         _ = try child.wait()
     }
 
-    @Test func channelPreservesMessagesAndReportsItsEnd() throws {
+    @Test(.enabled(if: Descendants.canBeSupervised))
+    func channelPreservesMessagesAndReportsItsEnd() throws {
         let ends = try MessageChannel.pair()
         var arrivals = [ends.near.receive()]
         var isSent = [ends.far.send([1, 2, 3]), ends.far.send([4])]
@@ -42,7 +44,8 @@ struct SupervisionCallsTests {
     }
 
     /// The kernel reports lost messages before it delivers the received ones.
-    @Test func lastMessagesArriveDespiteUnreadOnes() throws {
+    @Test(.enabled(if: Descendants.canBeSupervised))
+    func lastMessagesArriveDespiteUnreadOnes() throws {
         let ends = try MessageChannel.pair()
         let isSent = [ends.near.send([1]), ends.far.send([2]), ends.far.send([3])]
         let near = ends.takeNearEnd()

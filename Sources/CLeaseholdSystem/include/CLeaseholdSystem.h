@@ -136,6 +136,7 @@ extern const int32_t leasehold_signal_terminal_input;
 extern const int32_t leasehold_signal_terminal_output;
 
 // Blocks the signals for this thread and the threads that it starts, and delivers them through the returned descriptor.
+// The portable backend installs handlers for the process instead.
 int32_t leasehold_signals_create(const int32_t *signals, int32_t count);
 // Returns the number of the next signal, or -EAGAIN.
 int32_t leasehold_signals_next(int32_t descriptor);
@@ -209,7 +210,8 @@ typedef struct {
     int32_t own_group;
     // The working directory. NULL: inherit.
     const char *directory;
-    // The kernel kills the child when the thread that started it ends. Linux only.
+    // The kernel kills the child when the thread that started it ends. In the portable backend, the child is killed
+    // when this process ends.
     int32_t dies_with_parent;
     // The child inherits ignored signals, as from a shell, except SIGPIPE and SIGCHLD.
     int32_t inherits_ignored_signals;
@@ -256,6 +258,8 @@ typedef struct {
     int32_t id, parent, group;
 } leasehold_process;
 
+// False in the portable backend, which has no subreaper, process list, witness or channel.
+extern const bool leasehold_has_supervision;
 // Makes this process the parent of orphaned descendants (a "child subreaper").
 int32_t leasehold_become_subreaper(void);
 // Reports a state change of any child. Returns its PID and sets *code, *signal or *stopped (the signal that stopped
@@ -297,6 +301,7 @@ int32_t leasehold_terminal_set_group(int32_t terminal, int32_t group);
 // Creates a pair of connected sockets that preserve message boundaries.
 int32_t leasehold_channel_create(int32_t ends[2]);
 // A timer descriptor. It becomes readable at a time of the monotonic clock. Zero turns it off.
+// Only the thread that waits for it may set it.
 int32_t leasehold_timer_create(void);
 int32_t leasehold_timer_set(int32_t timer, uint64_t time);
 

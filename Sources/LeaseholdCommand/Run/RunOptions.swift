@@ -60,6 +60,12 @@ struct RunOptions {
 
     /// Returns whether all descendants can be found and killed. If not, throws unless the user accepts that.
     private static func checkSupervision(_ arguments: Arguments) throws(CommandError) -> Bool {
+        guard Descendants.canBeSupervised else {
+            throw CommandError(
+                .processesHidden,
+                "run needs Linux: this system cannot track all processes of a command, so they could outlive the lease. "
+                    + "Use a Linux container, or hold the lease with a client library")
+        }
         let problem: String?
         do throws(SystemError) { problem = try Descendants.findSupervisionProblem() } catch {
             throw CommandError(error)

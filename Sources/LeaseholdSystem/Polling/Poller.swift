@@ -9,7 +9,7 @@ struct Readiness: OptionSet, Hashable, Sendable {
     static var broken: Readiness { Readiness(rawValue: UInt32(leasehold_event_broken)) }
 }
 
-/// Waits for descriptors to become ready (epoll, level-triggered).
+/// Waits for descriptors to become ready (level-triggered: epoll, or poll in the portable backend).
 ///
 /// Each descriptor has a number that is returned with its events. Include a generation in it to recognize stale events
 /// of a descriptor that was closed and reused within the same turn.

@@ -17,7 +17,7 @@ package enum CurrentProcess {
         #if os(Linux)
         "/proc/self/exe"
         #else
-        try executable()
+        try executablePath()
         #endif
     }
 

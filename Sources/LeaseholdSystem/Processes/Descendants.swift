@@ -6,6 +6,9 @@ package import LeaseholdBase
 /// After ``becomeSubreaper()``, descendants cannot escape by leaving their process group or session, or by outliving
 /// their parent: orphans become children of this process. When there is no child left, there is no descendant left.
 package enum Descendants {
+    /// Whether a process can keep track of its descendants. False with the portable backend.
+    package static var canBeSupervised: Bool { leasehold_has_supervision }
+
     /// Makes this process the parent of orphaned descendants.
     package static func becomeSubreaper() throws(SystemError) {
         _ = try syscall(.prctl) { leasehold_become_subreaper() }

@@ -187,14 +187,22 @@ def first_port(process):
     return int(json.loads(process.stdout.readline())["endpoints"].split(",")[0].split(":")[1])
 
 
+def is_open(host, port):
+    with socket.socket() as probe:
+        return probe.connect_ex((host, port)) == 0
+
+
 def open_ports(first):
     """Whether the client, peer and HTTP ports accept connections at another address."""
+    return [is_open(OTHER_ADDRESS, first + offset) for offset in (0, 100, 200)]
 
-    def is_open(port):
-        with socket.socket() as probe:
-            return probe.connect_ex((OTHER_ADDRESS, port)) == 0
 
-    return [is_open(first + offset) for offset in (0, 100, 200)]
+def test_nodes_end_when_dev_is_killed(stage):
+    process = start_temporary(stage)
+    port = first_port(process)
+    assert is_open("127.0.0.1", port)
+    process.kill()
+    wait_for(lambda: not is_open("127.0.0.1", port), 30, "the end of the node")
 
 
 def test_only_loopback_is_served_by_default(stage):

@@ -6,6 +6,7 @@ import Testing
 
 /// The guardian as a real process with real commands, without a cluster. No test depends on time. Each test waits for
 /// its guardian, because an unreaped child would hide the exits of other children from the testing library.
+@Suite(.enabled(if: Descendants.canBeSupervised))
 struct GuardianTests {
     /// A guardian and the files that its command has written.
     final class Started {

@@ -1,0 +1,50 @@
+import LeaseholdBase
+import Testing
+
+@testable import LeaseholdSystem
+
+/// What the event loop expects of both backends.
+struct PollerTests {
+    private func readyData(of poller: borrowing Poller) throws -> [UInt64] {
+        try (0..<poller.wait(atMost: .zero)).map { poller.event($0).data }
+    }
+
+    private func signaledWakeUp() throws -> WakeUp {
+        let wakeUp = try WakeUp()
+        wakeUp.signal()
+        return wakeUp
+    }
+
+    @Test func wakeUpStaysReadyUntilItIsCleared() throws {
+        var poller = try Poller()
+        let wakeUp = try WakeUp()
+        try poller.add(wakeUp.number, .readable, data: 1)
+        // More than a pipe holds.
+        for _ in 0..<70_000 { wakeUp.signal() }
+        let before = try [readyData(of: poller), readyData(of: poller)]
+        wakeUp.clear()
+        let after = try readyData(of: poller)
+        withExtendedLifetime(wakeUp) { #expect(before == [[1], [1]] && after.isEmpty) }
+    }
+
+    @Test func closedDescriptorIsForgotten() throws {
+        var poller = try Poller()
+        try withExtendedLifetime(WakeUp()) { try poller.add($0.number, .readable, data: 1) }
+        // It usually gets the same number.
+        let successor = try signaledWakeUp()
+        let ready = try readyData(of: poller)
+        withExtendedLifetime(successor) { #expect(ready.isEmpty) }
+    }
+
+    @Test func readyDescriptorsTakeTurnsBehindThoseOfNormalPriority() throws {
+        CurrentProcess.raiseDescriptorLimit()
+        var poller = try Poller()
+        let wakeUps = try (0...300).map { _ in try signaledWakeUp() }
+        for (index, wakeUp) in wakeUps.enumerated() {
+            try poller.add(wakeUp.number, .readable, data: UInt64(index), priority: index == 300 ? .normal : .low)
+        }
+        let turns = try [readyData(of: poller), readyData(of: poller)]
+        #expect(turns.map(\.first) == [300, 300])
+        withExtendedLifetime(wakeUps) { #expect(Set(turns.joined()).count == 301) }
+    }
+}

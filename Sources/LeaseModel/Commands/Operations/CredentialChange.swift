@@ -23,7 +23,7 @@ package enum CredentialChangeView: ~Escapable {
             let identity = try reader.slice(identityBytes)
             self = .create(hash, identity: identity, note: try reader.slice(noteBytes), ttl: ttl)
         case 2: self = .revoke(CredentialID(try reader.uint64()))
-        default: throw .invalid
+        default: throw .unsupported
         }
     }
 

@@ -75,6 +75,7 @@ private enum Option {
     static let hasVersion: UInt8 = 2
     static let hasTTL: UInt8 = 4
     static let deletesWithSession: UInt8 = 8
+    static var all: UInt8 { deletes | hasVersion | hasTTL | deletesWithSession }
 }
 
 /// A ``RecordWrite`` read in place. Fields that the action does not use are zero or empty.
@@ -99,9 +100,10 @@ package struct RecordWriteView: ~Escapable {
 
     @_lifetime(copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
-        guard let action = RecordAction(rawValue: try reader.byte()) else { throw .invalid }
+        guard let action = RecordAction(rawValue: try reader.byte()) else { throw .unsupported }
         self.action = action
         options = try reader.byte()
+        guard options & ~Option.all == 0 else { throw .unsupported }
         let expectedVersion = try reader.uint64()
         version = options & Option.hasVersion != 0 ? expectedVersion : nil
         flags = try reader.uint64()

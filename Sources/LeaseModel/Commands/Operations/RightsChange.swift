@@ -21,7 +21,7 @@ package enum RightsChangeView: ~Escapable {
             self = .setRules(try RulesView(&reader), replacing: version)
         case let action where action == 2 || action == 3:
             self = .setBlocked(try reader.slice(Int(try reader.uint16())), action == 2)
-        default: throw .invalid
+        default: throw .unsupported
         }
     }
 

@@ -49,7 +49,9 @@ struct LevelTests {
     }
 
     @Test func snapshotInAnOlderFormatIsRefused() {
-        let error = #expect(throws: SnapshotError.self) { try StateMachine(snapshot: OlderSnapshot.bytes) }
+        var snapshot = SnapshotBytes(StateMachine().snapshotBytes())
+        snapshot.chunks[0].format = 1
+        let error = #expect(throws: SnapshotError.self) { try StateMachine(snapshot: snapshot.bytes) }
         #expect(error?.description.contains("it was written before the first release") == true)
     }
 

@@ -29,8 +29,6 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     case clientHello = 32
     /// The response to ``clientHello``: ``ServerHello``.
     case serverHello = 33
-    /// Reserved for authentication in several steps.
-    case authenticate = 34
     /// A client's request: ``ClientRequestView``.
     case request = 35
     /// The response to a request: ``ClientResponseView``.

@@ -198,7 +198,7 @@ let tests: [Target] = [
             "CAllocationCounter", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
             "LeaseholdPeerWire",
             "LeaseholdJournal",
-            "LeaseholdReplica", "DiskSimulator", "Simulator",
+            "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdHTTP", "DiskSimulator", "Simulator",
         ], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdClientCoreTests",

@@ -1,5 +1,6 @@
 import DiskSimulator
 import LeaseModel
+import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
@@ -18,6 +19,9 @@ struct ScriptedDirectory {
     var commit: UInt64 = 0
     /// The log time of the last entry, in milliseconds.
     var milliseconds: UInt64 = 0
+    /// How far the wall clock is ahead of the log time, in milliseconds.
+    var wallOffset: UInt64 = 1_750_000_000_000
+    var votedFor: NodeID?
     private var sequence: UInt64 = 0
 
     static var configuration: JournalConfiguration {
@@ -39,7 +43,7 @@ struct ScriptedDirectory {
     }
 
     /// The directory of a node after the bootstrap of a cluster of three.
-    init(_ ids: [UInt64] = [1, 2, 3]) throws {
+    init(_ ids: [UInt64] = [1, 2, 3], firstEntry: BootstrapEntry? = nil) throws {
         try JournalDirectory.initialize(
             on: &disk, identity: DirectoryIdentity(node: Self.node, incarnation: Incarnation(22)),
             configuration: Self.configuration, seed: 3)
@@ -49,8 +53,12 @@ struct ScriptedDirectory {
             from: &disk, node: Self.node, configuration: Self.configuration, seed: 4, visitor: &visitor)
         journal.setCluster(Self.cluster)
         term = 1
-        let bootstrapEntry = try Self.membership(ids).encoded()
-        append(.membership, bootstrapEntry, hardState: true)
+        if let firstEntry {
+            index = firstEntry.header.index.rawValue
+            persist(hardState: true, truncateAfter: nil, [(firstEntry.header, firstEntry.payload)])
+        } else {
+            append(.membership, try Self.membership(ids).encoded(), hardState: true)
+        }
     }
 
     /// Continues with an existing directory.
@@ -68,7 +76,7 @@ struct ScriptedDirectory {
         milliseconds += 100
         let header = EntryHeader(
             index: LogIndex(index), term: Term(term), logTime: LogTime(milliseconds * 1_000_000),
-            wallTime: WallTime((1_750_000_000_000 + milliseconds) * 1_000_000), kind: kind,
+            wallTime: WallTime((wallOffset + milliseconds) * 1_000_000), kind: kind,
             payloadCount: payload.count)
         persist(hardState: hardState, truncateAfter: nil, [(header, payload)])
     }
@@ -86,11 +94,26 @@ struct ScriptedDirectory {
         append(.empty, [])
     }
 
+    /// Commits all entries, and takes a snapshot of them.
+    mutating func takeSnapshot() throws {
+        commitAll()
+        let backup = try readStoppedNode().backup
+        var effects: [DiskEffect] = []
+        let hasBegun = journal.beginSnapshot(backup.header, into: &effects)
+        try #require(hasBegun)
+        let content = backup.snapshotContent()
+        journal.appendSnapshot(content.span.bytes, now: .zero, into: &effects)
+        journal.finishSnapshot(now: .zero, into: &effects)
+        // The journal pauses between the steps of a snapshot.
+        perform(effects, timePerEffect: .milliseconds(1))
+        commitAll()
+    }
+
     private mutating func persist(
         hardState: Bool, truncateAfter: LogIndex?, _ entries: [(header: EntryHeader, payload: [UInt8])]
     ) {
         journal.beginAppend(
-            number: journal.accepted.next, issuedIn: Term(term), hardState: hardState ? (Term(term), nil) : nil,
+            number: journal.accepted.next, issuedIn: Term(term), hardState: hardState ? (Term(term), votedFor) : nil,
             truncateAfter: truncateAfter, commitIndex: LogIndex(commit))
         for entry in entries { journal.appendEntry(entry.header, payload: entry.payload.span.bytes) }
         var effects: [DiskEffect] = []
@@ -106,12 +129,13 @@ struct ScriptedDirectory {
         perform(effects)
     }
 
-    private mutating func perform(_ effects: [DiskEffect]) {
-        var effects = effects
+    private mutating func perform(_ effects: [DiskEffect], timePerEffect: Nanoseconds = .zero) {
+        var (effects, now) = (effects, MonotonicTime.zero)
         while !effects.isEmpty {
             let effect = effects.removeFirst()
-            let (completion, _) = disk.perform(effect, batch: journal.batchBytes)
-            _ = journal.handleCompletion(completion, now: .zero, into: &effects)
+            let (completion, _) = disk.perform(effect, of: journal)
+            now = now + timePerEffect
+            _ = journal.handleCompletion(completion, now: now, into: &effects)
         }
     }
 
@@ -163,6 +187,14 @@ struct IgnoringVisitor: JournalVisitor {
 }
 
 extension Backup {
+    /// The snapshot of the state machine, without the file around it.
+    func snapshotContent() -> [UInt8] {
+        var (machine, content) = (machine, [UInt8]())
+        machine.beginSnapshot()
+        _ = machine.writeSnapshot(atMost: .max, into: &content)
+        return content
+    }
+
     /// The encoded file and its snapshot ID.
     func file() -> (bytes: [UInt8], id: SnapshotID) {
         var writer = BackupWriter(self)

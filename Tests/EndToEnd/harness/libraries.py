@@ -9,7 +9,7 @@ import shutil
 import sys
 
 from harness import packages, processes
-from harness.paths import BUILD, PYTHON_CLIENT, TESTS, TOP
+from harness.paths import PYTHON_CLIENT, TESTS, TOP
 
 DRIVERS = TESTS / "conformance/drivers"
 #: `threads` and `asyncio` are the two forms of the Python library. `-k go` would select other tests too.
@@ -39,24 +39,24 @@ def _compile(command, **options):
     assert status == 0, f"{shlex.join(map(str, command))} failed:\n{output}{error}"
 
 
-def _build_golang(folder):
-    _compile(["go", "build", "-buildvcs=false", "-o", folder / "driver"], cwd=DRIVERS / "go")
+def _build_golang(folder, top):
+    _compile(["go", "build", "-buildvcs=false", "-o", folder / "driver"], cwd=top / DRIVERS.relative_to(TOP) / "go")
 
 
-def _build_typescript(folder):
-    _compile([TOP / "Tools/clients/typescript/build", folder / "node_modules/leasehold"])
-    shutil.copy(DRIVERS / "node.mjs", folder)
+def _build_typescript(folder, top):
+    _compile([top / "Tools/clients/typescript/build", folder / "node_modules/leasehold"])
+    shutil.copy(top / DRIVERS.relative_to(TOP) / "node.mjs", folder)
 
 
-def _built(name, build):
+def _built(name, build, top=TOP):
     """Returns the folder of a driver. One worker of a run builds it."""
-    folder, run = BUILD / "drivers" / name, os.environ.get("PYTEST_XDIST_TESTRUNUID", str(os.getpid()))
+    folder, run = top / ".build/drivers" / name, os.environ.get("PYTEST_XDIST_TESTRUNUID", str(os.getpid()))
     folder.mkdir(parents=True, exist_ok=True)
     with open(folder / "built-by", "a+", encoding="utf-8") as mark:
         fcntl.flock(mark, fcntl.LOCK_EX)
         mark.seek(0)
         if mark.read() != run:
-            build(folder)
+            build(folder, top)
             mark.truncate(0)
             mark.write(run)
     return folder
@@ -75,17 +75,23 @@ def run_node(*arguments, **variables):
 
 
 @functools.cache
-def library(name):
-    """Returns a library of `NAMES`, or `run`, or with `other` the one whose driver is the command in CONFORMANCE_DRIVER."""
+def library(name, top=TOP):
+    """Returns a library of `NAMES`, or `run`, or with `other` the one whose driver is the command in CONFORMANCE_DRIVER.
+
+    `top` can be the checkout of another version, with a release build.
+    """
+    binary = os.environ["LEASEHOLD"] if top == TOP else top / ".build/release/leasehold"
+    drivers, python_client = (top / folder.relative_to(TOP) for folder in (DRIVERS, PYTHON_CLIENT))
     match name:
         case "swift":
-            return Library(name, (os.path.join(os.path.dirname(os.environ["LEASEHOLD"]), "leasehold-driver"),))
+            return Library(name, (os.path.join(os.path.dirname(binary), "leasehold-driver"),))
         case "threads" | "asyncio":
-            return Library(name, (sys.executable, DRIVERS / f"python_{name}.py"), {"PYTHONPATH": str(PYTHON_CLIENT)})
+            return Library(name, (sys.executable, drivers / f"python_{name}.py"), {"PYTHONPATH": str(python_client)})
         case "run":
-            return Library(name, (sys.executable, DRIVERS / "run.py", os.environ["LEASEHOLD"]))
+            return Library(name, (sys.executable, drivers / "run.py", binary))
         case "golang":
-            return Library(name, (_built(name, _build_golang) / "driver",))
+            return Library(name, (_built(name, _build_golang, top) / "driver",))
         case "typescript":
-            return Library(name, (packages.installed("languages") / "bin/node", _built(name, _build_typescript) / "node.mjs"))
+            driver = _built(name, _build_typescript, top) / "node.mjs"
+            return Library(name, (packages.installed("languages") / "bin/node", driver))
     return Library(name, tuple(shlex.split(os.environ["CONFORMANCE_DRIVER"])))

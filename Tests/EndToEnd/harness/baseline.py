@@ -1,0 +1,58 @@
+"""The earlier version that this one must be compatible with."""
+
+import os
+import pathlib
+import shutil
+
+from harness.deployment import succeed
+from harness.paths import BUILD, TOP
+
+STORED_FORMATS = "Tests/StoredFormats"
+
+
+def git(repository, *words):
+    return succeed(["git", "-c", f"safe.directory={repository}", *words], cwd=repository).strip()
+
+
+def releases(repository):
+    """The tags of the releases in the history of HEAD, oldest first."""
+    return [
+        tag for tag in git(repository, "tag", "--merged", "HEAD", "--sort=version:refname", "v[0-9]*").split() if "-" not in tag
+    ]
+
+
+def changed_since_release(repository):
+    """The stored files of any release that were changed or removed afterwards."""
+    diff = ["diff", "--name-only", "--no-renames", "--diff-filter=a"]
+    return {path for tag in releases(repository) for path in git(repository, *diff, tag, "--", f"{STORED_FORMATS}/*/*").split()}
+
+
+def find_commit(repository):
+    """The commit of the last release. Until there is one, the last commit that stored formats."""
+    # In a shallow clone, HEAD seems to add all files, and would be compared with itself.
+    is_shallow = git(repository, "rev-parse", "--is-shallow-repository") == "true"
+    assert not is_shallow, "the history is incomplete: run git fetch --unshallow --tags"
+    selection = releases(repository)[-1:] or ["HEAD", "--", f"{STORED_FORMATS}/*/*"]
+    commit = git(repository, "rev-list", "-1", *selection)
+    assert commit, f"no commit has added files to {STORED_FORMATS}"
+    return commit
+
+
+def checkout():
+    """Returns the sources of the baseline, with its programs in .build/release. Later calls reuse the build."""
+    if prebuilt := os.environ.get("LEASEHOLD_BASELINE"):
+        folder = pathlib.Path(prebuilt)
+    else:
+        commit = find_commit(TOP)
+        folder = BUILD / "baseline" / commit
+        if not (folder / ".build").exists():
+            shutil.rmtree(folder.parent, ignore_errors=True)
+            folder.mkdir(parents=True)
+            git(TOP, "archive", f"--output={folder}.tar", commit)
+            succeed(["tar", "--no-same-owner", "-xf", f"{folder}.tar", "-C", folder])
+        for program in ("leasehold", "leasehold-driver", "leasehold-load"):
+            succeed(["swift", "build", "-c", "release", "--product", program], 1200, cwd=folder)
+    # Its TypeScript library is compiled with the types of Node.js that this checkout has installed.
+    if not (types := folder / ".build/node-types").exists():
+        types.symlink_to(BUILD / "node-types")
+    return folder

@@ -1,0 +1,125 @@
+"""An upgrade from the baseline and its rollback, under the load of the baseline's clients."""
+
+import contextlib
+import os
+import signal
+
+import pytest
+
+from harness import baseline, history, libraries
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.conformance import Lab
+from harness.driver import check_exclusion
+from harness.gateway import API, Caller
+from harness.timing import say, wait_for
+from harness.workload import background_load, caught_up, holders, report_writers, verify
+
+pytestmark = [pytest.mark.nightly, pytest.mark.alone, pytest.mark.timeout(1700)]
+
+TTL, PARTITIONS = 15, 12
+
+
+class OldClients:
+    """Each library, and `run`, holds a lease and works on partitions during the whole test."""
+
+    def __init__(self, lab, line, checkout):
+        self.lab, self.line, self.rounds = lab, line, 0
+        drivers = {name: lab.start(library=libraries.library(name, checkout), timeout=25) for name in (*libraries.NAMES, "run")}
+        self.tenures = [driver.hold(f"kept/{name}", ttl=TTL).started() for name, driver in drivers.items()]
+        self.workers = [driver.send("partitions", name="group", count=PARTITIONS, ttl_ms=TTL * 1000) for driver in lab.drivers]
+        self.libraries = [drivers[name] for name in libraries.NAMES]
+        self.watches = [driver.send("observe", name="turns") for driver in self.libraries]
+        share = PARTITIONS // len(drivers)
+        wait_for(lambda: all(len(worker.working) == share for worker in self.workers), 90, "equal shares of the partitions")
+        self.tenures += [tenure for worker in self.workers for tenure in worker.tenures if tenure.is_working]
+        self.keyed_claim = self.acquire_with_key(lab.cluster.nodes[1])
+
+    def acquire_with_key(self, node):
+        status, grant = Caller(node.http_address).ask(
+            "POST", API + "acquire", {"name": "keyed", "ttl": "1h"}, Idempotency_Key="k"
+        )
+        assert status == 200, grant
+        return grant["claim"]
+
+    @contextlib.contextmanager
+    def contending(self):
+        """The libraries compete for one lease. No call may fail."""
+        calls = [driver.send("cycle", prefix="contended", workers=1, ms=5000, contended=True) for driver in self.libraries]
+        yield
+        assert sum(call.result(90)["pairs"] for call in calls) > 0, "grants of the contended lease"
+
+    def check(self):
+        """Uses leases, records, watches and jobs, and checks that no lease was lost."""
+        self.rounds += 1
+        for driver in self.libraries:
+            call, content = driver.hold("turns", wait=30), f"{driver.library.name} {self.rounds}"
+            self.wait_for_watches(str(call.started().token))
+            call.send("save", content=content).result()
+            call.finish()
+            assert self.line.value(None, "record", "get", "turns")["content"] == content
+        job = {"name": "job", "once_for": str(self.rounds), "ttl_ms": TTL * 1000}
+        assert self.line.run("run", "job", "--once-for", job["once_for"], "--", "true")[0] == 0
+        assert not any(driver.send("job", **job).result()["ran"] for driver in self.libraries), "the job ran twice"
+        for node in self.lab.cluster.running:
+            assert self.acquire_with_key(node) == self.keyed_claim, f"claim of the repeated request at node {node.id}"
+        assert len(self.line.value(None, "status")["nodes"]) == 3
+        held = holders(self.lab.cluster.client(), "")
+        for tenure in self.tenures:
+            tenure.check_held()
+            assert [token for _, token in held[tenure.names[0]]] == [tenure.token]
+
+    def wait_for_watches(self, token):
+        def has_seen(watch):
+            return any(holder["token"] == token for found in watch.observations for holder in found)
+
+        wait_for(lambda: all(map(has_seen, self.watches)), 30, f"token {token} in all watches")
+
+
+def replace_program(cluster, node, program):
+    node.process.send_signal(signal.SIGTERM)
+    assert node.exit_within(30) == 0, f"exit status of node {node.id}"
+    cluster.binary = program
+    node.start()
+    cluster.ready()
+    caught_up(cluster, node)
+    assert os.path.samefile(f"/proc/{node.pid}/exe", program)
+
+
+def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage):
+    checkout = baseline.checkout()
+    cluster = Cluster(stage, "upgrade", http=True, snapshot_log=2 << 20)
+    old, new = (CommandLine(str(path), cluster.endpoints) for path in (checkout / ".build/release/leasehold", stage.binary))
+    say(f"from {checkout} to {new.table('version').strip()}")
+    cluster.binary = old.binary
+    cluster.start()
+    with contextlib.closing(Lab(stage, None, lambda: cluster)) as lab:
+        clients = OldClients(lab, old, checkout)
+        writers, loads = [history.Writer(cluster, str(number)) for number in range(2)], background_load(old)
+        for load in writers + loads:
+            load.start()
+        for line in (new, old):
+            for node in cluster.nodes.values():
+                # A backup makes the node take a snapshot, with which the other version then starts.
+                backup = f"{stage.directory}/{clients.rounds}.backup"
+                old.value(None, "backup", "save", backup, "--node", str(node.id), seconds=90)
+                line.value(None, "backup", "inspect", backup)
+                with clients.contending():
+                    replace_program(cluster, node, line.binary)
+                # In a mixed cluster, each version leads once.
+                for leader in ("1", "3"):
+                    old.value(None, "node", "transfer-leader", leader)
+                    cluster.ready()
+                    clients.check()
+        for load in writers + loads:
+            load.finish()
+        # The versions must also compute the same digest.
+        replace_program(cluster, cluster.nodes[1], new.binary)
+        clients.tenures[0].check_held(TTL)
+        clients.check()
+        cluster.agree(60)
+        check_exclusion(lab.drivers)
+        report_writers(writers)
+        verify(cluster, writers)
+        for load in loads:
+            load.verify(cluster)

@@ -10,7 +10,12 @@
 #define ADD_WORD(crc, word) (uint32_t)__builtin_ia32_crc32di(crc, word)
 #define ADD_BYTE(crc, byte) __builtin_ia32_crc32qi(crc, byte)
 
+#if defined(__APPLE__)
+// Every supported Mac has SSE 4.2. The test for it would need the compiler's runtime library.
+bool leasehold_crc32c_is_supported(void) { return true; }
+#else
 bool leasehold_crc32c_is_supported(void) { return __builtin_cpu_supports("sse4.2"); }
+#endif
 
 #elif defined(__aarch64__)
 

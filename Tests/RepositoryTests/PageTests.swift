@@ -15,8 +15,8 @@ struct PageTests {
         #expect(page.contains("```swift\n\(program)```\n"))
     }
 
-    @Test func workerHasAtMostTwelveLines() throws {
-        #expect(try Repository.text("Tools/examples/worker/main.swift").count { $0 == "\n" } <= 12)
+    @Test func workerHasAtMostThirteenLines() throws {
+        #expect(try Repository.text("Tools/examples/worker/main.swift").count { $0 == "\n" } <= 13)
     }
 
     /// `Tests/EndToEnd/clients/test_swift_server.py` builds and runs these files.

@@ -11,10 +11,6 @@ from soak.faults import STEADY_NODE
 MAX_HANDOVER = 10 + 4
 #: A turn of every client, and the delay of a fault, fit into this time.
 MAX_IDLE = 90
-#: The growth that counts as noise. Memory and disk are in MiB.
-TOLERANCES = {"memory": 4, "descriptors": 4, "disk": 1}
-#: Each node's gateway opens two connections to each node when it first needs them. Both ends count, and one pair always exists.
-GATEWAY_DESCRIPTORS = (3 * 3 - 1) * 2 * 2
 
 
 def check_token_order(tenures):
@@ -61,10 +57,26 @@ def levels(samples, resource, process):
     # A restarted node fills its event log again, up to the level of the steady node.
     reference = f"node {STEADY_NODE}" if resource == "memory" and process.startswith("node ") else process
     first = [sample[resource][reference] for sample in samples[:third]]
-    return percentile(first, 0.9), statistics.median(sample[resource][process] for sample in samples[-third:])
+    # During a fault, the nodes have many more connections. That level would hide a leak.
+    before = percentile(first, 0.5 if process == "all nodes" else 0.9)
+    return before, statistics.median(sample[resource][process] for sample in samples[-third:])
+
+
+def tolerance(resource, process):
+    """The growth that is no leak. Memory and disk are in MiB."""
+    match resource, process.split():
+        case "memory", ["node", _]:
+            # The first catch-ups, as follower or leader, add up to 3 MiB each: buffers grow, and the allocator keeps freed memory.
+            return 12
+        case "memory", ["typescript"]:
+            # V8 grows by that much while its live heap stays the same.
+            return 8
+        case "descriptors", ["all", "nodes"]:
+            # Each gateway opens two connections to each node when it first needs them. Both ends count. One pair always exists.
+            return (3 * 3 - 1) * 2 * 2
+    return {"memory": 4, "descriptors": 4, "disk": 1}[resource]
 
 
 def check_no_growth(samples, resource, process):
     before, after = levels(samples, resource, process)
-    tolerance = GATEWAY_DESCRIPTORS if process == "all nodes" else TOLERANCES[resource]
-    assert after <= before + tolerance, f"growth of the {resource} of {process} from {before:g} to {after:g}"
+    assert after <= before + tolerance(resource, process), f"growth of the {resource} of {process} from {before:g} to {after:g}"

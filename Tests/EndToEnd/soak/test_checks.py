@@ -12,7 +12,7 @@ from soak import checks
 from soak.samples import take_sample
 
 LEAKS = {
-    "memory": "kept = b'x' * (8 << 20)",
+    "memory": "kept = b'x' * (16 << 20)",
     "descriptors": "kept = [open('/dev/null') for _ in range(40)]",
     "disk": "open('segment', 'wb', 0).write(bytes(2 << 20))",
 }

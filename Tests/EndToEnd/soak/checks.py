@@ -66,7 +66,7 @@ def tolerance(resource, process):
     """The growth that is no leak. Memory and disk are in MiB."""
     match resource, process.split():
         case "memory", ["node", _]:
-            # The first catch-ups, as follower or leader, add up to 3 MiB each: buffers grow, and the allocator keeps freed memory.
+            # The first catch-ups, as follower or leader, add up to 3 MiB each: buffers grow, and malloc keeps freed memory.
             return 12
         case "memory", ["typescript"]:
             # V8 grows by that much while its live heap stays the same.

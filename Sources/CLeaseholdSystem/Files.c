@@ -43,11 +43,11 @@ int32_t leasehold_sync_data(int32_t descriptor) {
 
 int32_t leasehold_sync(int32_t descriptor) {
 #ifdef F_FULLFSYNC
-    // On Darwin, fsync leaves the data in the cache of the drive.
-    return (int32_t)checked(fcntl(descriptor, F_FULLFSYNC));
-#else
-    return (int32_t)checked(fsync(descriptor));
+    // On Darwin, fsync leaves the data in the cache of the drive. Network file systems offer nothing stronger.
+    int32_t result = (int32_t)checked(fcntl(descriptor, F_FULLFSYNC));
+    if (result != -ENOTSUP) return result;
 #endif
+    return (int32_t)checked(fsync(descriptor));
 }
 
 int32_t leasehold_truncate(int32_t descriptor, int64_t size) { return (int32_t)checked(ftruncate(descriptor, size)); }
@@ -70,7 +70,10 @@ int32_t leasehold_ownership_of(const char *path, leasehold_ownership *ownership)
         .is_link = S_ISLNK(status.st_mode),
         .is_own = status.st_uid == geteuid(),
         .is_of_root = status.st_uid == 0,
+#ifdef __linux__
+        // On macOS, all users have the same primary group.
         .is_of_own_group = status.st_gid == getegid(),
+#endif
         .group_can_write = status.st_mode & S_IWGRP,
         .all_can_write = status.st_mode & S_IWOTH,
         .is_sticky = status.st_mode & S_ISVTX,

@@ -58,8 +58,15 @@ void leasehold_forget_descriptor(int32_t descriptor) {
     states[descriptor].set = NULL;
 }
 
+// A terminal on macOS allows 256 descriptors, and the pipes of one client take eight.
+static void raise_low_descriptor_limit(void) {
+    if (sysconf(_SC_OPEN_MAX) < portable_descriptors_max) leasehold_raise_descriptor_limit();
+}
+
 // Returns the read end, which owns the write end.
 static int32_t create_pipe(void) {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, raise_low_descriptor_limit);
     int ends[2];
     if (pipe(ends) < 0) return -errno;
     if (!has_state(ends[0])) {
@@ -294,6 +301,17 @@ int32_t leasehold_signals_next(int32_t descriptor) {
         if (drain_pipe(set->entries[index].descriptor)) return (int32_t)set->entries[index].data;
     }
     return -EAGAIN;
+}
+
+void leasehold_preserve_signals(void) {
+    for (int number = 1; number < NSIG; number++) {
+        if (!pending_signals[number].exists) continue;
+        sigset_t blocked;
+        sigemptyset(&blocked);
+        sigaddset(&blocked, number);
+        pthread_sigmask(SIG_BLOCK, &blocked, NULL);
+        if (drain_pipe(pending_signals[number].descriptor)) raise(number);
+    }
 }
 
 // MARK: The end of a parent

@@ -24,6 +24,8 @@ enum { portable_descriptors_max = 10240 };
 
 // Must precede the close of a descriptor.
 void leasehold_forget_descriptor(int32_t descriptor);
+// Before exec: blocks the signals of all queues, and returns the pending ones to the kernel.
+void leasehold_preserve_signals(void);
 // For the parent, before fork. Returns a negative error number if it fails.
 int32_t leasehold_prepare_parent_watch(void);
 // For the child, before exec. Starts a process that kills the child when the parent ends. Fails like fork, with errno.

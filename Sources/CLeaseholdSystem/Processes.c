@@ -160,6 +160,9 @@ int32_t leasehold_working_directory(char *buffer, size_t capacity) {
 }
 
 int32_t leasehold_execute(const char *path, char *const *arguments) {
+#ifdef LEASEHOLD_PORTABLE
+    leasehold_preserve_signals();
+#endif
     execv(path, arguments);
     return -errno;
 }

@@ -7,6 +7,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -214,7 +215,23 @@ static int peer_name(int descriptor, struct sockaddr_storage *name, socklen_t *l
     return 0;
 }
 
+#ifdef LEASEHOLD_PORTABLE
+// Waits at most 100 ms. A connection to a wildcard address goes to loopback.
+static bool accepts_connections(const leasehold_address *address) {
+    int32_t pending;
+    struct pollfd probe = {.fd = leasehold_connect(address, &pending), .events = POLLOUT};
+    if (probe.fd < 0) return false;
+    bool is_connected = poll(&probe, 1, 100) == 1 && leasehold_connect_result(probe.fd) == 0;
+    close(probe.fd);
+    return is_connected;
+}
+#endif
+
 int32_t leasehold_listen(const leasehold_address *address, int32_t backlog) {
+#ifdef LEASEHOLD_PORTABLE
+    // On Darwin, SO_REUSEADDR lets a wildcard and a specific address share a port. Two clusters would split the clients.
+    if (accepts_connections(address)) return -EADDRINUSE;
+#endif
     int32_t descriptor = bind_and_listen(address, backlog);
     if (descriptor == -EAFNOSUPPORT && raw(address)->sa_family == AF_INET6 && leasehold_address_is_any(address)) {
         struct sockaddr_in any = ipv4_part(address->bytes);

@@ -13,7 +13,8 @@ import pytest
 from harness import libraries, packages, postgres, processes
 from harness.deployment import block, succeed
 from harness.gateway import start_http
-from harness.paths import BUILD, TOP
+from harness.manual import examples
+from harness.paths import BUILD, SWIFT_GUIDES, TOP
 from harness.ports import free_base
 from harness.python_client import environment
 from harness.timing import say, wait_for
@@ -54,10 +55,8 @@ replace leasehold.invalid/leasehold => {TOP}/Tools/clients/go
 """
 SWIFT_PACKAGE = f"""// swift-tools-version: 6.2
 import PackageDescription
-let package = Package(
-    name: "consumer", dependencies: [.package(name: "leasehold", path: "{TOP}")],
-    targets: [.executableTarget(name: "consumer", dependencies: [.product(name: "Leasehold", package: "leasehold")])])
-"""
+let package = Package(name: "billing", {examples(SWIFT_GUIDES / "GettingStarted.md")["Overview", "", 0]})
+""".replace('"leasehold"', f'"{TOP.name}"').replace("../leasehold", str(TOP))
 
 
 def build_consumers():
@@ -67,7 +66,7 @@ def build_consumers():
         "main.go": block(PAGE, "package main"),
         "go.mod": GO_MODULE,
         "consumer.mjs": block(PAGE, "import pg"),
-        "Sources/consumer/main.swift": block(PAGE, "import Foundation"),
+        "Sources/billing/main.swift": block(PAGE, "import Foundation"),
         "Package.swift": SWIFT_PACKAGE,
     }.items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
@@ -75,13 +74,13 @@ def build_consumers():
     succeed(["go", "build", "-buildvcs=false"], 600, cwd=folder, env=tools)
     succeed([TOP / "Tools/clients/typescript/build", folder / "node_modules/leasehold"], 600, env=tools)
     succeed(["ln", "-sfn", packages.node_modules("node-pg") / "pg", folder / "node_modules/pg"])
-    succeed(["swift", "build", "--product", "consumer"], 900, cwd=folder)
+    succeed(["swift", "build", "--product", "billing"], 900, cwd=folder)
     return {
         "threads": [sys.executable, "-Bc", block(PAGE, "psycopg.connect")],
         "asyncio": [sys.executable, "-Bc", block(PAGE, "AsyncConnection")],
         "golang": [folder / "consumer"],
         "typescript": [packages.installed("languages") / "bin/node", folder / "consumer.mjs"],
-        "swift": [folder / ".build/debug/consumer"],
+        "swift": [folder / ".build/debug/billing"],
         "shell": ["sh", "-c", block(PAGE, "leasehold run")],
     }
 

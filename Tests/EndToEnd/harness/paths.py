@@ -8,3 +8,4 @@ TESTS = TOP / "Tests/EndToEnd"
 #: Programs that tests start: attackers, workers and leader electors.
 PROGRAMS = TESTS / "programs"
 PYTHON_CLIENT = TOP / "Tools/clients/python"
+SWIFT_GUIDES = TOP / "Sources/Leasehold/Leasehold.docc"

@@ -11,6 +11,14 @@ enum CommentCode {
         try await client.administrator(named: "ann").setQuota(prefix: "jobs/", maxClaims: 500)
     }
 
+    static func fencing(client: LeaseClient) async throws {
+        let ledger = FencedResource([String]())
+
+        try await client.withLease("ledger/writer", ttl: .seconds(15)) { lease in
+            try ledger.withState(fencedBy: lease.token) { lines in lines.append("paid") }
+        }
+    }
+
     static func leading(client: LeaseClient) async throws {
         @Sendable func schedule(fencedBy token: Lease.Token) async throws {}
         try await client.lead("services/scheduler", ttl: .seconds(10), value: "10.0.0.1:80".utf8) { leadership in

@@ -12,11 +12,7 @@ struct LeaseLogger: LeaseClient.EventHandler {
     func handle(_ event: LeaseClient.Event) {}
 }
 
-struct LeaseMetrics: LeaseClient.EventHandler {
-    func handle(_ event: LeaseClient.Event) {}
-}
-
-/// Types of the reader's program that the articles use.
+/// Types of the reader's program that the comments use.
 struct Server {
     func run() async throws {}
     func warmUp() async throws {}

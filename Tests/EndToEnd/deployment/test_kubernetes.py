@@ -15,6 +15,22 @@ from harness.timing import wait_for
 
 pytestmark = [pytest.mark.nightly, pytest.mark.kubernetes, pytest.mark.timeout(1500)]
 
+#: Stands in for a definition of the Prometheus operator. test_chart.py checks the objects against the real schemas.
+DEFINITION = """
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: PLURAL.monitoring.coreos.com}
+spec:
+  group: monitoring.coreos.com
+  scope: Namespaced
+  names: {kind: KIND, plural: PLURAL}
+  versions:
+    - name: v1
+      served: true
+      storage: true
+      schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+"""
+
 
 @pytest.fixture(scope="module")
 def builds(binary, tmp_path_factory):
@@ -103,6 +119,21 @@ def test_install_and_init_are_the_only_commands(prepared):
         prepared.follow("export LEASEHOLD_")
         assert "\nleasehold_voters 3\n" in prepared.follow("cert client certs prometheus")
     assert not re.findall("key_readable|certificate_lacks_host", prepared.shell("kubectl logs leasehold-0"))
+
+
+def test_monitoring_objects_are_added_without_a_restart(release):
+    before = uids(release)
+    with contextlib.ExitStack() as cleanup:
+        for kind, plural in {"ServiceMonitor": "servicemonitors", "PrometheusRule": "prometheusrules"}.items():
+            name = f"crd/{plural}.monitoring.coreos.com"
+            if not release.shell(f"kubectl get {name} --ignore-not-found"):
+                release.shell(f"kubectl create -f - <<<'{DEFINITION.replace('KIND', kind).replace('PLURAL', plural)}'")
+                cleanup.callback(release.shell, f"kubectl delete {name}")
+        wait_for(lambda: release.run("kubectl get servicemonitors,prometheusrules")[0] == 0, TIMEOUT, "the definitions", 2)
+        release.follow("monitoring.alerts")
+        release.shell("kubectl get servicemonitor/leasehold prometheusrule/leasehold configmap/leasehold-dashboard")
+    release.shell("kubectl rollout status statefulset/leasehold")
+    assert uids(release) == before
 
 
 def test_manifests_install_a_cluster(prepared):

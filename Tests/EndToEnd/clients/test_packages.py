@@ -1,13 +1,12 @@
 """Packs the client libraries, installs each from its file as its README says, and runs a program that gets a lease."""
 
-import re
 import shutil
 
 import pytest
 
 from harness import libraries, packages
 from harness.cluster import Cluster
-from harness.deployment import PACKAGING, succeed
+from harness.deployment import PACKAGING, block, succeed
 from harness.paths import TOP
 
 #: The first build of Go also compiles the standard library.
@@ -101,11 +100,9 @@ class Project:
     def run(self, *command, **variables):
         return succeed(command, 500, cwd=self.folder, env=self.environment | variables)
 
-    def install(self, language, file):
-        """Copies the file to the project, and runs the first commands of the section "Install" of the README."""
-        readme = (TOP / "Tools/clients" / language / "README.md").read_text()
-        commands = re.search(r"\n## Install\n.*?```sh\n(.*?)```", readme, re.DOTALL)[1]
-        assert file.name in commands, f"the README of {language} does not install {file.name}"
+    def install(self, commands, file):
+        """Copies the file to the project, and runs the commands of a README."""
+        assert file.name in commands
         shutil.copy(file, self.folder)
         self.run("sh", "-ec", commands)
 
@@ -121,7 +118,7 @@ def assert_held_and_released(line, name, output):
 
 
 def test_pip_installs_the_wheel(project, files, line):
-    project.install("python", next(files.glob("*.whl")))
+    project.install(block("../clients/python/README.md", "pip install"), next(files.glob("*.whl")))
     assert list(project.folder.glob(".venv/lib/*/site-packages/leasehold/py.typed")), "type checkers would ignore the package"
     output = project.run(project.folder / ".venv/bin/python", "-c", PYTHON_PROGRAM, "packages/python")
     assert_held_and_released(line, "packages/python", output)
@@ -129,14 +126,21 @@ def test_pip_installs_the_wheel(project, files, line):
 
 def test_go_uses_the_unpacked_archive(project, files, line):
     packages.system_program("unzip", "unzip")
-    project.install("go", next(files.glob("*-go.zip")))
+    project.install(block("../clients/go/README.md", "unzip"), next(files.glob("*-go.zip")))
     (project.folder / "main.go").write_text(GO_PROGRAM)
     assert_held_and_released(line, "packages/go", project.run("go", "run", ".", "packages/go"))
     assert project.run("go", "test", f"{GO_MODULE}/leaseholdtest").startswith("ok")
 
 
+def test_go_uses_the_folder_of_the_repository(project, line):
+    commands = block("../clients/go/README.md", "/path/to/this/folder")
+    project.run("sh", "-ec", commands.replace("/path/to/this/folder", f"{TOP}/Tools/clients/go"))
+    (project.folder / "main.go").write_text(GO_PROGRAM)
+    assert_held_and_released(line, "packages/folder", project.run("go", "run", ".", "packages/folder"))
+
+
 def test_npm_installs_the_package_with_its_declarations(project, files, line):
-    project.install("typescript", next(files.glob("*-npm.tgz")))
+    project.install(block("../clients/typescript/README.md", "npm install"), next(files.glob("*-npm.tgz")))
     (project.folder / "worker.mts").write_text(TYPESCRIPT_PROGRAM)
     project.run("tsc", "--strict", "--module", "nodenext", "--target", "es2022", "worker.mts")
     assert_held_and_released(line, "packages/typescript", project.run("node", "worker.mjs"))

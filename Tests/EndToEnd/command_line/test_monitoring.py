@@ -14,6 +14,7 @@ from harness import processes
 from harness.access import new_credential
 from harness.command_line import CommandLine
 from harness.declared import DeclaredCluster
+from harness.deployment import block
 from harness.gateway import Caller, metrics_of
 from harness.paths import TOP
 from harness.ports import free_base
@@ -42,7 +43,7 @@ def start_prometheus(cluster):
     secret = new_credential(CommandLine(cluster.binary, cluster.endpoints, LEASEHOLD_TLS=cluster.identity), "client/prometheus")[
         1
     ]
-    configuration = re.search(r"```yaml\n(.*?)```", PAGE.read_text(), re.S)[1]
+    configuration = block("operate/metrics.md", "scrape_configs")
     for node in cluster.running:
         configuration = configuration.replace(f"10.0.0.{node.id}:7601", node.http_address)
     (folder / "prometheus.yml").write_text(configuration + "global: {scrape_interval: 1s, evaluation_interval: 1s}\n")

@@ -9,10 +9,12 @@ import pytest
 
 from harness import first_session, processes
 from harness.command_line import Dev
+from harness.deployment import block, session, succeed
 from harness.paths import TOP
 from harness.timing import avoid_midnight, wait_for
 
-README, HTTP_PAGE = TOP / "README.md", TOP / "Tools/manual/clients/http.md"
+README, HTTP_PAGE = "../../README.md", "clients/http.md"
+PATH = "PATH=$PWD/.build/release:$PATH\n"
 #: A person reads and types between two commands.
 MINIMUM_TTL_MS = 600_000
 #: All that Debian's cron sets, apart from HOME and the variables of the crontab.
@@ -32,12 +34,6 @@ def home(namespace, stage):
     return home
 
 
-def block(page, words):
-    """The only block of code on the page that contains the words."""
-    [found] = [text for text in re.findall(r"```\w+\n(.*?)```", page.read_text(encoding="utf-8"), re.DOTALL) if words in text]
-    return found
-
-
 def terminal(home, script):
     """Runs commands in a new shell in the repository. The last one must succeed. Returns all that they print."""
     environment = {"HOME": str(home), "PATH": os.defpath}
@@ -51,10 +47,10 @@ def test_first_session_survives_the_kill_of_the_holder_and_of_the_leader(dev):
     first_session.play(dev, dev.line)
 
 
-@pytest.mark.parametrize("page", [README, HTTP_PAGE], ids=["readme", "http"])
-def test_curl_lines_acquire_renew_and_release(home, page):
+@pytest.mark.parametrize("script", [block(README, "$api/acquire"), block(HTTP_PAGE, "$api/acquire")], ids=["readme", "http"])
+def test_curl_lines_acquire_renew_and_release(home, script):
     for _ in range(2):
-        renewed, released = responses(terminal(home, block(page, "$api/acquire")))
+        renewed, released = responses(terminal(home, script))
         assert renewed["ttl_ms"] >= MINIMUM_TTL_MS
         assert (released["claim"], released["released"]) == (renewed["claim"], True)
 
@@ -70,16 +66,53 @@ def test_curl_lines_renew_the_claim_of_an_acquire_that_does_not_block(home):
 
 
 def test_example_of_the_home_page_takes_turns(home):
-    command = block(TOP / "Tools/manual/README.md", "leasehold run").strip().replace("sleep 5", "sleep 0.2")
-    output = terminal(home, f"PATH=$PWD/.build/release:$PATH\n{command} & {command} && wait $!")
+    command = block("README.md", "leasehold run").strip().replace("sleep 5", "sleep 0.2")
+    output = terminal(home, f"{PATH}{command} & {command} && wait $!")
     first, second = map(int, re.findall(r"token (\d+)", output))
     assert first < second
 
 
-def test_example_of_json_output_prints_what_the_page_shows(home):
-    command, shown = block(TOP / "Tools/manual/reference/json-output.md", "$ leasehold").removeprefix("$ ").split("\n", 1)
-    output = terminal(home, f"PATH=$PWD/.build/release:$PATH\n{command}")
-    assert re.sub(r"\d+", "N", output) == re.sub(r"\d+", "N", shown)
+def test_console_sessions_print_what_the_pages_show(home):
+    terminal(home, PATH + "leasehold acquire jobs/nightly --holder worker-1 --ttl 59s")
+    for text in (
+        block("reference/error-codes.md", "$ leasehold"),
+        block("operate/managing-leases.md", "$ leasehold quota"),
+        block("reference/json-output.md", "$ leasehold"),
+    ):
+        commands, shown = session(text)
+        assert re.sub(r"\d+", "N", terminal(home, f"{PATH}{commands}true")) == re.sub(r"\d+", "N", shown)
+
+
+def test_examples_change_settings_and_save_backups(home):
+    def follow(script):
+        return terminal(home, f"set -e\n{PATH}{script}")
+
+    pause, resume = block("operate/declared-nodes.md", "automation off").splitlines()
+    for script, setting in (
+        (block("reference/configuration.md", "settings set"), "tenures-per-lease +32"),
+        (pause, "automation +off"),
+        (resume, "automation +on"),
+    ):
+        follow(script)
+        assert re.search(setting, follow("leasehold settings list"))
+    cluster = json.loads(follow("leasehold status -o json"))["cluster"]
+    follow(block("operate/backup-and-restore.md", "$(date"))
+    assert cluster in follow("leasehold backup inspect leases-*.backup")
+    assert cluster in follow(block("operate/backup-and-restore.md", "gzip"))
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+def test_examples_of_benchmarks_report_their_figures(home):
+    assert re.search(r"lost leases +0\n", terminal(home, PATH + block("deploy/many-clients.md", "bench fleet")))
+    assert re.search(r"per second +[1-9]", terminal(home, f"set -e\n{PATH}" + block("reference/performance.md", "bench acquire")))
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(1500)
+def test_build_from_source_puts_the_program_on_the_path():
+    script = block("installation.md", "swift build") + "cd /; leasehold version; command -v leasehold"
+    assert succeed(["bash", "-ec", script], 1400, cwd=TOP).endswith(f"{TOP}/.build/release/leasehold\n")
 
 
 def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
@@ -96,12 +129,10 @@ def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
 
 
 def test_examples_of_several_leases_acquire_in_byte_order_and_release(home):
-    page = TOP / "Tools/manual/use/several-leases.md"
-    path = "PATH=$PWD/.build/release:$PATH\n"
-    script = block(page, "release_all")
+    script = block("use/several-leases.md", "release_all")
     output = terminal(home, script)
     claims = {release["name"]: int(release["claim"][1:]) for release in responses(output) if release["released"]}
     assert "holding 2 leases" in output and claims["volumes/main"] < claims["volumes/new"]
-    terminal(home, path + "leasehold acquire volumes/new --ttl 10m")
+    terminal(home, PATH + "leasehold acquire volumes/new --ttl 10m")
     output = terminal(home, f"({script.replace('SECONDS + 30', 'SECONDS + 0')}); [ $? = 75 ]")
     assert [(release["name"], release["released"]) for release in responses(output)] == [("volumes/main", True)]

@@ -4,6 +4,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 
 import pytest
 
@@ -107,3 +108,25 @@ def test_services_of_the_compose_file_form_a_cluster_with_tls(stage, lan, contai
         # The first process of a container gets only the signals that it handles.
         succeed([*containers.runc, "kill", identifier, "TERM"])
         assert process.wait(60) == 0
+
+
+def test_containers_of_docker_run_form_a_cluster_with_tls(stage, lan, containers):
+    machines = [lan.add() for _ in range(3)]
+    addresses = ",".join(machine.address for machine in machines)
+    succeed([stage.binary, "cert", "create", "certs", "--nodes", addresses], cwd=stage.directory)
+    for machine in machines:
+        text = block(PAGE, "docker run").replace("/etc/leasehold/tls", f"{stage.directory}/certs/node-{machine.address}")
+        chown, create, run = text.replace("\\\n", "").splitlines()
+        succeed(chown.removeprefix("sudo").split())
+        volumes = {create.split()[-1]: new_volume(stage, machine.address, containers)}
+        flags, arguments = re.split(r"\S+:\d+\.\d+\.\d+", run)
+        mounts = [
+            (volumes.get(source, source), destination, mode or "rw")
+            for source, destination, mode in re.findall(r"-v (\S+?):([/\w]+):?(\w*)", flags)
+        ]
+        name, command = containers.command(machine, arguments.split(), dict(re.findall(r"-e (\w+)=(\S+)", flags)), mounts)
+        start(stage, machine.address, command)
+    execute = [*machine.prefix, *containers.runc, "exec", name]
+    wait_for(lambda: processes.run([*execute, "leasehold", "version"], 60)[0] == 0, 60, "the last container", 0.2)
+    assert "founded cluster" in succeed([*execute, *block(PAGE, "docker exec").split()[3:]])
+    wait_for(lambda: processes.run([*execute, "leasehold", "node", "health", "--ready"], 60)[0] == 0, 60, "readiness", 0.2)

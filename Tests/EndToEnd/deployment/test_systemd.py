@@ -1,23 +1,32 @@
-"""The Debian package under a real systemd, with the commands of the page "Run three servers"."""
+"""The Debian package under a real systemd, with the commands of "Run three servers" and other pages for operators."""
 
 import contextlib
 import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 
 import pytest
 
-from harness import processes
-from harness.deployment import DebianMachine, block, build_packages, debian_root, succeed
+from harness import manual, processes
+from harness.certificates import AUTHORITY, issue, signer
+from harness.deployment import DebianMachine, block, build_packages, debian_root, session, succeed
+from harness.paths import PYTHON_CLIENT
 from harness.timing import say, wait_for
+from harness.tls import create
 
 # The first test can include the compilation, and the download of Debian.
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(2400)]
 
 PAGE = "deploy/three-servers.md"
 REPLACING_PAGE, RESTORE_PAGE = "operate/replacing-a-node.md", "operate/backup-and-restore.md"
+AUDIT_PAGE, NODES_PAGE = "operate/audit-log.md", "operate/declared-nodes.md"
+NETWORK_PAGE, SECURITY_PAGE = "deploy/networking.md", "deploy/security.md"
+GO, PYTHON, TYPESCRIPT = "../clients/go/README.md", "../clients/python/README.md", "../clients/typescript/README.md"
+INSTALL = block(PAGE, "apt install")
+AS_ADMINISTRATOR = block(PAGE, "export LEASEHOLD").splitlines(keepends=True)[0]
 CONFIGURATION = "/etc/leasehold/leasehold.conf"
 #: The names of the page, by the addresses of the first machines of a LAN.
 NAMES = {"10.0.0.1": "a.example", "10.0.0.2": "b.example", "10.0.0.3": "c.example"}
@@ -32,7 +41,7 @@ def hosts(own=None):
 @pytest.fixture(scope="module")
 def root():
     """The download must happen before a test enters its network namespace."""
-    return debian_root()
+    return debian_root("debian-server", "dbus,jq,logrotate,systemd,systemd-sysv")
 
 
 @pytest.fixture
@@ -51,10 +60,10 @@ def boot(stage, lan, root):
         yield boot
 
 
-def install(machine, deb, page=PAGE):
+def install(machine, deb, commands=INSTALL):
     machine.shell("rm -f leasehold_*.deb")
     shutil.copy(deb, machine.path("/root"))
-    return machine.shell(block(page, "apt install").replace("apt install", "apt install -y"))
+    return machine.shell(commands.replace("apt install", "apt install -y"))
 
 
 class Operator:
@@ -120,20 +129,33 @@ def wait_until_ready(machine):
     wait_for(lambda: machine.run("leasehold node health --ready --tls /etc/leasehold/tls")[0] == 0, 60, "readiness", 0.2)
 
 
+def is_revocation_audited(machine, operator):
+    operator.shell("leasehold acquire a --ttl 10m; leasehold revoke a --now --note why")
+    return '"a","admin/ana","why"]' in machine.run(block(AUDIT_PAGE, "jq"))[1]
+
+
 @pytest.fixture
 def operator(stage, lan, archive):
     return Operator(stage, archive)
 
 
 @pytest.fixture
-def machines(boot, deb, operator):
-    """A secured cluster on three machines."""
+def prepared(boot, deb, operator):
+    """Three machines with the package, certificates and the list of nodes."""
     machines = boot(3)
     for machine in machines:
         install(machine, deb)
     operator.copy(block(PAGE, "cert create"), machines)
     for machine in machines:
         configure(machine, block(PAGE, "nodes ="))
+    return machines
+
+
+@pytest.fixture
+def machines(prepared, operator):
+    """A secured cluster on three machines."""
+    machines = prepared
+    for machine in machines:
         # This returns on the first machine, although the others have not started yet.
         machine.shell(block(PAGE, "systemctl enable"))
     assert "founded cluster" in machines[1].shell(block(PAGE, "leasehold init"))
@@ -150,6 +172,7 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
     for machine in machines:
         assert not re.search("certificate_|key_readable|few_descriptors", machine.journal("--priority=warning"))
 
+    assert block(RESTORE_PAGE, "backup-dir =") == block(PAGE, "backup-dir =")
     configure(machines[0], block(PAGE, "backup-dir ="))
     with machines[0].path(CONFIGURATION).open("a") as file:
         file.write("backup-every = 2s\naudit = /var/log/leasehold/audit.jsonl\n")
@@ -159,6 +182,8 @@ def test_guide_gives_a_secured_and_monitored_cluster_with_backups(machines, oper
     wait_for(lambda: "audited" in machines[0].path("/var/log/leasehold/audit.jsonl").read_text(), 60, "the audit line")
     # A child process saves the backup, so the confinement must allow one.
     wait_for(lambda: any(machines[0].path("/var/backups/leasehold").glob("*.backup")), 120, "the first backup", 1)
+    command, shown = session(block(RESTORE_PAGE, "$ ls"))
+    assert re.sub("[0-9a-f]", "0", shown.split()[0]) in re.sub("[0-9a-f]", "0", machines[0].shell(command)).split()
 
 
 def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machines, operator, tmp_path):
@@ -173,7 +198,7 @@ def test_client_keeps_its_lease_through_kills_an_upgrade_and_a_lost_disk(machine
         wait_until_ready(machine)
     for machine in machines:
         old, settings = machine.service("MainPID"), machine.path(CONFIGURATION).read_text()
-        install(machine, newer, "operate/upgrading.md")
+        install(machine, newer, block("operate/upgrading.md", "apt install"))
         assert machine.service("MainPID") not in ("0", old), "the upgrade did not restart the node"
         assert machine.path(CONFIGURATION).read_text() == settings
 
@@ -227,6 +252,10 @@ def test_reload_loads_a_new_certificate_in_the_same_process(machines, operator):
     machine.shell("mv /var/log/leasehold/audit.jsonl /var/log/leasehold/old; systemctl reload leasehold")
     wait_for(machine.path("/var/log/leasehold/audit.jsonl").exists, 60, "a new audit log")
 
+    machine.path("/etc/logrotate.d/leasehold").write_text(block(AUDIT_PAGE, "postrotate"))
+    machine.shell("logrotate --force /etc/logrotate.conf; test -e /var/log/leasehold/audit.jsonl.1")
+    wait_for(lambda: is_revocation_audited(machine, operator), 60, "a line after the rotation", 0.5)
+
 
 def test_mistake_in_the_file_fails_reload_and_upgrade_and_the_node_keeps_running(machines, deb):
     machine, pid = machines[0], machines[0].service("MainPID")
@@ -274,3 +303,127 @@ def test_service_has_an_exposure_of_at_most_2(boot, deb):
     install(machine, deb)
     assert machine.run("systemd-analyze verify --man=no leasehold.service") == (0, "", "")
     say(machine.shell("systemd-analyze security --threshold=20 leasehold").splitlines()[-1])
+
+
+def test_volume_snapshot_is_restored(machines, operator):
+    old, token = operator.json("status")["cluster"], int(operator.json("acquire before --ttl 1s")["token"])
+    for machine in machines:
+        machine.shell("systemctl stop leasehold; cp -a /var/lib/leasehold /mnt/snapshot; rm -r /var/lib/leasehold/*")
+    machines[0].shell(block(RESTORE_PAGE, "/mnt/snapshot"))
+    for machine in machines:
+        machine.shell("systemctl start leasehold")
+    assert wait_until_as_declared(operator)["cluster"] != old
+    operator.shell(block(RESTORE_PAGE, "backup end-quarantine"))
+    assert int(operator.json("acquire after")["token"]) > token
+
+
+def test_restore_blocks_identities(machines, operator):
+    operator.shell("leasehold cert client certs stolen; leasehold cert admin certs eve; leasehold rule add client/stolen read")
+    operator.copy("leasehold backup save last.backup; scp last.backup root@a.example:/root", machines)
+    for machine in machines:
+        machine.shell("systemctl stop leasehold")
+    for machine in machines:
+        lose_disk(machine)
+    restore = block(RESTORE_PAGE, "--block").replace("…", f"- --config {CONFIGURATION} <last.backup")
+    machines[0].shell(f"runuser -u leasehold -- {restore}")
+    wait_until_as_declared(operator)
+    for identity, status in {"client-worker": 0, "client-stolen": 77, "admin-eve": 77}.items():
+        assert operator.start(f"leasehold list jobs/ --tls certs/{identity}").wait(60) == status, identity
+
+
+def test_status_and_journal_show_a_stopped_node(machines, operator):
+    def words(text):
+        for address, name in NAMES.items():
+            text = text.replace(address, name)
+        return re.sub(r"[0-9a-f]{32}|leader|follower|\d+\.\d+\.\d+", "X", text).split()
+
+    wait_until_as_declared(operator)
+    machines[0].shell("systemctl stop leasehold")
+    command, shown = session(block("operate/monitoring.md", "$ leasehold status"))
+    wait_for(lambda: words(operator.shell(f"{command.strip()} | tee status.log")) == words(shown), 60, "the page's status", 1)
+    status, journal = block("operate/troubleshooting.md", "journalctl").splitlines()
+    assert "(node_unreachable)" in operator.shell(status)
+    wait_for(lambda: "warning peer_unreachable" in machines[1].shell(journal), 60, "the warning", 0.5)
+
+
+def test_node_is_removed_by_hand(machines, operator):
+    wait_until_as_declared(operator)
+    operator.shell("leasehold settings set automation off\n" + block(REPLACING_PAGE, "node remove"))
+    members = "leasehold node list --endpoints a.example:7401"
+    wait_for(lambda: re.findall(r"(\w).example:7401", operator.shell(members)) == ["a", "b"], 60, "two members", 0.5)
+
+
+def test_firewall_admits_only_nodes_and_clients(machines, lan):
+    def open_ports(machine, source):
+        connect = [*machine.prefix, "socat", "-u", "/dev/null"]
+        return [port for port in (7401, 7501) if processes.run([*connect, f"TCP:10.0.0.1:{port},bind={source}"], 60)[0] == 0]
+
+    outside, guarded, peer = lan.machines[:3]
+    outside.configure("ip", "address", "add", "10.0.1.1/24", "dev", "lan")
+    guarded.configure("ip", "route", "add", "10.0.1.0/24", "dev", "lan")
+    guarded.configure("nft", block(SECURITY_PAGE, "table inet"))
+    assert open_ports(peer, peer.address) == [7401, 7501]
+    assert open_ports(outside, "10.0.1.1") == [7401]
+    assert open_ports(outside, outside.address) == []
+
+
+def test_libraries_connect_with_the_variables_of_their_readmes(machines, operator, binary, tmp_path_factory):
+    operator.shell("(umask 077; leasehold credential create client/worker >credential)")
+    for language, exports, source in (
+        ("python", block(PYTHON, "export LEASEHOLD"), block(PYTHON, "leasehold.Client")),
+        ("python", block(PYTHON, "export LEASEHOLD"), block(PYTHON, "leasehold.AsyncClient")),
+        ("go", block(GO, "export LEASEHOLD"), block(GO, "package main")),
+        ("js", block(TYPESCRIPT, "export LEASEHOLD"), block(TYPESCRIPT, "new Client")),
+    ):
+        command = shlex.join(map(str, manual.build(language, source, tmp_path_factory.mktemp(language), binary)))
+        log = pathlib.Path(operator.folder, "library.log")
+        log.write_text("")
+        exports = "unset LEASEHOLD_ENDPOINTS LEASEHOLD_TLS\n" + exports.replace("/run/secrets/lease", "credential")
+        program = operator.start(f"{exports}PYTHONPATH={PYTHON_CLIENT} exec {command} &>{log}")
+        wait_for(lambda: "with token" in log.read_text(), 60, f"the lease of {language}", 0.2)
+        if "SIGTERM" in source:
+            program.terminate()
+        assert program.wait(60) == 0
+
+
+# Nodes that are started without the service
+
+
+def test_same_line_on_every_machine_forms_a_cluster(prepared, operator):
+    for machine in prepared:
+        machine.start(block(NODES_PAGE, "leasehold serve"))
+    on_a_node, elsewhere = block(NODES_PAGE, "leasehold init").splitlines()
+    assert "founded cluster" in operator.shell(elsewhere)
+    assert "founded cluster" not in prepared[0].shell(on_a_node)
+    operator.shell(AS_ADMINISTRATOR)
+    wait_for(lambda: block(NODES_PAGE, "automation idle") in operator.shell("leasehold status || true"), 60, "three voters", 1)
+
+
+def test_nodes_with_an_audit_log_other_timing_and_a_public_certificate_work_together(stage, prepared, operator):
+    audited, distant, public = prepared
+    audited.shell("mkdir -p /var/log/leasehold")
+    create(stage, "certs")
+    root = issue(stage, "public-root", None, AUTHORITY)
+    web = issue(stage, "web", signer(root), "extendedKeyUsage=serverAuth", "subjectAltName=DNS:leases.example.com")
+    shutil.copytree(web, public.path("/etc/leasehold/http"), ignore=shutil.ignore_patterns("ca.crt"))
+    for machine, command in (
+        (audited, block(AUDIT_PAGE, "--audit")),
+        (distant, block(NETWORK_PAGE, "--election-timeout")),
+        (public, block(SECURITY_PAGE, "--http-tls")),
+    ):
+        machine.start(command.replace("…", f"--config {CONFIGURATION}"))
+    operator.shell(AS_ADMINISTRATOR + "leasehold init")
+    wait_until_as_declared(operator)
+    wait_for(lambda: is_revocation_audited(audited, operator), 60, "the audit line", 0.5)
+    assert operator.shell("leasehold status --wide").count("/3000 ms") == 1
+    operator.shell(f"curl --fail --cacert {root}/tls.crt --connect-to ::{public.address}: https://leases.example.com:7601/readyz")
+
+
+def test_nodes_form_a_cluster_through_mapped_ports(prepared, operator, lan):
+    for machine, router in zip(prepared, lan.machines[1:]):
+        for port in (7401, 7501, 7601):
+            processes.start([*router.prefix, "socat", f"TCP-LISTEN:1{port},fork", f"TCP:{machine.address}:{port}"])
+        machine.start(block(NETWORK_PAGE, ":17401").replace("--node-name a.example", f"--node-name {NAMES[machine.address]}"))
+    operator.shell(AS_ADMINISTRATOR.replace(":7401", ":17401") + "leasehold init")
+    assert wait_until_as_declared(operator)["nodes"][0]["peer_address"] == "a.example:17501"
+    operator.shell("leasehold acquire a; curl --fail --cacert certs/ca.crt https://a.example:17601/readyz")

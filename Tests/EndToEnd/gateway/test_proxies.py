@@ -4,6 +4,7 @@ import concurrent.futures
 import contextlib
 import http.client
 import http.server
+import json
 import os
 import pathlib
 import shlex
@@ -16,14 +17,16 @@ import pytest
 
 from harness import network, processes
 from harness.access import new_credential
+from harness.deployment import block, succeed
 from harness.gateway import API, SecureCluster, queue_length, reachable, start_http
 from harness.kubernetes import GROUP, LONG, LeaseCaller, new_lease, released, renewed
 from harness.paths import PYTHON_CLIENT
 from harness.ports import free_base
-from harness.proxy import HOST, PREFIX, Proxy, block
+from harness.proxy import HOST, PREFIX, Proxy
 from harness.timing import boot_time, say, wait_for
 from harness.tls import add
 
+PAGE = "deploy/behind-a-proxy.md"
 PROGRAMS = ["haproxy", "nginx"]
 
 
@@ -48,7 +51,7 @@ def proxy_folder(stage, certificates):
 
 
 def start_gateway_of_page(stage, cluster, trust):
-    certify, serve = ([stage.binary, *shlex.split(line)[1:]] for line in block("sh").splitlines())
+    certify, serve = ([stage.binary, *shlex.split(line)[1:]] for line in block(PAGE, "leasehold gateway").splitlines())
     assert processes.run(certify, 20, cwd=stage.directory)[0] == 0, f"exit status of {certify}"
     serve[serve.index("--endpoints") + 1] = cluster.endpoints
     processes.start([*serve, "--http-direct"], cwd=stage.directory)
@@ -75,6 +78,19 @@ def test_name_in_a_parameter_passes_unchanged(proxy, name, pattern):
     assert caller.response.getheader("Leasehold-API") == "1", "marker of a response"
     holders = caller.get(f"{API}lease{query}")["holders"]
     assert [holder["claim"] for holder in holders] == [lease["claim"]], f"holders of {name}"
+
+
+def test_curl_lines_of_the_page_acquire_and_read(proxy, tmp_path):
+    def curl(command):
+        return json.loads(succeed(["sh", "-c", command], cwd=tmp_path, env={"PATH": os.defpath, "HOME": tmp_path}))
+
+    (tmp_path / ".curlrc").write_text(f"fail-with-body\ncacert {proxy.folder}/ca.crt\nconnect-to {HOST}:443:{proxy.address}\n")
+    (tmp_path / "worker.header").write_text(f"Authorization: Bearer {proxy.credential}\n")
+    caller = proxy.connect()
+    leases = caller.post("acquire", name="crawl/https://example.com", ttl="10m"), curl(block(PAGE, "v1/acquire"))
+    assert [holder["claim"] for holder in curl(block(PAGE, "--data-urlencode"))["holders"]] == [leases[0]["claim"]]
+    for lease in leases:
+        assert caller.post("release", name=lease["name"], claim=lease["claim"])["released"]
 
 
 def test_streams_are_not_buffered(proxy, name):

@@ -41,7 +41,13 @@ def block(page, words):
     return textwrap.dedent(blocks[0])
 
 
-def debian_root(name="debian-root", packages="systemd,dbus"):
+def session(text):
+    """Splits a console session into its commands and their output."""
+    prompt = re.compile(r"^\$ (.*\n)", re.MULTILINE)
+    return "".join(prompt.findall(text)), prompt.sub("", text)
+
+
+def debian_root(name, packages):
     """A minimal Debian with these packages. The first call downloads it to `.build/NAME`."""
     root, unfinished = BUILD / name, BUILD / f"{name}.new"
     with open(BUILD / f"{name}.lock", "wb") as lock:
@@ -99,6 +105,10 @@ class DebianMachine:
     def _command(self, script):
         environment = ["env", "-i", "-C", "/root", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "DEBIAN_FRONTEND=noninteractive"]
         return ["nsenter", "--all", f"--target={self._init}", *environment, "bash", "-ec", script]
+
+    def start(self, script):
+        """Leaves commands running. Their output goes to /root/output."""
+        processes.start(self._command(f"exec &>output\n{script}"))
 
     def run(self, script):
         """Runs commands as root. Returns the exit status, standard output and standard error."""

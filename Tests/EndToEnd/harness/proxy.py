@@ -7,22 +7,18 @@ import pathlib
 import re
 
 from harness import processes
+from harness.deployment import block
 from harness.gateway import Caller
 from harness.packages import system_program
-from harness.paths import TOP
 from harness.timing import wait_for
 
-PAGE = TOP / "Tools/manual/deploy/behind-a-proxy.md"
+PAGE = "deploy/behind-a-proxy.md"
+CONFIGURATIONS = {"haproxy": block(PAGE, "listen leasehold"), "nginx": block(PAGE, "upstream leasehold")}
 HOST, PREFIX = "leases.example.com", "/locks"
 #: What `nginx.conf` has around the block of the page. It keeps all files in one folder.
 NGINX = """daemon off; master_process off; pid nginx.pid; error_log stderr; events {}
 http { access_log off; client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp;
 scgi_temp_path temp; %s }"""
-
-
-def block(language):
-    """The first block of the page in a language."""
-    return re.search(rf"```{language}\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL)[1]
 
 
 class Proxy:
@@ -33,7 +29,7 @@ class Proxy:
 
     def __init__(self, stage, program, port, folder=None, credential=None, changes=None):
         self.program, self.address, self.folder, self.credential = program, f"127.0.0.1:{port}", folder, credential
-        text = re.sub(r"(bind :|listen )443", lambda found: found[1].rstrip(":") + self.address, block(program))
+        text = re.sub(r"(bind :|listen )443", lambda found: found[1].rstrip(":") + self.address, CONFIGURATIONS[program])
         if folder:
             text = text.replace("/etc/leasehold", folder)
         else:

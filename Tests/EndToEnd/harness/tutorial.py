@@ -10,7 +10,8 @@ LANGUAGES = ("Python", "Go", "TypeScript")
 
 def _blocks(language):
     """Returns the file name, kind and text of each block after the start of the cluster."""
-    text = PAGE.read_text().split("```sh\nleasehold dev\n```")[1]
+    before, text = PAGE.read_text().split("```sh\nleasehold dev\n```")
+    assert "```" not in before, "no test runs an example before the start of the cluster"
     text = re.sub(rf"^#### (?!{language}\n).*?(?=^##)", "", text, flags=re.DOTALL | re.MULTILINE)
     return re.findall(r"(?:Save this as `(\S+)`:\n\n)?```(\w+)\n(.*?)```", text, re.DOTALL)
 

@@ -12,7 +12,7 @@ from harness.postgres import DRIVER, running_postgres
 
 #: Tokens have 16 digits.
 BASE = 1_800_000_000_000_000
-WRITE, READ = "UPDATE accounts", "SELECT balance"
+WRITE, READ = block("use/fencing.md", "UPDATE accounts"), block("use/fencing.md", "SELECT balance")
 
 
 class Database:
@@ -28,7 +28,7 @@ class Database:
     def begin(self, recipe, token, timeout="15s"):
         """Runs a recipe up to its COMMIT. Returns the connection and the last result, or None if the token is refused."""
         connection, rows = self.connect(), None
-        text = re.sub("--.*", "", block("use/fencing.md", recipe)).replace(":token", str(BASE + token))
+        text = re.sub("--.*", "", recipe).replace(":token", str(BASE + token))
         *statements, commit, _ = self._adapt(text.replace("15s", timeout)).split(";")
         assert commit.strip() == "COMMIT"
         for statement in statements:

@@ -22,11 +22,11 @@ pytestmark = [pytest.mark.nightly, pytest.mark.timeout(2400)]
 PAGE = "installation.md"
 #: The build refuses this tag if the page names another version than the program.
 TAG = re.search(r"@(v\S+)", block(PAGE, "go get"))[1]
-#: Words of the page's commands for the server and the library. Each language tries another package of the server.
+#: The page's commands for the server and the library. Each language tries another package of the server.
 COMMANDS = {
-    "Python": ("leasehold-server", "leasehold-client"),
-    "Go": (".tar.gz", "go get"),
-    "TypeScript": (".deb", "npm install"),
+    "Python": (block(PAGE, "leasehold-server"), block(PAGE, "leasehold-client")),
+    "Go": (block(PAGE, ".tar.gz"), block(PAGE, "go get")),
+    "TypeScript": (block(PAGE, ".deb"), block(PAGE, "npm install")),
 }
 CLIENT = "import leasehold\nwith leasehold.Client().lease('hello') as lease: lease.save('held')"
 
@@ -73,6 +73,12 @@ def test_signatures_are_valid_only_for_their_key(registries, references):
     succeed(["sha256sum", "--check", "SHA256SUMS"], cwd=files)
 
 
+def test_documented_command_verifies_the_image(registries, references):
+    command = block("deploy/verifying.md", "cosign verify ").replace("localhost/", "localhost:443/")
+    output = registries.run("bash", "-ec", f"signer=(--key cosign.pub --insecure-ignore-tlog)\n{command}", version=TAG[1:])
+    assert references[0].split("@")[1] in output
+
+
 def test_published_chart_names_the_published_image(registries, references):
     chart = f"oci://{references[1].split('@')[0]}"
     assert f"{IMAGE}:{TAG[1:]}" in registries.run("helm", "template", chart, "--version", TAG[1:])
@@ -98,7 +104,7 @@ def test_tag_of_the_go_module_is_never_replaced(registries):
 @pytest.mark.parametrize("language", tutorial.LANGUAGES)
 def test_new_user_holds_a_lease_within_a_minute_and_finishes_the_tutorial(workstation, language):
     assert workstation.shell("find / -xdev -name 'libswift*' -o -name 'leasehold*' 2>/dev/null || true") == ""
-    server, library = (block(PAGE, words) for words in COMMANDS[language])
+    server, library = COMMANDS[language]
     began = boot_time()
     workstation.shell(server)
     log = workstation.start(block(PAGE, "leasehold dev"))

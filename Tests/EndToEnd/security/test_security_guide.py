@@ -8,16 +8,18 @@ import shutil
 import pytest
 
 from harness import processes
-from harness.certificates import refusal_of_proxy
+from harness.access import set_rules
+from harness.certificates import AUTHORITY, issue, refusal_of_proxy
 from harness.cluster import Cluster
 from harness.command_line import CommandLine, Dev
 from harness.declared import DeclaredCluster
-from harness.paths import TOP
+from harness.deployment import block
 from harness.ports import free_base
+from harness.secure_cluster import SecureCluster
 from harness.timing import wait_for
-from harness.tls import log_lines, reload_files
+from harness.tls import create, log_lines, reload_files
 
-PAGE = TOP / "Tools/manual/deploy/security.md"
+PAGE = "deploy/security.md"
 
 
 @pytest.fixture(autouse=True)
@@ -34,19 +36,12 @@ def shell(stage, script, **variables):
     return output
 
 
-def block(command):
-    """The first shell block of the page that contains a command."""
-    blocks = [text for text in re.findall(r"```sh\n(.*?)```", PAGE.read_text(encoding="utf-8"), re.DOTALL) if command in text]
-    assert blocks, f"{PAGE.name} does not show {command!r}"
-    return blocks[0]
-
-
 def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_credential(stage):
     """A folder stands for each machine."""
-    create, copy, serve, init = (line.split("#")[0].strip() for line in block("cert create").splitlines())
+    certify, copy, serve, init = (line.split("#")[0].strip() for line in block(PAGE, "cert create").splitlines())
     cluster = DeclaredCluster(stage, machines=3)
     hosts = {f"{letter}.example": node.host for letter, node in zip("abc", cluster.declared)}
-    shell(stage, create.replace(",".join(hosts), ",".join(hosts.values())))
+    shell(stage, certify.replace(",".join(hosts), ",".join(hosts.values())))
     cluster.identity = f"{stage.directory}/certs/admin-ana"
     for node in cluster.nodes.values():
         machine = f"{stage.directory}/machine-{node.id}"
@@ -58,7 +53,8 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_credential(stag
         node.start(tls=machine + found[1])
     shell(stage, init.replace(",".join(hosts), cluster.endpoints))
     cluster.ready()
-    script = "".join(block(command) for command in ("export LEASEHOLD_TLS", "rule set", "credential create", "--credential-file"))
+    script = block(PAGE, "export LEASEHOLD_TLS") + block(PAGE, "rule set")
+    script += block(PAGE, "credential create") + block(PAGE, "--credential-file")
     shell(stage, script, LEASEHOLD_ENDPOINTS=cluster.endpoints)
     worker = CommandLine(stage.binary, cluster.endpoints, LEASEHOLD_TLS=f"{stage.directory}/certs/client-worker")
     claim = worker.value(None, "get", "jobs/nightly")["holders"][0]["claim"]
@@ -66,8 +62,35 @@ def test_guide_secures_a_cluster_and_gives_a_client_a_rule_and_a_credential(stag
     worker.failure(77, "denied", "acquire", "services/a")
 
 
+def test_guide_grants_rights_and_blocks_a_client(stage):
+    cluster = SecureCluster(stage, nodes=1, rule=None)
+    cluster.start()
+    variables = {"LEASEHOLD_ENDPOINTS": cluster.endpoints, "LEASEHOLD_TLS": cluster.identity}
+    worker, web, tenant = (cluster.line(cluster.client_identity(name)) for name in ("worker", "web-1", "tenant"))
+    shell(stage, block(PAGE, "hold jobs/\n"), **variables)
+    worker.table("acquire", "jobs/a")
+
+    set_rules(stage, cluster.admin, block(PAGE, "client/web-*") + "client/tenant read\n")
+    web.table("get", "services/a")
+    web.failure(77, "denied", "acquire", "services/a")
+
+    tenant.table("get", "a")
+    shell(stage, block(PAGE, "rule block"), **variables)
+    assert tenant.run("get", "a")[0] == 77
+
+
+def test_guide_creates_certificates_with_openssl(stage):
+    create(stage, "certs")
+    root = issue(stage, "company", None, AUTHORITY)
+    shell(stage, f"cp {root}/tls.crt root.crt; cp {root}/tls.key root.key")
+    shell(stage, block(PAGE, "openssl req").replace("10.0.0.1", "127.0.0.1"))
+    cluster = Cluster(stage, "own", nodes=1, identity=f"{stage.directory}/admin-ana", tls=f"{stage.directory}/node-{{host}}")
+    cluster.start()
+    shell(stage, "leasehold acquire a --tls client-worker", LEASEHOLD_ENDPOINTS=cluster.endpoints)
+
+
 def test_guide_creates_certificates_for_names(stage):
-    shell(stage, block("cert node certs d.example"))
+    shell(stage, block(PAGE, "cert node certs d.example"))
     assert all(os.path.exists(f"{stage.directory}/certs/node-{name}.example/tls.key") for name in "abcd"), "a folder is missing"
 
 
@@ -77,11 +100,11 @@ def test_guide_revokes_the_certificate_for_any_node(stage):
     def run(script):
         assert "kind: Secret" in shell(stage, script.replace("| kubectl apply -f -", "")), f"output of {script}"
 
-    run(block("--nodes any"))
+    run(block(PAGE, "--nodes any"))
     certs = f"{stage.directory}/certs"
     node = Cluster(stage, "any", nodes=1, identity=f"{certs}/admin-ana", tls=f"{certs}/node-any").start()
     kept = shutil.copytree(f"{certs}/node-any", f"{stage.directory}/kept")
-    lines = block("drop-old-ca").splitlines()
+    lines = block(PAGE, "drop-old-ca").splitlines()
     for step in range(0, len(lines), 2):
         assert refusal_of_proxy(node, kept) is None, f"refusal of the old certificate before {lines[step]}"
         known = len(log_lines(node, "certificate_loaded"))

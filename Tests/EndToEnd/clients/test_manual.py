@@ -1,5 +1,6 @@
 """Runs the examples of the task pages and the guides as printed. Only addresses and paths are replaced."""
 
+import ast
 import json
 import os
 import re
@@ -8,8 +9,9 @@ import signal
 
 import pytest
 
-from harness import libraries, manual
+from harness import helm, libraries, manual
 from harness.cluster import Cluster
+from harness.deployment import block
 from harness.manual import LIBRARIES, MANUAL, TIMEOUT, Program, examples, run_tool
 from harness.paths import BUILD, TESTS
 from harness.timing import avoid_midnight, wait_for
@@ -18,36 +20,22 @@ from harness.timing import avoid_midnight, wait_for
 pytestmark = pytest.mark.timeout(600)
 
 TABS = {"Shell": "sh", "Swift": "swift", "Python": "python", "Go": "go", "TypeScript": "js"}
-PAGES = sorted(f"{folder}/{path.name}" for folder in ("use", "clients") for path in (MANUAL / folder).glob("*.md"))
+#: The tests of these pages take all their examples, and so notice a new one.
+RUN_WHOLE = {"tutorial.md", "clients/python.md", "reference/commands.md"}
+PAGES = sorted({os.path.relpath(path, MANUAL) for path in (*MANUAL.rglob("*.md"), *LIBRARIES.glob("*/README.md"))} - RUN_WHOLE)
 #: The page, heading, language and number of each example that a test of this file starts.
 RUN_HERE = set()
-#: The tests of other examples, and how many they run below each heading.
-RUN_ELSEWHERE = {
-    ("use/consumers.md", "clients/test_consumers.py"): {"Create the tables": 1, "Start the consumers": 6},
-    ("use/fencing.md", "leases/test_sql_fencing.py"): {"SQL": 3},
-    ("use/readers-and-writers.md", "command_line/test_capacities.py"): {"Share a lock": 1},
-    ("use/semaphores.md", "command_line/test_capacities.py"): {"Change the capacity": 1},
-    ("use/scheduled-jobs.md", "gateway/test_scheduled_jobs.py"): {"Run a job by hand": 1, "Over HTTP": 1},
-    ("use/several-leases.md", "command_line/test_readme.py"): {"Over HTTP": 1},
-    ("clients/go.md", "clients/test_manual.py"): {"Test your code": 1},
-    ("clients/http.md", "command_line/test_readme.py"): {"": 1, "Wait for a lease in a program": 1},
-    ("clients/http.md", "gateway/test_guides.py"): {"Security": 1},
-    ("clients/consul.md", "gateway/test_guides.py"): {
-        "": 1,
-        "curl": 1,
-        "Python": 1,
-        "The fencing token": 1,
-        "End a lock": 1,
-        "Rights": 2,
-    },
-    ("clients/kubernetes-lease-api.md", "gateway/test_guides.py"): {
-        "": 2,
-        "Elect a leader with Python": 1,
-        "Use the fencing token": 1,
-        "Replace a leader": 1,
-        "Use TLS and rights": 1,
-    },
-    ("clients/write-a-client.md", "gateway/test_partitions.py"): {"Partitions": 1},
+#: The examples that no test runs as printed, by page and words, with the reason.
+NOT_RUN = {
+    ("deploy/containers.md", "docker load"): "needs Docker; skopeo reads the archive",
+    ("deploy/containers.md", "docker build"): "needs Docker; hadolint checks the file",
+    ("deploy/kubernetes.md", "kind: Certificate"): "needs the images of cert-manager; test_chart.py checks it against the schema",
+    ("deploy/verifying.md", "--certificate-identity"): "only GitHub can sign with this identity",
+    ("deploy/verifying.md", "gh attestation"): "only GitHub can attest a build",
+    ("reference/platforms.md", "brew install"): "needs a Mac",
+    ("reference/platforms.md", "Tools/scripts/nightly"): "starts two steps of the nightly run itself",
+    ("reference/comparison.md", "compare/run"): "rewrites its page; the nightly step `comparison` runs short rounds",
+    ("reference/performance.md", "instructions/count"): "the nightly step `instructions` runs it with --check",
 }
 
 
@@ -114,16 +102,33 @@ def responses(output):
     return [json.loads(text) for text in re.findall(r"\{.*\}", output)]
 
 
-# test_python_manual.py checks its page in the same way.
-@pytest.mark.parametrize("page", [page for page in PAGES if page != "clients/python.md"])
-def test_every_example_has_a_test(page):
-    others = [key[0] for key in examples(page) if key[1] not in ("json", "text") and (page, *key) not in RUN_HERE]
-    expected = {}
-    for (tested, file), counts in RUN_ELSEWHERE.items():
-        if tested == page:
-            assert page in (TESTS / file).read_text(), f"{file} no longer reads the page"
-            expected |= counts
-    assert {heading: others.count(heading) for heading in others} == expected, "write a test with @runs for a new example"
+def blocks_named_in(source):
+    """Yields the page and words of each call such as `block(PAGE, "words")`. A page is a literal or a constant of the file."""
+    tree, constants = ast.parse(source), {}
+    for statement in tree.body:
+        match statement:
+            case ast.Assign([ast.Name(name)], value):
+                constants[name] = value
+            case ast.Assign([ast.Tuple(names)], ast.Tuple(values)):
+                constants |= {name.id: value for name, value in zip(names, values)}
+    for node in ast.walk(tree):
+        match node:
+            case ast.Call(ast.Name("block" | "run_example"), [page, ast.Constant(words)]):
+                yield getattr(constants.get(ast.unparse(page), page), "value", None), words
+            case ast.Call(ast.Attribute(_, "follow" | "text"), [ast.Constant(words), *_]) if "Release" in source:
+                yield helm.PAGE, words
+
+
+def test_every_example_has_a_test():
+    """Reads the sources of the tests, because CI does not run the nightly ones."""
+    named = [each for file in TESTS.glob("*/*.py") for each in blocks_named_in(file.read_text())]
+    untested = []
+    for page in PAGES:
+        known = {block(page, words) for other, words in (*named, *NOT_RUN) if other == page}
+        # JSON and text are output. test_swift_guides.py runs the Swift of one page.
+        ignored = ("json", "text", "swift") if page == "deploy/security.md" else ("json", "text")
+        untested += [(page, *key) for key, code in examples(page).items() if key[1] not in ignored and code not in known]
+    assert set(untested) - RUN_HERE == set(), 'run each in a test, with @runs or block(PAGE, "words")'
 
 
 @pytest.mark.parametrize("task", ["locks", "leader-election", "scheduled-jobs", "partitions", "semaphores", "services"])
@@ -360,7 +365,7 @@ def test_typescript_acquires_and_watches(starters, line):
 
 def test_tests_in_go_pass_with_the_fake_and_the_real_server(binary, tmp_path):
     manual.build("go", examples("use/partitions.md")["Consume partitions", "go", 0], tmp_path, binary)
-    (tmp_path / "main_test.go").write_text(examples("clients/go.md")["Test your code", "go", 0])
+    (tmp_path / "main_test.go").write_text(block("clients/go.md", "func Test"))
     path = f"{os.path.dirname(binary)}:{libraries.tool_environment()['PATH']}"
     tested = [".", "leasehold.invalid/leasehold/leaseholdtest"]
     output = run_tool(["go", "test", "-v", "-vet=off", "-count=1", "-tags=server", *tested], tmp_path, PATH=path)

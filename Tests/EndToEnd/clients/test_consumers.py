@@ -113,9 +113,9 @@ class Group:
     def log(self, name):
         return pathlib.Path(self.cluster.directory, f"{name}.log")
 
-    def start(self, name):
+    def start(self, name, label=None):
         with self.log(name).open("ab") as log:
-            return processes.start(self.commands[name], stdout=log, stderr=log, env=self.variables | {"PGAPPNAME": name})
+            return processes.start(self.commands[name], stdout=log, stderr=log, env=self.variables | {"PGAPPNAME": label or name})
 
     def recent(self, column, seconds=3):
         return set(self.query(f"SELECT {column} FROM bookings WHERE at > now() - interval '{seconds} s'"))
@@ -175,8 +175,12 @@ def hang(group):
 
 
 def crash_again_and_again(group):
+    # The first process dies with partitions. It is not `run`, whose guardian would release them.
+    first = group.start(random.choice([name for name in group.commands if name != "shell"]), label="first")
+    wait_for(lambda: not group.step() and "first" in group.recent("consumer"), 60, "work of a further consumer")
+    first.kill()
+    first.wait()
     idle = []
-    # The first process lives long enough to get its share.
     for seconds in [6, 2, 2, 1, 4, 2] * 4:
         process = group.start(random.choice(list(group.commands)))
         idle += group.run(seconds)

@@ -99,6 +99,16 @@ def uids(release):
     return {pod["metadata"]["uid"] for pod in release.pods().values()}
 
 
+def levels(release):
+    """The level in use and the known level of three nodes. `status` asks each by name, so a cached address delays them."""
+
+    def reported():
+        pairs = [(node["level"], node["level_known"]) for node in release.wait_until_settled(3)["nodes"]]
+        return (None, None) not in pairs and pairs
+
+    return wait_for(reported, TIMEOUT, "the levels of all nodes", 2)
+
+
 def lose_volumes(release, numbers):
     """Kills these pods, and waits until they run with empty volumes."""
     before = uids(release)
@@ -147,13 +157,10 @@ def test_manifests_install_a_cluster(prepared):
 
 
 def test_upgrade_to_the_next_level_and_rollback(release, holders, next_tag):
-    def levels():
-        return [(node["level"], node["level_known"]) for node in release.wait_until_settled(3)["nodes"]]
-
     release.follow("--reset-then-reuse-values --wait", {"--wait": f"--set image.tag={next_tag} --wait"})
-    assert levels() == [(1, 2)] * 3
+    assert levels(release) == [(1, 2)] * 3
     release.follow("helm rollback")
-    assert levels() == [(1, 1)] * 3
+    assert levels(release) == [(1, 1)] * 3
     holders.check()
 
 
@@ -183,7 +190,7 @@ def test_upgrade_while_a_lost_volume_is_replaced(release, holders, next_tag):
     """A StatefulSet ignores the disruption budget, and stops its last pod although another one is not ready."""
     release.follow("delete pvc")
     release.follow("--reset-then-reuse-values --wait", {"--wait": f"--set image.tag={next_tag} --wait"})
-    assert [node["level_known"] for node in release.wait_until_settled(3)["nodes"]] == [2] * 3
+    assert levels(release) == [(1, 2)] * 3
     holders.check()
 
 
@@ -209,7 +216,7 @@ def test_scaling_down_with_an_immediate_drain(prepared, holders_of_five):
 
 def test_scaling_down_with_a_new_image(prepared, holders_of_five, next_tag):
     prepared.scale(3, f"--set image.tag={next_tag} --wait")
-    assert [node["level_known"] for node in prepared.wait_until_settled(3)["nodes"]] == [2] * 3
+    assert levels(prepared) == [(1, 2)] * 3
     holders_of_five.check()
 
 

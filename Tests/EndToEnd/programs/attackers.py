@@ -203,7 +203,7 @@ def all_routes(description):
     values = {"name": name, "request": "0" * 15 + "1-1"}
     for template, methods in description["paths"].items():
         for method, operation in methods.items():
-            keys = {each["name"]: each.get("required") for each in operation["parameters"] if each["in"] == "query"}
+            keys = {each["name"]: each.get("required") for each in operation["parameters"] if each.get("in") == "query"}
             query = "?prefix=" + name if "prefix" in keys else "".join(f"?{key}=1" for key in keys if keys[key])
             body = ""
             if method == "post":

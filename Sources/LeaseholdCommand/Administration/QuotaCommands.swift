@@ -50,7 +50,7 @@ extension Subcommand {
         try arguments.output.write(
             .object([("prefix", .string(quota.prefix)), ("limit", .nullable(quota.maxClaims.map { .number($0) }))]),
             done: "\(quota.prefix): \(limit) claims"
-        ) { fieldTable([("prefix", quota.prefix), ("claims", limit)]) }
+        ) { fieldTable([("prefix", quota.prefix), ("limit", limit)]) }
         return 0
     }
 }

@@ -43,7 +43,7 @@ WITH_DEV = {
     "record delete": "deleted +yes",
     "revoke": "ends +in",
     "quota list": "no quotas",
-    "quota set": "claims +1000",
+    "quota set": "limit +1000",
     "settings list": "automation +on",
     "settings set": "tenures-per-lease +32",
     "init": "already exists",

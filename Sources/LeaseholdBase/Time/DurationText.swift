@@ -59,9 +59,9 @@ private func nanoseconds(inUnit name: String) -> Int128? {
 /// Formats a duration as ``parseDuration(_:resolution:)`` accepts it, in the largest unit that is exact.
 package func formatDuration(_ duration: Nanoseconds) -> String {
     let milliseconds = duration.milliseconds
-    for (unit, name) in [(3_600_000, "h"), (60_000, "m"), (1_000, "s")] as [(Int64, String)]
-    where milliseconds >= unit && milliseconds % unit == 0 {
-        return "\(milliseconds / unit)\(name)"
+    func exact(in unit: Int64, _ name: String) -> String? {
+        milliseconds >= unit && milliseconds % unit == 0 ? "\(milliseconds / unit)\(name)" : nil
     }
-    return "\(milliseconds)ms"
+    // Swift 6.3 compiles a loop over these pairs differently from build to build, but releases must be reproducible.
+    return exact(in: 3_600_000, "h") ?? exact(in: 60_000, "m") ?? exact(in: 1_000, "s") ?? "\(milliseconds)ms"
 }

@@ -23,7 +23,7 @@ from harness.access import set_rules
 from harness.client import Closed, Connection, ConnectionRefusedByNode, Late, tls_context
 from harness.consul import Agent
 from harness.electors import SOURCES
-from harness.gateway import API, Caller
+from harness.gateway import API, Caller, start_http
 from harness.kubernetes import LeaseCaller, new_lease, renewed
 from harness.paths import TESTS
 from harness.processes import peak_memory
@@ -77,6 +77,16 @@ def test_holders_keep_their_leases_during_a_minute_of_each_attack(stage):
     """One cluster suffers all attacks, because the limit of memory applies to their sum."""
     rounds = [(identity, [name]) for identity, attacks in attackers.ATTACKS.items() for name in chosen(attacks)]
     attack(stage, rounds, duration(60))
+
+
+def test_flood_of_routes_has_no_malformed_request(stage):
+    """Such a request would cost a node nothing."""
+    address = start_http(stage).ready().http_address
+    for method, path, body in attackers.all_routes(Caller(address).get(f"{API}openapi.json")):
+        with contextlib.closing(Caller(address).connection) as connection:
+            connection.request(method, path, body)
+            response = connection.getresponse()
+            assert response.status not in (400, 422), f"{method} {path}: {response.read()}"
 
 
 def chosen(attacks):

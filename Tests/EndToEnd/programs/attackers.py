@@ -200,22 +200,27 @@ def body_with_marks():
 def all_routes(description):
     """The method, path and body of a valid request for each route. Those of the JSON API come from its OpenAPI description."""
     name, found = "tenant/routes", []
-    values = {"name": name, "request": "0" * 15 + "1-1"}
-    for template, methods in description["paths"].items():
+    claim = {"name": name, "claim": "c1"}
+    values = claim | {"prefix": name, "to": "c2", "claims": [claim], "request": "0" * 15 + "1-1"}
+    for path, methods in description["paths"].items():
         for method, operation in methods.items():
-            keys = {each["name"]: each.get("required") for each in operation["parameters"] if each.get("in") == "query"}
-            query = "?prefix=" + name if "prefix" in keys else "".join(f"?{key}=1" for key in keys if keys[key])
+            keys = [each["name"] for each in operation["parameters"] if each.get("required") or each.get("name") == "prefix"]
+            query = "&".join(f"{key}={values.get(key, 1)}" for key in keys)
             body = ""
             if method == "post":
-                required = operation["requestBody"]["content"]["application/json"]["schema"]["required"]
-                body = json.dumps({key: values.get(key, "1") for key in required or ("name", "claim")})
-            found.append((method.upper(), template.replace("{name}", name) + query, body))
+                reference = operation["requestBody"]["content"]["application/json"]["schema"]["$ref"]
+                required = description["components"]["schemas"][reference.rpartition("/")[2]].get("required")
+                # The description does not require keys that have an alternative, such as `value`.
+                required = [*claim, "value"] if path.endswith("/update") else required or claim
+                body = json.dumps({key: values.get(key, "1") for key in required})
+            found.append((method.upper(), f"{path}?{query}".removesuffix("?"), body))
     lease = json.dumps({"metadata": {"name": "a"}, "spec": {"holderIdentity": "a", "leaseDurationSeconds": 1}})
+    update = json.dumps(json.loads(lease) | {"metadata": {"name": "a", "resourceVersion": "1"}})
     session = "00000000-0000-0000-0000-000000000001"
     kubernetes = ["/version", "/api", "/apis", "/apis/coordination.k8s.io/v1", "/openapi/v3", LEASES, LEASES + "?watch=true"]
     consul = ["agent/self", "status/leader", "session/list", f"session/info/{session}"]
     found += [("GET", path, "") for path in kubernetes + [f"/v1/{path}" for path in consul]]
-    found += [("POST", LEASES, lease), ("PUT", LEASES + "/a", lease), ("GET", LEASES + "/a", ""), ("DELETE", LEASES + "/a", "")]
+    found += [("POST", LEASES, lease), ("PUT", LEASES + "/a", update), ("GET", LEASES + "/a", ""), ("DELETE", LEASES + "/a", "")]
     found += [("PUT", f"/v1/session/{path}", '{"TTL": "1s"}') for path in ("create", f"renew/{session}", f"destroy/{session}")]
     return found + [(method, f"/v1/kv/{name}", "") for method in ("PUT", "GET", "DELETE")]
 

@@ -307,6 +307,18 @@ struct LeaderTests {
         #expect(harness.closed == [connection] && harness.results.isEmpty)
     }
 
+    /// This refusal makes the client discard the bytes of a request. Only a command can be encoded again.
+    @Test func outcomeForARequestThatIsNoCommandClosesTheConnection() throws {
+        var harness = alone()
+        _ = try harness.core.transferLeadership(to: nil, now: harness.now)
+        harness.turn()
+        let connection = harness.accept("n1:7401")
+        harness.welcome(try #require(connection), node: 1, leader: 1)
+        let request = try #require(harness.requests.first)
+        harness.answer(request, .refused(.requestExpired))
+        #expect(harness.closed == [connection] && harness.results.isEmpty)
+    }
+
     @Test func incompleteFrameIsNotConsumed() throws {
         var harness = alone()
         _ = try harness.acquire()

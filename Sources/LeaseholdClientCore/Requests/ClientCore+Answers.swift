@@ -78,6 +78,7 @@ extension ClientCore {
         }
         switch header.kind {
         case .outcome:
+            guard requests[index].operation == .command else { throw .invalid }
             var reader = ByteReader(answer.body)
             let outcome = try Outcome(decoding: &reader, statuses: &context.statuses)
             if !context.grantedRecords.isEmpty { context.grantedRecords.removeAll() }

@@ -78,7 +78,7 @@ class Attacker:
         self.answers = set()
         self.has_watches = False
         #: The attack begins when this many connections are established.
-        self.needed_connections = 0
+        self.needed_connections = 1
         self.sources = itertools.cycle([CLIENT_SOURCE] if name else STRANGER_SOURCES)
 
     @property
@@ -116,9 +116,9 @@ class Attacker:
                 reader, writer = await asyncio.open_connection(
                     sock=plain, ssl=context or None, server_hostname=host if context else None
                 )
-                self.counts["established"] += 1
                 try:
                     session = await self._greet(reader, writer) if greets else None
+                    self.counts["established"] += 1
                     await self._exchange(reader, writer, batches(session), pause, reads, greets)
                 finally:
                     writer.transport.abort()

@@ -190,6 +190,7 @@ extension MessageKind {
     }
 
     private static let metadata = ReadMetadata(index: LogIndex(40), staleness: .milliseconds(3))
+    private static let readResponse = bytes { metadata.encode(into: &$0) } + tenure
     private static let jobPage = {
         let tenure = Completion(
             of: "2", claimID: ClaimID(2), token: FencingToken(3), holder: "é", startedAt: .zero, endedAt: .zero)
@@ -222,7 +223,10 @@ extension MessageKind {
         MessageKind([Refusal(.overloaded, retryAfter: .milliseconds(9), message: "busy")]) { refusal in
             response { refusal.encodeFrame($0, into: &$1) }
         } decode: {
-            try Refusal(decoding: $0.span.bytes)
+            let refusal = try Refusal(decoding: $0.span.bytes)
+            // No node sends a code that it does not know.
+            guard refusal.unrecognizedClass == nil else { throw ByteDecodingError.unsupported }
+            return refusal
         },
         MessageKind([leader, .none]) { hint in
             response { hint.encodeFrame($0, into: &$1) }
@@ -277,12 +281,10 @@ extension MessageKind {
         } decode: {
             try IdentityCheckRequest(decoding: $0.span.bytes)
         },
-        MessageKind([bytes { metadata.encode(into: &$0) } + tenure]) {
-            _ = try? CredentialsResponse(decoding: $0.span.bytes)
-            _ = try? HistoryResponse(decoding: $0.span.bytes)
-            _ = try? QueueResponse(decoding: $0.span.bytes)
-            _ = try TokenResponse(decoding: $0.span.bytes)
-        },
+        MessageKind([readResponse]) { _ = try CredentialsResponse(decoding: $0.span.bytes) },
+        MessageKind([readResponse]) { _ = try HistoryResponse(decoding: $0.span.bytes) },
+        MessageKind([readResponse]) { _ = try QueueResponse(decoding: $0.span.bytes) },
+        MessageKind([readResponse]) { _ = try TokenResponse(decoding: $0.span.bytes) },
         MessageKind([
             bytes {
                 let quota = QuotaUsage(quota: Quota(prefix: "jobs/", maxClaims: 7), claimCount: 3)

@@ -1,7 +1,7 @@
 #if TIMED
 import Glibc
 
-/// The processor time that an input may take for each started 64 KiB, in nanoseconds.
+/// The processor time that an input may take for each started 64 KiB on any machine, in nanoseconds.
 private let timeLimit = 5_000_000
 private let unitBytes = 64 << 10
 
@@ -18,10 +18,18 @@ private func threadTime() -> Int {
     return time.tv_sec * 1_000_000_000 + time.tv_nsec
 }
 
+/// The limit for a slow or busy machine: twice the time that the standard library needs now for 64 KiB of invalid UTF-8.
+private func measureRelativeLimit() -> Int {
+    let invalid = [UInt8](repeating: 0xF4, count: unitBytes)
+    let start = threadTime()
+    precondition(!String(decoding: invalid, as: UTF8.self).isEmpty)
+    return 2 * (threadTime() - start)
+}
+
 /// Handles an input, and ends the process if that takes too long.
 func runTimed(_ input: [UInt8], _ run: ([UInt8]) -> Void) {
     let units = max(1, (input.count + unitBytes - 1) / unitBytes)
-    var cost = Int.max
+    var (cost, relativeLimit) = (Int.max, Int.max)
     // Other processes, page faults and lazy initialization only ever add time. So a new record must repeat.
     for attempt in 0..<12 {
         if attempt >= 4 { usleep(cost > timeLimit ? 100_000 : 0) }
@@ -30,14 +38,18 @@ func runTimed(_ input: [UInt8], _ run: ([UInt8]) -> Void) {
         cost = min(cost, (threadTime() - start) / units)
         // Noise does not make an input a hundred times too slow twice.
         if cost <= highestCost || attempt > 0 && cost > 100 * timeLimit { break }
+        relativeLimit = min(relativeLimit, measureRelativeLimit())
     }
-    if cost > timeLimit { fatalError("too slow: \(input.count) bytes take \(cost / 1_000) µs for each 64 KiB") }
     if cost > highestCost {
+        let limit = max(timeLimit, relativeLimit)
+        guard cost <= limit else {
+            fatalError("too slow: \(cost / 1_000) µs for each 64 KiB, and the limit is \(limit / 1_000) µs")
+        }
         highestCost = cost
         let line = "highest_cost_us: \(cost / 1_000)\n"
         write(STDERR_FILENO, line, line.utf8.count)
     }
-    withUnsafeMutableBytes(of: &costLevels) { $0[cost * ($0.count - 1) / timeLimit] = 1 }
+    withUnsafeMutableBytes(of: &costLevels) { $0[min(cost, timeLimit) * ($0.count - 1) / timeLimit] = 1 }
 }
 
 @_silgen_name("LLVMFuzzerMutate")

@@ -7,18 +7,17 @@ internal import LeaseholdSystem
 extension SocketDriver {
     /// Sends what is ready, waits for the next event or the deadline, and handles the events of connections to nodes.
     ///
-    /// If the clients have events for the gateway after sending, the function returns without waiting.
+    /// If the clients have events for the gateway after sending, the function does not wait. It still reads the
+    /// sockets, because one caller's watches can have events in every turn.
     func runTurn(until limit: MonotonicTime) throws(SystemError) {
         httpEvents.removeAll(keepingCapacity: true)
         let start = SystemClocks.monotonic
         clients.beginTurn(now: start)
         runClients(start, hasPolled: false)
-        if clients.events.isEmpty {
-            try loop.wait(until: min(limit, clients.deadline), into: &loopEvents)
-            let now = SystemClocks.monotonic
-            for event in loopEvents where !handleNodeEvent(event, now) { httpEvents.append(event) }
-            runClients(now, hasPolled: true)
-        }
+        try loop.wait(until: clients.events.isEmpty ? min(limit, clients.deadline) : .zero, into: &loopEvents)
+        let now = SystemClocks.monotonic
+        for event in loopEvents where !handleNodeEvent(event, now) { httpEvents.append(event) }
+        runClients(now, hasPolled: true)
         loop.flush()
     }
 

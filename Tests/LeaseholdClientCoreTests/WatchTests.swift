@@ -104,6 +104,57 @@ struct WatchTests {
         #expect(harness.core.confirmedAt(served) == confirmedAt)
     }
 
+    /// Starts three watches of one topic, in a client that serves only one of them in each turn.
+    private func crowded() throws -> (ClientHarness, [WatchHandle], ConnectionID) {
+        var harness = ClientHarness { $0.watchedBytesPerTurn = 1 }
+        var watches = [try harness.core.watch(.prefix("jobs/"), now: harness.now)]
+        harness.turn()
+        let connection = try serve(&harness, topic: 4).connection
+        for _ in 0..<2 { watches.append(try harness.core.watch(.prefix("jobs/"), now: harness.now)) }
+        harness.turn()
+        for request in harness.takeRequests() {
+            var answer: [UInt8] = []
+            WatchStartedResponse(topic: 4, position: .end(of: LogIndex(10)))
+                .encodeFrame(harness.makeHeader(request, .watchStarted), into: &answer)
+            harness.receive(connection, answer)
+        }
+        return (harness, watches, connection)
+    }
+
+    private static func nextFrame() throws -> [UInt8] {
+        try frame([event(11)], topic: 4, from: .end(of: LogIndex(10)), through: .end(of: LogIndex(11)))
+    }
+
+    @Test func eventsBeyondTheLimitOfATurnWaitAndProgressDoesNotOvertakeThem() throws {
+        var (harness, watches, connection) = try crowded()
+        let receivedAt = harness.now
+        harness.receive(connection, try Self.nextFrame() + mark(20))
+        for _ in 0..<2 {
+            #expect(reportedEvents(&harness) == [Self.event(11)])
+            #expect(harness.core.position(of: watches[2]) == .end(of: LogIndex(10)))
+            #expect(harness.core.deadline == harness.now + Nanoseconds(1))
+            harness.now = harness.core.deadline
+            harness.turn()
+        }
+        #expect(reportedEvents(&harness) == [Self.event(11)])
+        #expect(harness.core.position(of: watches[2]) == .end(of: LogIndex(20)))
+        #expect(harness.core.confirmedAt(watches[2]) == receivedAt)
+    }
+
+    @Test func nodeThatIgnoresItsWindowIsDisconnectedAndNoEventIsSkipped() throws {
+        var (harness, watches, connection) = try crowded()
+        var large: [UInt8] = []
+        let start = WatchedEvents.beginFrame(topic: 5, after: .zero, in: &large)
+        large += repeatElement(0, count: ClientLimits.watchBacklogBytes / 64)
+        WatchedEvents.finishFrame(at: start, through: .zero, in: &large)
+        var bytes = try Self.nextFrame() + mark(20)
+        for _ in 0..<64 { bytes += large }
+        harness.receive(connection, bytes)
+        harness.turn()
+        #expect(harness.closed == [connection] && reportedEvents(&harness).count == 1)
+        #expect(harness.core.position(of: watches[2]) == .end(of: LogIndex(10)))
+    }
+
     /// The direction toward the node may be stalled.
     @Test func progressOfAWatchDoesNotExcuseAnUnansweredRequest() throws {
         var harness = ClientHarness()

@@ -215,6 +215,8 @@ package final class SimulatedClient: SimulatedProcess {
         // Like clients with TLS.
         configuration.keepsSpareConnection = seeds.chance(1, in: 2)
         configuration.prefersLeader = seeds.chance(1, in: 3)
+        // Like a gateway with many streams.
+        if seeds.chance(1, in: 3) { configuration.watchedBytesPerTurn = 1 }
         core = ClientCore(configuration: configuration, instance: instance, seed: seed, now: now)
         tenureManager = TenureRegistry()
         tenureOutcomes = TenureOutcomes()

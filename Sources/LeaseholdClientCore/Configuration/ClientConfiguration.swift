@@ -46,6 +46,8 @@ package struct ClientConfiguration: Sendable {
     /// Whether a node counts as lagging while it is behind the position at which a watch has started. A client that
     /// watches for several callers must not assume that: one position from the future would affect all watches.
     package var trustsWatchPositions = true
+    /// After this many bytes of events for all watches together, further frames wait for the next turn. At least 1.
+    package var watchedBytesPerTurn = 32 << 10
 
     /// Creates a configuration with default values for everything but the endpoints.
     package init(endpoints: [String]) { self.endpoints = endpoints }
@@ -95,6 +97,8 @@ package enum ClientLimits {
     package static let watches = 1_000
     /// The client acknowledges watched events after this number of bytes.
     package static let pushReceiptBytes: UInt64 = 64 << 10
+    /// Bytes for watches that wait for a later turn. A node that sends more ignores its window, and is disconnected.
+    package static let watchBacklogBytes = 4 << 20
     /// Bytes sent in one turn. Further requests follow a millisecond later, so that a node can handle the renewals of a
     /// client with a million leases.
     package static let sentBytesPerTurn = 1 << 20

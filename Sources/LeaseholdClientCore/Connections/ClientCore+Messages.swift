@@ -33,7 +33,7 @@ extension ClientCore {
         return consumed
     }
 
-    private mutating func handleProtocolError(of index: Int, refusal: SettingsRefusal? = nil) {
+    mutating func handleProtocolError(of index: Int, refusal: SettingsRefusal? = nil) {
         context.marks.hit(.invalidFrameReceived)
         context.counts.protocolErrors += 1
         disconnect(index, at: context.now, refusal: refusal)
@@ -50,9 +50,9 @@ extension ClientCore {
             return handleWelcome(try ServerHello(decoding: body), from: index, over: connection)
         }
         switch header.kind {
-        case .response: try handleAnswer(try ClientResponseView(decoding: body), from: index, over: connection)
+        case .response: try handleAnswer(body, from: index, over: connection)
         case .pong: handlePong(try Pong(decoding: body), from: index)
-        case .push: try handlePush(body, from: index)
+        case .push: try handlePush(body, from: index, over: connection)
         case .leaderNotice: handleLeaderReport(try LeaderNotice(decoding: body).leader, from: index)
         default: throw .invalid
         }
@@ -100,28 +100,18 @@ extension ClientCore {
     }
 
     /// Handles what a node reports without being asked: watched events, and grants of queued claims.
-    private mutating func handlePush(_ body: RawSpan, from index: Int) throws(ByteDecodingError) {
+    private mutating func handlePush(
+        _ body: RawSpan, from index: Int, over connection: ConnectionID
+    ) throws(ByteDecodingError) {
         let push: ServerPush
         do throws(ByteDecodingError) { push = try ServerPush(decoding: body) } catch {
             // The node has a newer version.
             if error == .unsupported { return }
             throw error
         }
-        let byteCount = body.byteCount + FrameHeader.byteCount
         switch push {
         case .granted(let notice): handleGrantNotice(notice, now: context.now)
-        case .events(let events):
-            connections.recordWatchBytes(byteCount, from: index)
-            connections.acknowledgeWatchBytes(from: index, atLeast: ClientLimits.pushReceiptBytes, &context)
-            try watches.handleEvents(events, from: index, &context)
-        case .progress(let mark):
-            connections.acknowledgeWatchBytes(from: index, atLeast: 1, &context)
-            if let endpoint = watches.handleMark(mark, from: index, &connections, &context) {
-                disconnect(endpoint, at: context.now)
-            }
-        case .compacted(let watch, let floor):
-            connections.recordWatchBytes(byteCount, from: index)
-            watches.handleCompaction(of: watch, through: floor, from: index, &context.marks)
+        case .events, .progress, .compacted: try receiveWatchFrame(.push, body, from: index, over: connection)
         }
     }
 }

@@ -39,6 +39,7 @@ package struct ClientCore: Sendable {
     var requests: RequestTable
     var leases = LeaseTable()
     var watches: WatchTable
+    var watchBacklog = WatchBacklog()
 
     /// Whether the client still accepts acquires.
     var isAcquiring = true
@@ -67,6 +68,7 @@ package struct ClientCore: Sendable {
         // One timer can make another one due at once: an attempt that fails, the next renewal.
         for _ in 0..<4 {
             advance(to: now)
+            handleWatchBacklog()
             if context.now >= requests.nextDeadline { handleRequestTimers() }
             maintainConnections()
             if context.now < requests.nextDeadline, context.now < leases.nextDeadline { break }
@@ -79,6 +81,7 @@ package struct ClientCore: Sendable {
     }
 
     private var nextDeadline: MonotonicTime {
+        guard watchBacklog.isEmpty else { return context.now }
         var next = Swift.min(requests.nextDeadline, leases.nextDeadline)
         if hasWork {
             let hasReadyRequests = requests.hasReadyRequests
@@ -124,6 +127,7 @@ package struct ClientCore: Sendable {
         }
         connections.closeAll(&context)
         watches.removeAll()
+        watchBacklog = WatchBacklog()
         requests.stopTimers()
         leases.stopTimers()
         deadline = .never

@@ -66,6 +66,8 @@ package enum ClientMark: UInt8, CoverageMark {
     case watchRefused
     /// A watch had to resync because its next events were discarded.
     case watchResynced
+    /// A frame for watches had to wait for a later turn.
+    case watchFrameDeferred
     /// A lost lease was still held in the cluster, and was resumed.
     case claimResumed
     /// An acquire was queued.

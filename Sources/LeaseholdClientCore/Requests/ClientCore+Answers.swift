@@ -6,8 +6,9 @@ import LeaseholdWire
 extension ClientCore {
     /// Handles an answer. It belongs to the attempt with its correlation ID, on the same connection.
     mutating func handleAnswer(
-        _ answer: ClientResponseView, from endpoint: Int, over connection: ConnectionID
+        _ body: RawSpan, from endpoint: Int, over connection: ConnectionID
     ) throws(ByteDecodingError) {
+        let answer = try ClientResponseView(decoding: body)
         let header = answer.header
         connections.recordAnswer(from: endpoint)
         cluster.recordLogTime(header.logTime)
@@ -15,10 +16,7 @@ extension ClientCore {
         let correlation = header.correlation.rawValue
         let index = Int(correlation & 0xFFFF)
         if index == ClientContext.CorrelationSlot.watch {
-            if let replaceable = try watches.handleAnswer(answer, from: endpoint, &connections, &context) {
-                disconnect(replaceable, at: context.now)
-            }
-            return
+            return try receiveWatchFrame(.response, body, from: endpoint, over: connection)
         }
         guard requests.indices.contains(index), requests.isActive(index),
             let position = requests[index].attempts.firstIndex(where: {

@@ -285,14 +285,17 @@ struct WatchTable: Sendable {
     }
 
     /// Delivers events to each watch of their topic whose position lies within the range that they cover.
+    /// - Returns: False at the limit of the turn. Another call continues with the remaining watches.
     mutating func handleEvents(
         _ events: borrowing WatchedEvents, from endpoint: Int, _ context: inout ClientContext
-    ) throws(ByteDecodingError) {
-        guard server?.endpoint == endpoint else { return }
+    ) throws(ByteDecodingError) -> Bool {
+        guard server?.endpoint == endpoint else { return true }
         for slot in watches.indices {
             guard let watch = watches[slot], watch.state == .served(topic: events.topic),
                 let position = watch.position, events.from <= position, position < events.through
             else { continue }
+            guard context.watchedBytes < configuration.watchedBytesPerTurn else { return false }
+            context.watchedBytes += events.bytes.byteCount
             let start = context.watchedEvents.count
             try events.forEach(after: position) { context.watchedEvents.append($0) }
             watches[slot]?.position = events.through
@@ -300,12 +303,14 @@ struct WatchTable: Sendable {
             let end = context.watchedEvents.count
             if end > start { context.effects.append(.watchUpdated(watch.handle, .events(start..<end))) }
         }
+        return true
     }
 
     /// Handles a node's report that it has sent all events up to a position, and how current its own state is.
     /// - Returns: An endpoint whose connection the caller closes.
     mutating func handleMark(
-        _ mark: WatchProgress, from endpoint: Int, _ connections: inout ConnectionPool, _ context: inout ClientContext
+        _ mark: WatchProgress, from endpoint: Int, receivedAt: MonotonicTime, _ connections: inout ConnectionPool,
+        _ context: inout ClientContext
     ) -> Int? {
         guard server?.endpoint == endpoint else { return nil }
         var isLagging = false
@@ -319,7 +324,7 @@ struct WatchTable: Sendable {
             if position.index > mark.applied, position != watch.unverifiedPosition {
                 isLagging = true
             } else if topic != 0, Swift.max(position, mark.through) >= .end(of: mark.applied) {
-                watches[slot]?.confirmedAt = Swift.max(watch.confirmedAt, context.now - mark.staleness)
+                watches[slot]?.confirmedAt = Swift.max(watch.confirmedAt, receivedAt - mark.staleness)
             }
         }
         let laggingSince = isLagging ? server?.laggingSince ?? context.now : nil

@@ -141,6 +141,21 @@ struct WatchTests {
         #expect(harness.core.confirmedAt(watches[2]) == receivedAt)
     }
 
+    @Test func answerThatWaitsBehindEventsIsNoSilenceOfTheNode() throws {
+        var (harness, _, connection) = try crowded()
+        let added = try harness.core.watch(.prefix("other/"), now: harness.now)
+        harness.turn()
+        let request = try #require(harness.takeRequests().last)
+        var bytes = try Self.nextFrame()
+        WatchStartedResponse(topic: 5, position: .end(of: LogIndex(11)))
+            .encodeFrame(harness.makeHeader(request, .watchStarted), into: &bytes)
+        harness.receive(connection, bytes)
+        harness.now = harness.now + .seconds(4)
+        harness.receive(connection, mark(20))
+        harness.turn()
+        #expect(reportedEvents(&harness).count == 3 && harness.core.position(of: added) == .end(of: LogIndex(20)))
+    }
+
     @Test func nodeThatIgnoresItsWindowIsDisconnectedAndNoEventIsSkipped() throws {
         var (harness, watches, connection) = try crowded()
         var large: [UInt8] = []

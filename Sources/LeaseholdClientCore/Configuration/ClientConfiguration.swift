@@ -47,7 +47,8 @@ package struct ClientConfiguration: Sendable {
     /// watches for several callers must not assume that: one position from the future would affect all watches.
     package var trustsWatchPositions = true
     /// After this many bytes of events for all watches together, further frames wait for the next turn. At least 1.
-    package var watchedBytesPerTurn = 32 << 10
+    /// With a limit, the driver must read its sockets in every turn.
+    package var watchedBytesPerTurn = Int.max
 
     /// Creates a configuration with default values for everything but the endpoints.
     package init(endpoints: [String]) { self.endpoints = endpoints }

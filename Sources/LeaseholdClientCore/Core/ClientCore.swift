@@ -75,7 +75,10 @@ package struct ClientCore: Sendable {
         }
         sendRequests()
         maintainQuietConnections()
-        if let endpoint = watches.maintain(&connections, &context) { disconnect(endpoint, at: context.now) }
+        let handledUntil = watchBacklog.first?.arrival.time ?? context.now
+        if let endpoint = watches.maintain(handledUntil: handledUntil, &connections, &context) {
+            disconnect(endpoint, at: context.now)
+        }
         connections.finishSends()
         deadline = Swift.max(nextDeadline, context.now + Nanoseconds(1))
     }

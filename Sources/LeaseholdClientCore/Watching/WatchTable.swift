@@ -80,8 +80,11 @@ struct WatchTable: Sendable {
     // MARK: The server
 
     /// Chooses a server if there is none, and requests the watches that it does not serve yet.
+    /// - Parameter handledUntil: Frames that have arrived since then may still wait in the ``WatchBacklog``.
     /// - Returns: An endpoint whose connection the caller closes.
-    mutating func maintain(_ connections: inout ConnectionPool, _ context: inout ClientContext) -> Int? {
+    mutating func maintain(
+        handledUntil: MonotonicTime, _ connections: inout ConnectionPool, _ context: inout ClientContext
+    ) -> Int? {
         guard count > 0 else {
             server = nil
             return nil
@@ -101,7 +104,7 @@ struct WatchTable: Sendable {
             context.marks.hit(.dialTimedOut)
             return server.endpoint
         case .open:
-            guard context.now < silenceDeadline(server, connections), context.now < answerDeadline else {
+            guard context.now < silenceDeadline(server, connections), handledUntil < answerDeadline else {
                 context.marks.hit(.watchMovedForSilence)
                 return move(&connections, &context)
             }

@@ -37,6 +37,8 @@ package struct GatewaySettings: Sendable {
         var client = ClientConfiguration(endpoints: endpoints)
         client.requestTimeout = requestTimeout
         client.trustsWatchPositions = false
+        // Events can grow sixfold in JSON, and others need the thread too.
+        client.watchedBytesPerTurn = HTTPLimits.workPerTurn / 8
         client.prefersLeader = true
         // That is its own node, which announces the successor of a frozen leader.
         client.beginsAtFirstEndpoint = isInNode

@@ -13,7 +13,7 @@ struct WatchTableTests {
         var watches = WatchTable(configuration)
         let watch = watches.add(.prefix("jobs/"), after: nil)
         watches.remove(watch, &connections, &context)
-        let endpoint = watches.maintain(&connections, &context)
+        let endpoint = watches.maintain(handledUntil: context.now, &connections, &context)
         #expect(endpoint == nil && context.effects.isEmpty && watches.brokenInvariant == nil)
         #expect(watches.nextDeadline(connections, now: context.now) == .never)
     }
@@ -24,7 +24,7 @@ struct WatchTableTests {
         _ = watches.add(.prefix("jobs/"), after: nil)
         var dialed: [Bool] = []
         for _ in 0..<2 {
-            _ = watches.maintain(&connections, &context)
+            _ = watches.maintain(handledUntil: context.now, &connections, &context)
             dialed = connections.endpoints.map { !$0.isIdle }
             guard let index = dialed.firstIndex(of: true) else { break }
             if dialed.filter({ $0 }).count == 2 { break }

@@ -44,6 +44,9 @@ RULES = (
 )
 #: In seconds.
 TTL, CONSUL_TTL, CONNECT_LIMIT, BLOCK_LIMIT = 5, 10, 2, 2
+#: The default of client-go. A write must succeed within a tenth of it. During all attacks at once, a leader that shares two
+#: cores with the other nodes and the attackers gets a quarter of one, and needs longer than a tenth of `TTL`.
+KUBERNETES_TTL = 15
 #: The flood of one route is too short to cost a lease. So it must not delay a new client by this many seconds.
 ROUTE_LIMIT = 0.5
 #: By how many MiB the resident memory of a node may grow over all attacks. The buffers of connections may take 384 of them.
@@ -59,7 +62,7 @@ def duration(default):
     return float(os.environ.get("VICTIMS_SECONDS", default))
 
 
-@pytest.mark.timeout(90 + duration(TTL + 1))
+@pytest.mark.timeout(120 + duration(KUBERNETES_TTL + 1))
 @pytest.mark.alone
 @pytest.mark.parametrize("identity", attackers.ATTACKS, ids=lambda identity: identity or "strangers")
 @pytest.mark.nightly
@@ -67,7 +70,7 @@ def test_holders_keep_their_leases_during_all_attacks_of_one_caller(stage, ident
     # The flood of all routes needs a minute.
     names = [name for name, function in attackers.ATTACKS[identity].items() if function is not attackers.routes]
     # Longer than the TTL, so that a lease without renewals would expire.
-    attack(stage, [(identity, names)], duration(TTL + 1))
+    attack(stage, [(identity, names)], duration(KUBERNETES_TTL + 1), KUBERNETES_TTL)
 
 
 @pytest.mark.timeout(90 + sum(map(len, attackers.ATTACKS.values())) * (duration(60) + 30))
@@ -96,9 +99,9 @@ def chosen(attacks):
     return [name for name in attacks if name in names]
 
 
-def attack(stage, rounds, seconds):
+def attack(stage, rounds, seconds, kubernetes_ttl=TTL):
     """Runs rounds of attacks against one cluster. A round is the attacking client, and the names of its attacks."""
-    site = Site(stage, has_tenant=any(identity == "tenant" for identity, _ in rounds))
+    site = Site(stage, kubernetes_ttl, has_tenant=any(identity == "tenant" for identity, _ in rounds))
     try:
         for identity, names in rounds:
             site.suffer(identity, names, seconds)
@@ -166,11 +169,11 @@ class HTTPHolder(threading.Thread):
 class KubernetesHolder(HTTPHolder):
     """Renews like the elector of client-go: it replaces the Lease, and reads it first after a failure."""
 
-    def __init__(self, node, identity):
+    def __init__(self, node, identity, ttl):
         self.name_of_lease = f"at-{node.id}"
-        super().__init__(f"k8s/victim/{self.name_of_lease}", period=1, deadline=TTL - 1)
+        super().__init__(f"k8s/victim/{self.name_of_lease}", period=1, deadline=ttl - 1)
         self.caller = LeaseCaller(node.http_address, "victim", tls=identity, timeout=2)
-        self.current = self.caller.create(new_lease(self.name_of_lease, "victim", TTL))
+        self.current = self.caller.create(new_lease(self.name_of_lease, "victim", ttl))
         self.start()
 
     def renew(self):
@@ -212,7 +215,7 @@ def ask_over_http(node, context, source):
 class Site:
     """Three nodes with TLS, rules and audit logs, and the victims."""
 
-    def __init__(self, stage, has_tenant):
+    def __init__(self, stage, kubernetes_ttl, has_tenant):
         self.cluster = SecureCluster(stage, http=True, rule=None, audit=f"{stage.directory}/{{id}}.audit")
         certs, self.admin = self.cluster.certs, self.cluster.admin
         victim, newcomer, _, _ = map(self.cluster.client_identity, ("victim", "newcomer", "tenant", "nobody"))
@@ -232,22 +235,23 @@ class Site:
             ),
             itertools.cycle(f"127.0.8.{host}" for host in range(1, 255)),
         )
-        self.holders = self.start_holders(stage.binary, victim)
+        self.holders = self.start_holders(stage.binary, victim, kubernetes_ttl)
         wait_for(lambda: len(self.tokens()) == len(self.holders), 10, "the leases of all victims", 0.1)
         self.first_tokens, self.term = self.tokens(), leader.status(5)["term"]
         self.first_memory = [peak_memory(node) for node in self.nodes]
 
-    def start_holders(self, binary, identity):
+    def start_holders(self, binary, identity, kubernetes_ttl):
         variables = environment(LEASEHOLD_ENDPOINTS=self.cluster.endpoints, LEASEHOLD_TLS=identity)
         urls = ",".join(f"https://{node.http_address}" for node in self.nodes)
         programs = {
             "victim/native": [binary, "run", "victim/native", "--ttl", f"{TTL}s", "--", "sleep", "86400"],
             "victim/python": [sys.executable, "-B", SOURCES / "lease.py", urls, "victim/python", str(TTL)],
         }
+        holders = [ProcessHolder(lease, self.directory, command, variables) for lease, command in programs.items()]
         # These two kinds of clients know one address only. A follower forwards their renewals.
-        return [ProcessHolder(lease, self.directory, command, variables) for lease, command in programs.items()] + [
-            kind(node, identity) for kind in (KubernetesHolder, ConsulHolder) for node in self.nodes[:2]
-        ]
+        for node in self.nodes[:2]:
+            holders += [KubernetesHolder(node, identity, kubernetes_ttl), ConsulHolder(node, identity)]
+        return holders
 
     def tokens(self):
         """The fencing tokens of the victims' leases that are held."""

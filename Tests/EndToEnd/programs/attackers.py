@@ -79,6 +79,8 @@ class Attacker:
         self.has_watches = False
         #: The attack begins when this many connections are established.
         self.needed_connections = 1
+        #: With thousands at once, this process would finish none before the node gives up on it.
+        self.handshakes = asyncio.Semaphore(256)
         self.sources = itertools.cycle([CLIENT_SOURCE] if name else STRANGER_SOURCES)
 
     @property
@@ -111,11 +113,12 @@ class Attacker:
                 if not reads:
                     plain.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 2_048)
                 plain.bind((source, 0))
-                await asyncio.get_running_loop().sock_connect(plain, (host, int(port)))
-                self.counts["connections"] += 1
-                reader, writer = await asyncio.open_connection(
-                    sock=plain, ssl=context or None, server_hostname=host if context else None
-                )
+                async with self.handshakes if context else contextlib.nullcontext():
+                    await asyncio.get_running_loop().sock_connect(plain, (host, int(port)))
+                    self.counts["connections"] += 1
+                    reader, writer = await asyncio.open_connection(
+                        sock=plain, ssl=context or None, server_hostname=host if context else None
+                    )
                 try:
                     session = await self._greet(reader, writer) if greets else None
                     self.counts["established"] += 1

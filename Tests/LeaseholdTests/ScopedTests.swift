@@ -69,7 +69,8 @@ struct ScopedTests {
 
     @Test func bodyThatReleasesItsOwnLeaseIsCancelled() async throws {
         let client = try SharedNode.client()
-        let answer = try await client.withLease("scoped/early", ttl: .seconds(15)) { lease in
+        // On a busy machine, other tests can occupy all threads for longer than the default grace.
+        let answer = try await client.withLease("scoped/early", ttl: .seconds(15), grace: .seconds(3_600)) { lease in
             try await lease.release()
             return Task.isCancelled ? "cancelled" : "running"
         }

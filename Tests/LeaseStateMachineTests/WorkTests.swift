@@ -1,7 +1,8 @@
 import LeaseModel
-import LeaseStateMachine
 import LeaseholdBase
 import Testing
+
+@testable import LeaseStateMachine
 
 /// The work of entries on large leases, and its estimates.
 struct WorkTests {
@@ -166,6 +167,24 @@ struct WorkTests {
         bench.log.now = .seconds(1)
         #expect(bench.apply { _ in .renew([Renewal(claimID: session.id)]) } > 200 * Work.visit)
         #expect(bench.apply { Command($0, .release(session)) } > 200 * Work.claimChange)
+    }
+
+    @Test func renewalsAreChargedForTheRulesThatOneIdentityCanHave() {
+        func workPerRenewal(rulesFor identities: [String]) -> Int {
+            var bench = Bench()
+            let renewals = (0..<100).map { Renewal(claimID: bench.acquire("lease/\($0)")) }
+            let rules = identities.enumerated().map { RightsRule(identity: $1, right: .hold, prefix: "\($0)/") }
+            // With version zero, the anonymous holder keeps its right.
+            let isValid = bench.log.machine.rights.setRules(rules, version: 0)
+            #expect(isValid)
+            return bench.apply { _ in .renew(renewals) } / renewals.count
+        }
+        let oneRule = workPerRenewal(rulesFor: ["client/a"])
+        #expect(oneRule > workPerRenewal(rulesFor: []) + Work.visit)
+        #expect(workPerRenewal(rulesFor: Array(repeating: "client/a", count: 64)) == oneRule + 63 * Work.visit)
+        #expect(workPerRenewal(rulesFor: (0..<64).map { "client/\($0)" }) == oneRule + 6 * Work.visit)
+        let patterns = (0..<64).map { "client/" + String(repeating: "a", count: $0) + "b*" }
+        #expect(workPerRenewal(rulesFor: patterns) > 64 * 6 * Work.visit, "each length needs its own search")
     }
 
     @Test func acknowledgementIsChargedForTheRequestsThatItVisits() {

@@ -31,6 +31,8 @@ package struct ClusterRights: Hashable, Sendable {
     /// The patterns that end with `*`, without it, in byte order; and the lengths that occur.
     private var prefixPatterns: [Pattern] = []
     private var prefixLengths: [Int] = []
+    /// The most rules that match one identity.
+    private var maxMatchingRules = 0
     /// The hash of all rules and blocks. Zero if there have never been any. Stored, because each status contains it.
     package private(set) var digest: UInt128 = 0
 
@@ -64,11 +66,10 @@ package struct ClusterRights: Hashable, Sendable {
             }
         }
         changed.prefixLengths = Array(Set(changed.prefixPatterns.map(\.text.count))).sorted()
-        for pattern in changed.exact + changed.prefixPatterns {
-            guard unsafe changed.ruleCount(matching: pattern.text.span.bytes) <= Limits.rulesPerIdentity else {
-                return false
-            }
+        changed.maxMatchingRules = (changed.exact + changed.prefixPatterns).reduce(0) { count, pattern in
+            max(count, unsafe changed.ruleCount(matching: pattern.text.span.bytes))
         }
+        guard changed.maxMatchingRules <= Limits.rulesPerIdentity else { return false }
         changed.digest = changed.computedDigest
         self = changed
         return true
@@ -105,6 +106,15 @@ package struct ClusterRights: Hashable, Sendable {
     /// - Complexity: O(log rules) for each length of a pattern, and at most 64 rules are compared. Does not allocate.
     package func allows(_ identity: RawSpan, _ right: Right, _ name: RawSpan) -> Bool {
         allows(identity, right) { $0.isPrefix(of: name) }
+    }
+
+    /// The most names that ``allows(_:_:_:)`` compares.
+    /// - Complexity: O(1).
+    package var maxComparisons: Int {
+        // A binary search, and the check of its result.
+        func search(_ count: Int) -> Int { count == 0 ? 0 : count.bitWidth - count.leadingZeroBitCount + 1 }
+        return search(blockedNames.count) + search(exact.count) + prefixLengths.count * search(prefixPatterns.count)
+            + maxMatchingRules
     }
 
     /// Whether there is any lease to which an identity has a right.

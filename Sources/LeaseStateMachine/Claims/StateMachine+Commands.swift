@@ -5,7 +5,7 @@ internal import LeaseholdBase
 extension StateMachine {
     mutating func renew(_ renewals: borrowing RenewalsView, into output: inout ApplyOutput) -> Outcome {
         guard renewals.count <= Limits.claimsPerRenewalEntry else { return .refused(.malformed) }
-        claimStore.work += renewals.count * Work.renewal
+        claimStore.work += renewals.count * claimRenewalWork
         var lookahead = ByteReader(renewals.items)
         var reader = ByteReader(renewals.items)
         var remaining = renewals.count

@@ -40,7 +40,7 @@ extension StateMachine {
         #endif
         let session = claimStore.claims[slot]
         for id in recordStore.keys(ofSession: session.id) {
-            claimStore.work += Work.reorder
+            claimStore.work += keyRenewalWork
             guard let key = claimStore.claim(id), !claimStore.isExpired(key, at: logTime), !hasLostRight(key) else {
                 continue
             }

@@ -90,13 +90,23 @@ extension StateMachine {
 
     // MARK: Commands
 
+    /// The work of renewing one claim.
+    var claimRenewalWork: Int { Work.renewal + rightsCheckWork }
+
+    /// The work of renewing one key with its session.
+    var keyRenewalWork: Int { Work.reorder + rightsCheckWork }
+
+    private var rightsCheckWork: Int {
+        rights.areRestricted ? Work.rightsCheck + rights.maxComparisons * Work.visit : 0
+    }
+
     private func renewalWork(of renewals: borrowing RenewalsView, _ pending: PendingGrowth) -> Int {
-        var work = Work.renewal + renewals.count * Work.renewal
+        var work = Work.renewal + renewals.count * claimRenewalWork
         guard recordStore.hasLockedKeys else { return work }
         // Keys that are pending were paid for by their locks: a renewal extends them once for each log time.
         var reader = ByteReader(renewals.items)
         while let item = try? RenewalView(&reader) {
-            work += recordStore.keys(ofSession: item.claimID).count * Work.reorder
+            work += recordStore.keys(ofSession: item.claimID).count * keyRenewalWork
         }
         return work
     }
@@ -155,7 +165,7 @@ extension StateMachine {
         case .none, .vacate, .acquire, .keep: return work
         case .renew, .lock:
             let keys = recordStore.keys(ofSession: write.claim.id).count + Int(pending.keys)
-            work += min(keys + 1, Limits.keysPerSession) * Work.reorder
+            work += min(keys + 1, Limits.keysPerSession) * keyRenewalWork
             return work
         case .release: return work + endWork(claimStore.claim(write.claim.id), at: time, pending)
         case .complete: return work + completionWork(claimStore.claim(write.claim.id), at: time, pending)

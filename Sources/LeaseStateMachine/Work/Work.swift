@@ -9,8 +9,10 @@ package enum Work {
     package static let entry = 1_500
     /// One byte of an entry. It is checked, written to disk and sent to each follower.
     package static let byte = 5
-    /// The renewal of one claim.
+    /// The renewal of one claim, without the check of its owner's rights.
     package static let renewal = 300
+    /// Checking the rights of a claim's owner, without the comparisons with rules and blocks.
+    static let rightsCheck = 120
     /// Visiting one element of a list.
     package static let visit = 30
     /// Sorting or hashing one element, or moving it in a heap.
@@ -25,7 +27,8 @@ package enum Work {
     static let rule = 5_000
 
     /// The most work that an entry can repeat with the default settings: on a lease with 20,000 claims and a service
-    /// with 1,000 disruption budgets, on 100,000 records, or in the largest batch of renewals.
+    /// with 1,000 disruption budgets, on 100,000 records, or in the largest batch of renewals. With rules, each renewed
+    /// claim and key adds a check of rights.
     ///
     /// All further work ends claims or removes records and requests. Each can end only once, so the entry that created
     /// it has paid for that.

@@ -18,6 +18,7 @@ package enum JSON: Sendable {
 
     /// An integer, clamped to the range of `Int64`, which most JSON readers support.
     @specialized(where Value == Int) @specialized(where Value == Int64) @specialized(where Value == UInt64)
+    @specialized(where Value == UInt32)
     package static func number<Value: BinaryInteger>(_ value: Value) -> JSON {
         .integer(Int128(Int64(clamping: value)))
     }

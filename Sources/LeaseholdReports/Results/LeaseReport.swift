@@ -48,18 +48,18 @@ package struct LeaseReport: Hashable, Sendable {
 
     /// A holder in JSON.
     package static func json(_ holder: LeaseView.Holder, age: Nanoseconds? = nil, showsCapacity: Bool = false) -> JSON {
-        let text = text(holder.value)
-        var members: [JSON.Member] = [
-            ("claim", .claim(holder.claimID)), ("token", .decimalString(holder.token.rawValue)),
-            ("holder", .string(holder.label)),
-        ]
+        // A response can have thousands of holders, so the array is allocated once.
+        var members: [JSON.Member] = []
+        members.reserveCapacity(8)
+        members.append(("claim", .claim(holder.claimID)))
+        members.append(("token", .decimalString(holder.token.rawValue)))
+        members.append(("holder", .string(holder.label)))
         if showsCapacity { members.append(("capacity", .capacity(holder.capacity))) }
-        members += [
-            ("value", holder.value.isEmpty ? .null : .nullable(text.map(JSON.string))),
-            ("remaining_ms", .number(max(0, holder.remaining.milliseconds))),
-        ]
+        let value = holder.value.isEmpty ? .null : text(holder.value).map(JSON.string)
+        members.append(("value", .nullable(value)))
+        members.append(("remaining_ms", .number(max(0, holder.remaining.milliseconds))))
         if let age { members.append(("staleness_ms", .number(age.milliseconds))) }
-        if text == nil { members.append(("value_base64", .string(base64(holder.value)))) }
+        if value == nil { members.append(("value_base64", .string(base64(holder.value)))) }
         return .object(members)
     }
 
@@ -69,7 +69,7 @@ package struct LeaseReport: Hashable, Sendable {
     }
 
     /// A value as text. Nil if it is not UTF-8.
-    package static func text(_ value: [UInt8]) -> String? { String(validating: value, as: UTF8.self) }
+    package static func text(_ value: [UInt8]) -> String? { unsafe String(validating: value.span.bytes) }
 }
 
 extension JSON {

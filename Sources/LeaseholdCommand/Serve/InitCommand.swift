@@ -104,8 +104,8 @@ extension ClusterInitializer {
     fileprivate mutating func run(
         certificates: DialCertificates?, every interval: Nanoseconds, until deadline: MonotonicTime
     ) throws(CommandError) -> Outcome {
+        var identityError: CommandError?
         while SystemClocks.monotonic < deadline {
-            var identityError: CommandError?
             do throws(SystemError) {
                 let probe = try ClusterProbe.ask(
                     .initialize(request), at: endpoints.compactMap { Endpoint($0) },
@@ -113,9 +113,11 @@ extension ClusterInitializer {
                 if let outcome = record(probe.initializeResponses) { return outcome }
                 identityError = probe.identityError ?? probe.endpointError(areDefault: false)
             } catch { throw CommandError(error) }
-            if let identityError, outcomeAtTimeout != .unknown { throw identityError }
+            // A proxy closes connections during the TLS handshake until its node has started.
+            if let identityError, identityError.code != .unreachable, outcomeAtTimeout != .unknown { break }
             SystemClocks.sleep(interval)
         }
+        if let identityError, outcomeAtTimeout != .unknown { throw identityError }
         return outcomeAtTimeout
     }
 }

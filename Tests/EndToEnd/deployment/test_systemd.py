@@ -7,6 +7,7 @@ import pathlib
 import re
 import shlex
 import shutil
+import subprocess
 
 import pytest
 
@@ -423,7 +424,13 @@ def test_nodes_form_a_cluster_through_mapped_ports(prepared, operator, lan):
     for machine, router in zip(prepared, lan.machines[1:]):
         for port in (7401, 7501, 7601):
             processes.start([*router.prefix, "socat", f"TCP-LISTEN:1{port},fork", f"TCP:{machine.address}:{port}"])
+    operator.shell(AS_ADMINISTRATOR.replace(":7401", ":17401"))
+    # Until the nodes run, the routers accept connections and close them.
+    init = operator.start("leasehold init")
+    with pytest.raises(subprocess.TimeoutExpired):
+        init.wait(2)
+    for machine in prepared:
         machine.start(block(NETWORK_PAGE, ":17401").replace("--node-name a.example", f"--node-name {NAMES[machine.address]}"))
-    operator.shell(AS_ADMINISTRATOR.replace(":7401", ":17401") + "leasehold init")
+    assert init.wait(60) == 0
     assert wait_until_as_declared(operator)["nodes"][0]["peer_address"] == "a.example:17501"
     operator.shell("leasehold acquire a; curl --fail --cacert certs/ca.crt https://a.example:17601/readyz")

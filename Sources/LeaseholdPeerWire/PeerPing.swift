@@ -5,6 +5,7 @@ internal import LeaseholdWire
 ///
 ///     request   | correlation u64 | requests disk space u8 |
 ///     response  | correlation u64 | requests disk space u8 | clock u64 | applied u64 | disk is low u8 |
+///               | must store u64 | count u8 | links u64 … |
 package struct PeerPing: Hashable, Sendable {
     /// The status of a node when it answers a ping.
     package struct Report: Hashable, Sendable {
@@ -15,14 +16,25 @@ package struct PeerPing: Hashable, Sendable {
         /// Whether the node has no disk space for new leases.
         package var isDiskLow: Bool
 
-        @inlinable package init(clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool = false) {
+        /// If the node leads and the receiver does not store entries in time: the index that it must reach to be ready.
+        package var mustStore: LogIndex
+        /// The nodes to which it has a connection.
+        package var links: [NodeID]
+
+        package init(
+            clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool = false, mustStore: LogIndex = .zero,
+            links: [NodeID] = []
+        ) {
             self.clock = clock
             self.applied = applied
             self.isDiskLow = isDiskLow
+            self.mustStore = mustStore
+            self.links = links
         }
     }
 
-    /// The correlation of a report that answers no ping. A node sends one as soon as its disk becomes low.
+    /// The correlation of a report that answers no ping. A node sends one as soon as its disk becomes low, and to
+    /// acknowledge bulk data, behind which a ping may wait.
     package static var unsolicited: CorrelationID { CorrelationID(.max) }
 
     /// Connects the response with the ping. A process never reuses a correlation ID.
@@ -46,6 +58,8 @@ package struct PeerPing: Hashable, Sendable {
             bytes.append(uint64: report.clock.rawValue)
             bytes.append(uint64: report.applied.rawValue)
             bytes.append(flag: report.isDiskLow)
+            bytes.append(uint64: report.mustStore.rawValue)
+            bytes.append(nodes: report.links)
         }
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -57,7 +71,7 @@ package struct PeerPing: Hashable, Sendable {
         if reader.remaining > 0 {
             report = Report(
                 clock: MonotonicTime(try reader.uint64()), applied: LogIndex(try reader.uint64()),
-                isDiskLow: try reader.flag())
+                isDiskLow: try reader.flag(), mustStore: LogIndex(try reader.uint64()), links: try reader.nodes())
         }
         try reader.expectEnd()
     }

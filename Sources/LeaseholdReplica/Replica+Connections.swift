@@ -71,6 +71,7 @@ extension Replica {
     /// - Returns: How many bytes were consumed. The rest is the beginning of a frame. Report it again with the bytes
     ///   that follow.
     package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: TimeReading) -> Int {
+        if bytes.byteCount >= PeerLink.bulkBytes { acknowledgeBulkData(on: connection, now: now.monotonic) }
         var consumed = 0
         while let session = sessions[connection] {
             let rest = bytes.extracting(consumed..<bytes.byteCount)
@@ -168,7 +169,7 @@ extension Replica {
                 try handleRaftMessage(body, from: sender, now: now)
             case (.peer(let sender), .bootstrap): try handleBootstrapMessage(body, from: sender, now: now)
             case (.peer(let sender), .snapshot): try handleSnapshotMessage(body, from: sender, now: now)
-            case (.peer, .ping): try handlePeerPing(body, session, now: now)
+            case (.peer(let sender), .ping): try handlePeerPing(body, from: sender.node, session, now: now)
             case (.peer(let sender), .addressNotice):
                 if !raft.isRemoved(sender.node) { try handleAddressNotice(body, now: now) }
             case (.peer, .forwardedRequest): try handleForwardedRequest(body, session, now: now)

@@ -15,6 +15,7 @@ extension RaftNode {
     /// (figure 3.7, trap 1). It is committed together with the first entry of this term, which does count (trap 2). The
     /// leader counts itself only as far as its own log is durable (trap 19).
     mutating func commitReplicatedEntries(into effects: inout [RaftEffect]) {
+        recordFirstStored()
         #if PLANTED_BUGS
         if commitWithPlantedBug(into: &effects) { return }
         #endif

@@ -7,21 +7,14 @@ extension RaftNode {
     /// voters change, the membership is joint at first. Once the joint membership is committed, the current leader appends
     /// the final one. Only one change can be in progress.
     ///
-    /// - Parameters:
-    ///   - isForced: Ignores ``MembershipRefusal/losesQuorum(silent:)``, and no other refusal. The cluster then cannot
-    ///     commit anything until the unresponsive voters are back.
-    ///   - heardSince: Only voters that responded after this time, and within an election timeout, count as available. A
-    ///     caller that retries with the time of its first attempt detects a voter that crashed just before.
-    ///   - identity: The verified identity of the requester, at most 255 bytes. The entry contains it.
+    /// The caller must make sure that the new voters can commit entries.
+    /// - Parameter identity: The verified identity of the requester, at most 255 bytes. The entry contains it.
     public mutating func proposeMembershipChange(
-        _ change: MembershipChange, isForced: Bool = false, heardSince: MonotonicTime = .zero,
-        requestedBy identity: String = "", now: TimeReading
+        _ change: MembershipChange, requestedBy identity: String = "", now: TimeReading
     ) -> MembershipResult {
         advanceClock(to: now)
         do throws(MembershipRefusal) {
-            try checkCanStartChange()
-            let next = try membership.applying(change)
-            try checkVoters(of: next, isForced: isForced, heardSince: heardSince)
+            let next = try membership(after: change)
             marks.hit(next.isJoint ? .jointMembershipEntered : .membersChanged)
             appendMembership(next, requestedBy: identity, wallTime: now.wall)
             return .appended(log.lastIndex, term)
@@ -76,11 +69,11 @@ extension RaftNode {
         if let index = membershipChangeInProgress { throw .changeInProgress(index) }
     }
 
-    /// Checks that the new voters could commit entries: learners have caught up, and a quorum is responsive.
-    private mutating func checkVoters(
-        of next: Membership, isForced: Bool, heardSince: MonotonicTime
-    ) throws(MembershipRefusal) {
-        guard next.isJoint, let leader = role.leaderState else { return }
+    /// The membership that a change would begin now. Throws why the change would be refused.
+    public mutating func membership(after change: MembershipChange) throws(MembershipRefusal) -> Membership {
+        try checkCanStartChange()
+        let next = try membership.applying(change)
+        guard next.isJoint, let leader = role.leaderState else { return next }
         let timeout = responseTimeout
         for voter in next.voters where !next.outgoing.contains(voter) {
             guard let index = leader.peerIndex(of: voter) else { continue }
@@ -91,12 +84,7 @@ extension RaftNode {
                 throw .notCaughtUp(voter, entriesBehind: log.lastIndex - peer.matchIndex)
             }
         }
-        let unresponsive = leader.unresponsiveVoters(
-            among: next.voters, id: id, within: min(timeout, now - heardSince), at: now)
-        guard isForced || unresponsive.count <= (next.voters.count - 1) / 2 else {
-            marks.hit(.quorumLossRefused)
-            throw .losesQuorum(silent: unresponsive)
-        }
+        return next
     }
 
     private mutating func appendMembership(_ next: Membership, requestedBy identity: String = "", wallTime: WallTime) {

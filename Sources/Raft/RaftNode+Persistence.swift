@@ -16,7 +16,6 @@ extension RaftNode {
     ) {
         guard let issuedAt = persistQueue.oldestIssuedAt, persistQueue.complete(number, issuedIn: term) else { return }
         adaptiveTimeout.recordWrite(now - issuedAt, at: now)
-        diskBehindSince = nil
         resumeAfterPersist(reading, into: &effects)
     }
 

@@ -18,9 +18,10 @@ extension RaftNode {
         return true
     }
 
-    mutating func checkDiskWithPlantedBug(into effects: inout [RaftEffect]) -> Bool {
+    mutating func checkForStallWithPlantedBug(into effects: inout [RaftEffect]) -> Bool {
+        if planted(.leaderWithoutCommitsStays) { return commitIndex <= durableIndex }
         guard planted(.slowLeaderAlwaysYields) else { return planted(.stalledLeaderStays) }
-        if isDiskStalled, !isTransferring { transferLeadership(to: nil, because: .disk, into: &effects) }
+        if isDiskStalled, !isTransferring { transferLeadership(to: nil, because: .stall, into: &effects) }
         return true
     }
 

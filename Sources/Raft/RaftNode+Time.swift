@@ -47,14 +47,13 @@ extension RaftNode {
             marks.hit(.transferTimedOut)
             // A removed leader cannot continue (trap 33).
             if leader.isRemoved { return stepDown() }
-            if transfer.cause != .request {
+            if transfer.cause == .clock || transfer.cause == .stall && mustSpareOwnDisk {
                 marks.hit(transfer.cause == .clock ? .steppedDownForClock : .steppedDownForStalledDisk)
                 return stepDown()
             }
             role.updateLeaderState { $0.transfer = nil }
         }
-        checkDiskLag(into: &effects)
-        if handleClockOutlier(into: &effects) { return }
+        if checkForStall(into: &effects) || handleClockOutlier(into: &effects) { return }
         if now >= leader.heartbeatDeadline { role.updateLeaderState { $0.isHeartbeatDue = true } }
     }
 

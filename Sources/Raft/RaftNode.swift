@@ -46,8 +46,7 @@ public struct RaftNode: Sendable {
     var expiredElection: (round: ElectionRound, lastIndex: LogIndex, lastTerm: Term)?
     /// The greatest term for which this node has granted a pre-vote.
     var lastPreVoteTerm = Term.zero
-    /// Since when a follower has been ahead of this leader's disk, which has completed nothing meanwhile.
-    var diskBehindSince: MonotonicTime?
+    var stallAttempts = StallAttempts()
     /// The newest committed entry for which a peer reported that this node is not a member.
     var removalNotice: (index: LogIndex, term: Term) = (.zero, .zero)
     var lastReadNumber = ReadNumber(0)
@@ -108,7 +107,12 @@ public struct RaftNode: Sendable {
         case .snapshotReceived(let sender, let snapshot): installSnapshot(snapshot, from: sender, into: &effects)
         case .snapshotProgressed(let peer):
             let time = self.now
-            role.updateLeaderState { $0.recordSnapshotProgress(of: peer, at: time) }
+            let (isVoter, durable) = (membership.isVoter(peer), durableIndex)
+            role.updateLeaderState {
+                $0.recordSnapshotProgress(of: peer, at: time)
+                // The commit may only wait for this voter, and another leader would begin the snapshot again.
+                if isVoter, let awaited = $0.awaited, awaited.index <= durable { $0.awaited?.since = time }
+            }
         case .snapshotFailed(let peer):
             marks.hit(.snapshotFailed)
             let retry = self.now + configuration.electionTimeout
@@ -120,7 +124,7 @@ public struct RaftNode: Sendable {
 
     /// Appends an entry to the log if this node leads. ``endTurn(now:into:)`` sends and persists it.
     ///
-    /// To change the membership, use ``proposeMembershipChange(_:isForced:heardSince:now:)`` instead.
+    /// To change the membership, use ``proposeMembershipChange(_:requestedBy:now:)`` instead.
     /// - Complexity: O(payload). Does not allocate once the log has grown to its working size.
     public mutating func propose(_ kind: EntryKind, payload: RawSpan, now: TimeReading) -> ProposalResult {
         precondition(kind != .membership, "memberships are proposed with proposeMembershipChange")

@@ -217,6 +217,13 @@ struct SnapshotDownloadTests {
         #expect(harness.client.now - start <= .seconds(10))
     }
 
+    @Test func followersThatDoNotCountAreAskedLast() {
+        var harness = SnapshotDownloadHarness(SnapshotDownloadOptions())
+        harness.unhealthy = [NodeID(2), NodeID(3)]
+        harness.run()
+        #expect(harness.events.last == .complete && harness.servers == [NodeID(1)])
+    }
+
     @Test func snapshotCreationTimesOut() {
         var harness = SnapshotDownloadHarness(SnapshotDownloadOptions(node: NodeID(2), creationTimeout: .seconds(60)))
         harness.nodes[1].requestsUntilSnapshot = .max

@@ -1,6 +1,7 @@
 import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
+import Raft
 import Testing
 
 @testable import LeaseholdReplica
@@ -37,24 +38,22 @@ struct OutageTests {
         #expect(unreported == 9)
     }
 
-    @Test func voterThatStaysBehindItsLeaderReportsAProblem() throws {
+    @Test func followerIsNotReadyWhileItsLeaderSaysThatItLags() throws {
         var scene = try ForwardingTests.Scene()
-        func problems(afterSeconds seconds: Int, lag: UInt64) -> [ProblemCode] {
-            for _ in 0..<seconds * 10 {
+        func isReady(lacking count: UInt64) -> Bool {
+            for _ in 0..<10 {
                 scene.follower.node.time += 100_000_000
                 scene.follower.sendHeartbeat()
                 let node = scene.follower.node
                 guard let probe = node.replica.peers[scene.follower.leader.node]?.pendingProbe else { continue }
-                let report = PeerPing.Report(clock: node.now.monotonic, applied: node.replica.appliedIndex + lag)
+                let report = PeerPing.Report(
+                    clock: node.now.monotonic, applied: node.replica.appliedIndex,
+                    mustStore: node.replica.raft.durableIndex + count)
                 scene.give(scene.link, PeerPing(correlation: probe.correlation, report: report).encodeFrame)
             }
-            let node = scene.follower.node
-            return SelfCheck.condition(of: node.replica, now: node.now).problems.map(\.code)
+            return scene.follower.node.now.monotonic < scene.follower.node.replica.readyUntil
         }
-        #expect(problems(afterSeconds: 15, lag: 0) == [])
-        #expect(problems(afterSeconds: 9, lag: 1_000_000) == [])
-        #expect(problems(afterSeconds: 6, lag: 1_000_000) == [.nodeBehind])
-        #expect(problems(afterSeconds: 3, lag: 0) == [])
+        #expect([0, 1, 0].map { isReady(lacking: $0) } == [true, false, true])
     }
 
     @Test func divergedLeaderLogIsReported() throws {

@@ -17,7 +17,7 @@ struct PeerLinkTests {
 
     @Test func unresponsiveLinkIsClosed() {
         var link = openLink()
-        #expect(link.deadline == MonotonicTime(0) + ReplicaLimits.linkProbeInterval)
+        #expect(link.deadline == MonotonicTime(0))
         guard case .probe(connection) = link.nextAction(now: link.deadline) else {
             Issue.record("a used link was not probed")
             return
@@ -38,6 +38,23 @@ struct PeerLinkTests {
             Issue.record("an unresponsive connection was kept")
             return
         }
+    }
+
+    @Test func linkStaysOpenWhileThePeerAcknowledgesData() {
+        var (link, now) = (openLink(), MonotonicTime(0))
+        link.recordProbe(CorrelationID(1), now: now)
+        for _ in 0..<200 {
+            now = now + .milliseconds(130)
+            #expect(link.deadline > now)
+            link.recordAcknowledgement(now: now)
+        }
+        link.beginReplacement(now: link.deadline)
+        guard case .close(connection) = link.nextAction(now: now + .seconds(2)) else {
+            Issue.record("a connection was kept after the acknowledgements had ended")
+            return
+        }
+        link.recordProbeRoundTrip(since: MonotonicTime(0), now: now)
+        #expect(link.roundTrip == .zero, "the wait behind data is no distance")
     }
 
     @Test func slowDialStartsAnotherDial() {

@@ -13,10 +13,12 @@ struct DiagnosisTests {
             members = ids.map { MemberStatus(node: $0, isVoter: true, peerAddress: "p\($0)", clientAddress: "c\($0)") }
             conditions = ids.map { id in
                 var condition = NodeCondition(node: id, role: .follower)
-                (condition.isUpToDate, condition.isReady, condition.canStandIn) = (true, true, true)
+                (condition.isUpToDate, condition.isReady) = (true, true)
                 condition.links = ids.filter { $0 != id }.map { NodeCondition.Link(to: $0) }
                 return condition
             }
+            conditions[0].verdict = VoterHealth(
+                term: Term(1), nodes: ids.map { id in .init(id, links: ids.filter { $0 != id }) })
         }
 
         mutating func cut(_ from: Int, _ to: Int, _ error: LinkError = .noAnswer, isOutage: Bool = true) {
@@ -57,14 +59,39 @@ struct DiagnosisTests {
     @Test func nodeThatHasLeftConsensusIsNoNetworkProblem() {
         var scene = Scene()
         scene.cut(0, 2)
-        (scene.conditions[2].links, scene.conditions[2].problems) = ([], [Problem(.other, "left", next: "wait")])
-        #expect(scene.found == ["2 other"])
+        (scene.conditions[2].links, scene.conditions[2].problems) = (
+            [], [Problem(.diskRolledBack, "left", next: "wait")]
+        )
+        #expect(scene.found == ["2 disk_rolled_back"])
     }
 
-    @Test func reconnectLowersTheToleranceButIsNoProblem() {
+    @Test(arguments: [VoterHealth.Defect.silent, .behind, .diskLow, .notReady])
+    func voterThatDoesNotCountIsAProblemWhateverItSaysItself(defect: VoterHealth.Defect) {
+        var scene = Scene()
+        scene.conditions[0].verdict?.nodes[2].defect = defect
+        scene.conditions[2].problems = [Problem(.certificateExpires, "soon", next: "renew")]
+        #expect(
+            scene.diagnosis.problems.map(\.node) == [NodeID(2), NodeID(2)] && scene.diagnosis.failuresTolerated == 0)
+    }
+
+    @Test func statusWithoutTheLeadersVerdictIsAProblem() {
+        var scene = Scene()
+        scene.conditions[0].verdict = nil
+        #expect(scene.found == ["all node_unreachable"] && scene.diagnosis.failuresTolerated == 0)
+    }
+
+    @Test func votersWithoutALinkAreNoWorkingMajority() throws {
+        var scene = Scene()
+        scene.cut(1, 2)
+        let (health, ids) = (try #require(scene.diagnosis.health), scene.members.map(\.node))
+        #expect(ids.allSatisfy { health.counts($0, among: ids) } && health.objection(to: [ids[0], ids[1]]) == nil)
+        #expect(health.objection(to: [ids[1], ids[2]])?.contains("node 1: it has no connection with node 2") == true)
+    }
+
+    @Test func linkThatKeepsReconnectingIsAProblem() {
         var scene = Scene()
         scene.cut(1, 2, isOutage: false)
-        #expect(scene.found == [] && scene.diagnosis.failuresTolerated == 0)
+        #expect(scene.found == ["1 link_down"] && scene.diagnosis.failuresTolerated == 0)
         scene.cut(1, 2)
         #expect(scene.found == ["2 link_down"])
     }

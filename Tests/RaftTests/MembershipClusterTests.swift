@@ -34,7 +34,7 @@ extension SimulatedCluster {
                 voter, peer: "a:\(randomNumber(below: 1 << 40))", client: "b:\(randomNumber(below: 1 << 40))")
         }
         let result = nodes[leader]?.raft?.proposeMembershipChange(
-            change, isForced: randomNumber(below: 8) == 0, now: now)
+            change, now: now)
         endTurn(leader)
         return result
     }
@@ -93,7 +93,7 @@ struct MembershipClusterTests {
         guard Self.seeds.count >= 100 else { return }
         let wanted: [RaftMark] = [
             .jointMembershipEntered, .jointMembershipLeft, .membersChanged, .membershipChangeRefused,
-            .promotionTooEarly, .quorumLossRefused,
+            .promotionTooEarly,
             .membershipRolledBack, .removedLeaderTransferred, .removedPeerNotified, .removalNoticeSent,
         ]
         #expect(wanted.filter { !marks.contains($0) } == [])

@@ -26,7 +26,7 @@ extension SimulatedClient {
         // Small pieces make the download slow, so that the state changes meanwhile.
         let most = max(1, world.plan.snapshots?.pieceBytes ?? 4_096)
         // A node that sends a snapshot to a client that does not read it creates no other for up to 30 s.
-        let timeout = mustComplete ? .seconds(5) : random.duration(in: .milliseconds(300)...(.seconds(4)))
+        let timeout = mustComplete ? .seconds(40) : random.duration(in: .milliseconds(300)...(.seconds(4)))
         var plan = SnapshotDownloadOptions(
             pieceBytes: mustComplete ? most : random.integer(in: max(1, most / 16)...most), timeout: timeout,
             creationTimeout: .seconds(mustComplete ? 40 : 15))

@@ -15,6 +15,8 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case transferNeverEnds = "transfer-never-ends"
     case transferToAnyoneNeverEnds = "transfer-to-anyone-never-ends"
     case stalledLeaderStays = "stalled-leader-stays"
+    case leaderWithoutCommitsStays = "leader-without-commits-stays"
+    case hungVoterCounted = "hung-voter-counted"
     case slowLeaderAlwaysYields = "slow-leader-always-yields"
     case electionTimeoutFixed = "election-timeout-fixed"
     case deviatingClockKeepsLeading = "deviating-clock-keeps-leading"

@@ -28,7 +28,8 @@ extension SnapshotDownload {
         case .members, .over: return try core.getMembers(timeout: options.timeout, now: now)
         case .begin:
             return try core.getSnapshot(
-                .begin(atLeast: minimumIndex ?? .zero), at: servers[serverIndex].address, timeout: options.timeout,
+                .begin(atLeast: minimumIndex ?? .zero, timeout: options.timeout), at: servers[serverIndex].address,
+                timeout: options.timeout,
                 now: now)
         case .piece:
             guard let reference else { throw .shutDown }
@@ -98,7 +99,7 @@ extension SnapshotDownload {
     }
 
     /// Orders the servers: followers first, beginning at a different one for each index; then the leader; then
-    /// learners.
+    /// learners; and last the nodes that do not count.
     private mutating func chooseServers(from list: MemberList, leader: NodeID?) {
         let candidates = list.members.filter { options.node == nil || $0.node == options.node }
         func servers(where isWanted: (MemberList.Item) -> Bool) -> [Server] {
@@ -109,6 +110,9 @@ extension SnapshotDownload {
         self.servers = Array(followers[first...] + followers[..<first])
         self.servers += servers { $0.isVoter && $0.node == leader }
         self.servers += servers { !$0.isVoter }
+        let ordered = self.servers
+        self.servers =
+            ordered.filter { !list.unhealthy.contains($0.node) } + ordered.filter { list.unhealthy.contains($0.node) }
     }
 
     /// Begins or continues the download of the snapshot that a node has offered.
@@ -204,9 +208,10 @@ extension SnapshotDownload {
 
     private mutating func failIfStalled(_ failure: SnapshotDownloadError, now: MonotonicTime) -> [Event] {
         // Each server gets its timeout: all but the last one may be down.
-        var limit = max(options.stallTimeout, options.timeout * Int64(servers.count))
-        // The only node that may serve does not answer. Waiting for one request is enough.
-        if case .unresponsive = failure, stage == .begin { limit = options.timeout - options.retryDelay }
+        let each = options.timeout * Int64(servers.count)
+        // If only one node may serve and it does not begin, waiting for one request is enough.
+        let isRefused = stage == .begin && options.node != nil
+        let limit = isRefused ? options.timeout - options.retryDelay : max(options.stallTimeout, each)
         return now - lastProgressAt >= limit ? fail(failure) : []
     }
 }

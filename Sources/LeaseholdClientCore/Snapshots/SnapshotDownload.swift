@@ -104,7 +104,7 @@ package struct SnapshotDownloadOptions: Sendable, Hashable {
     /// The download fails after this time without progress. A node that reports that it is creating the snapshot counts
     /// as progress. If only one node may serve, it must begin within the timeout of one request.
     package var stallTimeout: Nanoseconds
-    /// How long a node may take to create a snapshot.
+    /// How long a node may take to create a snapshot while it makes progress. Without progress, it gets ``timeout``.
     package var creationTimeout: Nanoseconds
     /// How often the download may start again because the snapshot was replaced.
     static let maxRestarts = 16

@@ -80,7 +80,8 @@ extension ClusterProbe {
     /// Why an endpoint gave no status. Nil if that is not known.
     fileprivate func error(at endpoint: Endpoint) -> LinkError? {
         if wrongPorts.contains(endpoint) { return LinkError(.refused, "this is not its client port") }
-        if (refusals + closed).contains(endpoint) { return LinkError(.refused, "it refuses the request") }
+        if refusals.contains(endpoint) { return LinkError(.refused, "it refuses the request") }
+        if closed.contains(endpoint) { return LinkError(.refused, "the connection ends without an answer") }
         return dialFailures.first { $0.endpoint == endpoint }.map { LinkError($0.failure) }
     }
 }

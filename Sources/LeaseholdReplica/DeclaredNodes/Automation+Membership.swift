@@ -47,6 +47,19 @@ extension Automation {
         return nil
     }
 
+    /// Holds back the changes of voters until a roll call has shown that the new voters work.
+    mutating func confirm(
+        _ steps: [MembershipPlanner.Step], _ raft: inout RaftNode, _ peers: inout Peers, isDiskLow: Bool,
+        now: TimeReading
+    ) -> [MembershipPlanner.Step] {
+        steps.map { step in
+            guard case .change(let change, _) = step else { return step }
+            guard rollCall.check(change, &raft, &peers, isDiskLow: isDiskLow, now: now) != .passed else { return step }
+            return rollCall.lastObjection.map { .blocked("\(change.summary) waits: \($0)") }
+                ?? .later("next is \(change.summary)")
+        }
+    }
+
     /// Proposes the first change that consensus accepts. Without one, reports what the steps wait for.
     mutating func propose(
         _ steps: [MembershipPlanner.Step], to raft: inout RaftNode, _ context: AutomationContext,
@@ -60,6 +73,7 @@ extension Automation {
             case .change(let change, _) where context.isPaused: notes.append("next is \(change.summary)")
             case .change(let change, let reason):
                 guard let refusal = append(change, because: reason, to: &raft, now: context.time, &output) else {
+                    rollCall = RollCall()
                     return report(.working, change.summary, now: context.now, &output)
                 }
                 (state, notes) = (.waiting, notes + ["\(change.summary) is refused: \(refusal)"])
@@ -75,13 +89,7 @@ extension Automation {
         _ change: MembershipChange, because reason: String, to raft: inout RaftNode, now: TimeReading,
         _ output: inout TurnOutput
     ) -> String? {
-        #if PLANTED_BUGS
-        let isForced = planted(.removalWithoutMajority)
-        #else
-        let isForced = false
-        #endif
-        switch raft.proposeMembershipChange(change, isForced: isForced, requestedBy: Self.identity, now: now)
-        {
+        switch raft.proposeMembershipChange(change, requestedBy: Self.identity, now: now) {
         case .refused(let refusal):
             let message = Refusal(refusal, retryAfter: .zero).message
             return message.isEmpty ? "the leader is changing" : message

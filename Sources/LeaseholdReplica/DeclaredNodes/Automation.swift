@@ -25,6 +25,7 @@ struct Automation: Sendable {
     var sequence: UInt64 = 0
     var discovery: Discovery
     var timers = MemberTimers()
+    var rollCall = RollCall()
     /// The cluster that this node asks to add it.
     private(set) var application: ClusterID?
     private(set) var mayBootstrap = false
@@ -146,7 +147,9 @@ struct Automation: Sendable {
             let isLasting = context.leaderless >= AutomationTimes.promotionDelay
             let isAlone = discovery.contacts.contains { $0.report.cluster == own.cluster && $0.report.hasLeader }
             let advice =
-                isAlone ? "other nodes have one, so check the links: leasehold status" : Enrollment.restoreAdvice
+                isAlone
+                ? "other nodes have one, so check the links: leasehold status"
+                : context.membership.isJoint ? context.membership.pendingChange.cause : Enrollment.restoreAdvice
             let message = "this node has no leader, and waits for a majority" + (isLasting ? "; \(advice)" : "")
             return report(.waiting, message, isLogged: isLasting, now: context.now, &output)
         }
@@ -191,8 +194,11 @@ struct Automation: Sendable {
     mutating func checkStopWait(_ context: AutomationContext, _ output: inout TurnOutput) -> Bool {
         guard var wait = stopWait else { return false }
         defer { stopWait = wait }
+        let others = discovery.contacts.filter { $0.report.cluster == context.cluster }.compactMap(\.report.condition)
+        let health = Diagnosis(members: context.membership.memberStatuses, conditions: [context.condition] + others)
+            .health
         let verdict = wait.check(
-            own: ownReport(context), membership: context.membership, leader: context.leader, discovery,
+            own: ownReport(context), membership: context.membership, leader: context.leader, health: health, discovery,
             timeout: reportLifetime, now: context.now)
         switch verdict {
         case .keepServing:

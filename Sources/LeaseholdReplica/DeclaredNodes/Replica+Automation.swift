@@ -59,7 +59,9 @@ extension Replica {
         case .startOver(let next): return terminate(.startOver(next))
         case .changeMembership(let steps):
             proposeRenewalBatch(now: now)
-            automation?.value.propose(steps, to: &raft, context, &output)
+            let confirmed =
+                automation?.value.confirm(steps, &raft, &peers, isDiskLow: journal.isDiskLow, now: now) ?? []
+            automation?.value.propose(confirmed, to: &raft, context, &output)
         case nil: break
         }
         context = automationContext(at: now)

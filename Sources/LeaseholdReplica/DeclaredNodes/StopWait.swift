@@ -35,9 +35,11 @@ struct StopWait: Sendable {
     /// - Parameters:
     ///   - own: This node's report.
     ///   - membership: The newest in its log.
+    ///   - health: Which voters count. Nil without a leader's verdict.
     ///   - timeout: How long an election or an answer may take.
     mutating func check(
-        own: NodeReport, membership: Membership, leader: NodeID?, _ discovery: Discovery, timeout: Nanoseconds,
+        own: NodeReport, membership: Membership, leader: NodeID?, health: VoterHealth?, _ discovery: Discovery,
+        timeout: Nanoseconds,
         now: MonotonicTime
     ) -> Verdict {
         let id = own.identity.node
@@ -53,15 +55,18 @@ struct StopWait: Sendable {
         }
         guard now - majoritySeenAt < timeout else { return .noMajority }
         // A change that this node has not seen may count on it.
-        guard let leader, leader == id || report(of: leader) != nil,
+        guard let health, let leader, leader == id || report(of: leader) != nil,
             others.allSatisfy({ $0.newestMembershipIndex <= own.newestMembershipIndex })
         else { return .keepServing }
-        let isSafe = membership.isQuorum { node in
-            guard let report = report(of: node), report.isReady else { return false }
+        func stays(_ node: NodeID) -> Bool {
+            guard let report = report(of: node) else { return false }
             #if PLANTED_BUGS
             if planted(.stoppingVoterCounted) { return true }
             #endif
             return report.stopStage == .running || report.stopStage == .waiting && node < id
+        }
+        let isSafe = [membership.voters, membership.outgoing].allSatisfy { voters in
+            voters.isEmpty || health.hasWorkingMajority(among: voters, without: voters.filter { !stays($0) })
         }
         return isSafe ? .safe : .keepServing
     }

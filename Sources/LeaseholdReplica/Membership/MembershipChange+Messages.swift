@@ -2,17 +2,15 @@ internal import LeaseholdBase
 internal import LeaseholdWire
 internal import Raft
 
-private func list(_ nodes: [NodeID]) -> String { nodes.map(\.description).joined(separator: ", ") }
-
 extension MembershipChange {
     /// A short description for people.
     var summary: String {
         switch self {
         case .addLearner(let member): return "adding node \(member.id) at \(member.peerAddress)"
-        case .reconfigure(let promoted, []): return "promoting \(list(promoted))"
-        case .reconfigure([], let removed): return "removing \(list(removed))"
+        case .reconfigure(let promoted, []): return "promoting \(NodeID.list(promoted))"
+        case .reconfigure([], let removed): return "removing \(NodeID.list(removed))"
         case .reconfigure(let promoted, let removed):
-            return "promoting \(list(promoted)), removing \(list(removed))"
+            return "promoting \(NodeID.list(promoted)), removing \(NodeID.list(removed))"
         case .setAddresses(let node, let peer, _): return "moving node \(node) to \(peer)"
         }
     }
@@ -54,10 +52,7 @@ extension Refusal {
                 message: "node \(node) does not keep up yet: it is \(behind) entries behind")
         case .unresponsive(let node):
             self.init(.notCaughtUp, retryAfter: retryAfter, message: "node \(node) does not answer")
-        case .losesQuorum(let silent):
-            self.init(
-                .losesQuorum,
-                message: "nothing is heard of \(list(silent)), and without them the voters would be no quorum")
+
         }
     }
 }

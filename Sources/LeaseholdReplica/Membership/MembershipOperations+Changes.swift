@@ -60,22 +60,27 @@ extension MembershipOperations {
         return pending
     }
 
-    /// Proposes the requested change, unless the new voters still have time to respond.
+    /// Proposes the requested change, once a roll call has shown that the new voters work.
     /// - Returns: The result, if the change has failed.
     mutating func propose(
-        _ pending: PendingMembershipChange, isBlocked: Bool, to raft: inout RaftNode, electionTimeout: Nanoseconds,
+        _ pending: PendingMembershipChange, isBlocked: Bool, to raft: inout RaftNode, _ peers: inout Peers,
+        isDiskLow: Bool,
         now: TimeReading, _ output: inout TurnOutput
     ) -> OperationResult? {
         guard !isBlocked else { return .refused(Refusal(.denied, message: "\(pending.identity) is blocked")) }
-        let result = raft.proposeMembershipChange(
-            pending.change, isForced: pending.isForced, heardSince: pending.requestedAt,
-            requestedBy: pending.identity.description, now: now)
-        switch result {
-        case .appended:
-            changeProposed()
-            output.log(.info, "node_change", pending.change.summary)
-        case .refused(.losesQuorum) where now.monotonic < pending.requestedAt + electionTimeout:
+        switch pending.isForced
+            ? nil : change?.rollCall.check(pending.change, &raft, &peers, isDiskLow: isDiskLow, now: now)
+        {
+        case .passed, nil: break
+        case .pending:
             output.hit(.membershipChangeAwaitsVoters)
+            return nil
+        case .failed(let reason): return .refused(Refusal(.losesQuorum, message: reason))
+        }
+        switch raft.proposeMembershipChange(pending.change, requestedBy: pending.identity.description, now: now) {
+        case .appended:
+            change?.isProposed = true
+            output.log(.info, "node_change", pending.change.summary)
         case .refused(.notLeader), .refused(.transferring): return .notLeader
         case .refused(let refusal): return .refused(Refusal(refusal, retryAfter: ReplicaLimits.retryDelay))
         }
@@ -84,7 +89,10 @@ extension MembershipOperations {
 
     /// The result of a proposed change that is complete or has expired.
     func checkChange(_ raft: borrowing RaftNode, now: MonotonicTime, _ output: inout TurnOutput) -> OperationResult? {
-        guard let pending = change, pending.isProposed else { return nil }
+        guard let pending = change else { return nil }
+        guard pending.isProposed else {
+            return now >= pending.expiresAt ? .retryLater(.notReady, "the leader has committed nothing yet") : nil
+        }
         guard raft.isLeader else { return .outcomeUnknown }
         guard raft.membershipChangeInProgress == nil else { return now >= pending.expiresAt ? .outcomeUnknown : nil }
         output.hit(.membershipChangeCompleted)

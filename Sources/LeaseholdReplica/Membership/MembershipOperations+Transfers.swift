@@ -6,12 +6,11 @@ internal import Raft
 extension MembershipOperations {
     /// Decides a leader's response to a request.
     ///
-    /// The response follows when another node leads. The request is refused if the target is no voter, or if this node
-    /// still leads after an election timeout (trap 23).
-    /// - Returns: Nil if the operator waits. The caller then starts the transfer.
+    /// The response follows when another node leads. The request is refused if the target is no voter or does not
+    /// count, or if this node still leads after an election timeout (trap 23).
+    /// - Returns: Nil if the operator waits.
     mutating func handleTransferRequest(
-        _ request: TransferRequest, _ requester: Requester, _ raft: borrowing RaftNode,
-        now: MonotonicTime
+        _ request: TransferRequest, _ requester: Requester, _ raft: borrowing RaftNode
     ) -> OperationResult? {
         let (voters, own) = (raft.membership.voters, raft.id)
         if request.target == own || request.target == nil && request.source ?? own != own { return .transferred }
@@ -20,29 +19,44 @@ extension MembershipOperations {
             return .refused(Refusal(.memberUnknown, message: message))
         }
         guard transfer == nil, !raft.isTransferring else { return .retryLater(.overloaded, "a hand-over is under way") }
-        // The election may take one timeout, and the new leader's first message another.
-        beginTransfer(requester, expiresAt: now + raft.responseTimeout * 2)
+        transfer = PendingTransfer(requester: requester, target: request.target)
         return nil
     }
 
-    /// Ends a transfer that has succeeded, failed or expired.
-    mutating func checkTransfer(
-        _ raft: borrowing RaftNode, now: MonotonicTime, _ output: inout TurnOutput
-    ) -> (requester: Requester, result: OperationResult)? {
-        guard let pending = transfer else { return nil }
-        let result: OperationResult
+    /// Starts the transfer, once a roll call has shown that its target counts.
+    /// - Returns: The result, if the transfer has failed.
+    mutating func startTransfer(
+        _ raft: inout RaftNode, _ peers: inout Peers, isDiskLow: Bool, now: TimeReading,
+        into effects: inout [RaftEffect]
+    ) -> OperationResult? {
+        guard raft.isLeader, !raft.isTransferring else { return .notLeader }
+        let (wanted, leader, voters) = (transfer?.target, raft, raft.membership.voters)
+        var target: NodeID?
+        let result = transfer?.rollCall.check(&raft, &peers, isDiskLow: isDiskLow, now: now) { health in
+            target = health.bestSuccessor(of: leader) { wanted == nil || wanted == $0.id }
+            guard target == nil else { return nil }
+            return voters.filter { $0 != leader.id && $0 == wanted ?? $0 }
+                .map { "node \($0) cannot lead: \(health.problem(of: $0, among: voters).cause)" }.joined(
+                    separator: "; ")
+        }
+        if case .failed(let reason) = result { return .refused(Refusal(.transferFailed, message: reason)) }
+        guard result == .passed else { return nil }
+        raft.step(.transferLeadership(to: target), now: now, into: &effects)
+        // The election may take one timeout, and the new leader's first message another.
+        transfer?.expiresAt = now.monotonic + raft.responseTimeout * 2
+        return nil
+    }
+
+    /// The result of a started transfer that has succeeded, failed or expired.
+    func checkTransfer(_ raft: borrowing RaftNode, now: MonotonicTime, _ output: inout TurnOutput) -> OperationResult? {
+        guard let expiresAt = transfer?.expiresAt else { return nil }
         if raft.isLeader {
             guard !raft.isTransferring else { return nil }
             output.hit(.leadershipTransferFailed)
-            result = .refused(Refusal(.transferFailed, message: "the other node has not taken over in time"))
-        } else if announcedLeader != nil {
-            output.hit(.leadershipTransferred)
-            result = .transferred
-        } else {
-            guard now >= pending.expiresAt else { return nil }
-            result = .outcomeUnknown
+            return .refused(Refusal(.transferFailed, message: "the other node has not taken over in time"))
         }
-        finishTransfer()
-        return (pending.requester, result)
+        guard announcedLeader != nil else { return now >= expiresAt ? .outcomeUnknown : nil }
+        output.hit(.leadershipTransferred)
+        return .transferred
     }
 }

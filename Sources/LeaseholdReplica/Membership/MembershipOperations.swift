@@ -9,32 +9,30 @@ struct PendingMembershipChange: Sendable {
     static let timeout: Nanoseconds = .seconds(60)
 
     let change: MembershipChange
-    /// Whether to make the change even if the new voters have no quorum that responds.
+    /// Whether to make the change even if the new voters have no working majority.
     let isForced: Bool
     /// Who requested the change first. Empty without an identity.
     let identity: Identity
     let requestedAt: MonotonicTime
-    /// Whether the change is in the log.
-    ///
-    /// Until then the new voters have time to respond again. A voter that has just failed still seems to be there.
+    /// Whether the change is in the log. Until then it waits for the roll call.
     var isProposed = false
+    var rollCall = RollCall()
     /// The operators that wait.
     fileprivate(set) var requesters: [Requester]
 
     /// When the outcome is reported as unknown.
     var expiresAt: MonotonicTime { requestedAt + Self.timeout }
 
-    /// When the present wait ends: for the new voters, or for the commit.
-    func deadline(electionTimeout: Nanoseconds) -> MonotonicTime {
-        isProposed ? expiresAt : requestedAt + electionTimeout
-    }
 }
 
 /// A leadership transfer that an operator waits for.
 struct PendingTransfer: Sendable {
     let requester: Requester
-    /// When the outcome is reported as unknown.
-    let expiresAt: MonotonicTime
+    /// Nil for any voter.
+    let target: NodeID?
+    var rollCall = RollCall()
+    /// When the outcome is reported as unknown. Nil until the roll call has passed.
+    var expiresAt: MonotonicTime?
 }
 
 /// The response to a membership change or a leadership transfer.
@@ -59,9 +57,9 @@ struct MembershipOperations: Sendable {
     }
 
     /// The membership change in progress.
-    private(set) var change: PendingMembershipChange?
+    var change: PendingMembershipChange?
     /// The leadership transfer in progress.
-    private(set) var transfer: PendingTransfer?
+    var transfer: PendingTransfer?
     var announcedLeader: NodeID?
     /// When the leader looks for members with new addresses.
     var addressCheck = Throttle(interval: ReplicaLimits.addressCheckInterval)
@@ -87,20 +85,9 @@ struct MembershipOperations: Sendable {
             change: change, isForced: isForced, identity: identity, requestedAt: now, requesters: [requester])
     }
 
-    /// Records that the change was appended to the log.
-    mutating func changeProposed() { change?.isProposed = true }
-
     /// Ends the change.
     /// - Returns: The operators that wait for it.
     mutating func finishChange() -> [Requester] { change.take()?.requesters ?? [] }
-
-    // MARK: Leadership transfers
-
-    mutating func beginTransfer(_ requester: Requester, expiresAt: MonotonicTime) {
-        transfer = PendingTransfer(requester: requester, expiresAt: expiresAt)
-    }
-
-    mutating func finishTransfer() { transfer = nil }
 
     // MARK: Periodic checks
 
@@ -117,10 +104,8 @@ struct MembershipOperations: Sendable {
         return isRemoved && !isRemovalLogged
     }
 
-    /// When an operation has to be checked, even if nothing happens.
-    func deadline(electionTimeout: Nanoseconds) -> MonotonicTime {
-        min(transfer?.expiresAt ?? .never, change?.deadline(electionTimeout: electionTimeout) ?? .never)
-    }
+    /// When an operation has to be checked, even if nothing happens. A leader's heartbeats drive the roll calls.
+    var deadline: MonotonicTime { min(transfer?.expiresAt ?? .never, change?.expiresAt ?? .never) }
 
     /// The invariants that do not hold. O(1).
     func violations() -> [String] {

@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdJournal
 internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
@@ -30,8 +31,8 @@ extension Replica {
             // Renewals that arrived earlier precede it in the log.
             proposeRenewalBatch(now: now)
             failure = operations.propose(
-                pending, isBlocked: isBlocked(pending.identity), to: &raft,
-                electionTimeout: raft.responseTimeout, now: now, &output)
+                pending, isBlocked: isBlocked(pending.identity), to: &raft, &peers, isDiskLow: journal.isDiskLow,
+                now: now, &output)
         }
         guard let result = failure ?? operations.checkChange(raft, now: now.monotonic, &output) else { return }
         for requester in operations.finishChange() { respond(to: requester, with: result) }
@@ -42,8 +43,23 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
-        let result = operations.handleTransferRequest(request, requester, raft, now: now.monotonic)
-        if let result { respond(to: requester, with: result) } else { startTransfer(to: request.target, now: now) }
+        let result = operations.handleTransferRequest(request, requester, raft)
+        if let result { respond(to: requester, with: result) } else { advanceTransfer(now: now) }
+    }
+
+    /// Starts the requested transfer, and responds once it has a result.
+    mutating func advanceTransfer(now: TimeReading) {
+        var failure: OperationResult?
+        if operations.transfer?.expiresAt == nil {
+            proposeRenewalBatch(now: now)
+            failure = operations.startTransfer(
+                &raft, &peers, isDiskLow: journal.isDiskLow, now: now, into: &turn.raftEffects)
+            processRaftEffects(now: now)
+        }
+        guard let result = failure ?? operations.checkTransfer(raft, now: now.monotonic, &output),
+            let requester = operations.transfer.take()?.requester
+        else { return }
+        respond(to: requester, with: result)
     }
 
     /// Starts to transfer leadership. The collected renewals are proposed first, because a leader that transfers its
@@ -73,7 +89,11 @@ extension Replica {
         #else
         let membership = raft.committedMembership
         #endif
-        let (header, list) = (responseHeader(for: requester, .members), MemberList(membership))
+        let header = responseHeader(for: requester, .members)
+        var list = MemberList(membership)
+        if let verdict {
+            list.unhealthy = list.members.map(\.node).filter { !verdict.counts($0, among: membership.voters) }
+        }
         output.send(to: requester.connection) { list.encodeFrame(header, into: &$0) }
     }
 }

@@ -51,8 +51,7 @@ extension Replica {
     }
 
     private func writeMembershipMetrics(to page: inout MetricsPage, now: TimeReading) {
-        let diagnosis = Diagnosis(
-            members: raft.membership.memberStatuses, conditions: SelfCheck.conditions(knownTo: self, now: now))
+        let diagnosis = SelfCheck.diagnosis(by: self, now: now)
         // A diagnosis covers only members.
         let isMember = raft.membership.member(configuration.id) != nil
         page.addProblems(isMember ? diagnosis.problems : driverProblems)

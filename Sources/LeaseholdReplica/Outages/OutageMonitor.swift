@@ -14,8 +14,7 @@ struct OutageMonitor: Sendable {
     /// One for each link.
     private(set) var peers: [PeerOutage] = []
     var progress = Outage(reportAfter: stallReportAfter)
-    /// A voter is connected to the leader, and is not ready.
-    var lag = Outage(reportAfter: stallReportAfter)
+
     var quarantine = Outage(reportAfter: .zero)
     /// Limits the log lines about claim IDs beyond the log, which any client can send.
     var futureClaimLog = Throttle(interval: .seconds(60))

@@ -13,6 +13,8 @@ struct ReadinessTracker: Sendable {
     /// The oldest round trip whose index this node had not applied. Newer ones do not replace it: under load, a
     /// follower never reaches the newest index.
     private var target: (index: LogIndex, until: MonotonicTime)?
+    /// The last ``PeerPing/Report/mustStore`` of a leader.
+    var mustStore = LogIndex.zero
 
     /// Records a round trip, during which the leader had applied the log up to an index.
     mutating func recordRoundTrip(begunAt time: MonotonicTime, leaderApplied: LogIndex, ownApplied: LogIndex) {

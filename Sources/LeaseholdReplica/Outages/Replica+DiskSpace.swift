@@ -1,6 +1,7 @@
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdPeerWire
+internal import LeaseholdWire
 internal import Raft
 
 /// New leases need disk space on a majority of the nodes, not on the leader.
@@ -44,42 +45,46 @@ extension Replica {
 
     /// Logs changes of the disk's state, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
-        if raft.isYieldingForDisk || now.monotonic >= diskKeepsUpUntil,
-            health.diskSpace.stallLog.allow(now: now.monotonic)
-        {
+        if isDiskBehind, health.diskSpace.stallLog.allow(now: now.monotonic) {
             log(
                 .warning, "disk_slow",
                 "this node's disk hangs, or is far behind the others; it cannot lead, or stand in for another voter")
         }
+        if raft.isYieldingForStall, health.commitStallLog.allow(now: now.monotonic) {
+            log(
+                .warning, "leader_stalled",
+                "entries wait too long for a majority or for this disk; transferring leadership")
+        }
         let isLow = journal.isDiskLow
         if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }
         if health.diskSpace.shouldLog(isLow: isLow, now: now.monotonic) { logDiskSpace(isLow: isLow) }
-        guard raft.isLeader, health.diskSpace.mayTransfer(in: raft.term, now: now.monotonic), isLow,
-            stopState == .running, !raft.isTransferring
+        guard raft.isLeader else { return }
+        let isRefusing = !hasSpaceForLeases()
+        guard health.diskSpace.mayTransfer(in: raft.term, isUrgent: isRefusing, now: now.monotonic),
+            isLow || isRefusing,
+            stopState == .running, !raft.isTransferring, let verdict
         else { return }
         #if PLANTED_BUGS
         if planted(.fullLeaderRefuses) { return }
         #endif
-        let progress = raft.peers
-        // A voter that lags would have to catch up first. Until then nothing could be proposed.
-        let targets = progress.filter {
-            $0.isCaughtUp && !$0.isReceivingSnapshot && hasSpace($0.id, progress, ifUnknown: false)
-                && raft.transferRefusal(for: $0.id) == nil
+        let target = verdict.bestSuccessor(of: raft) { peer in
+            // A leader with free space gives way only to a voter that may reach a majority with free space.
+            let reached = verdict[peer.id].links.filter { verdict[$0].defect != .diskLow } + [peer.id]
+            // A voter that lags would have to catch up first. Until then nothing could be proposed.
+            return peer.isCaughtUp && (isLow || raft.membership.isQuorum { reached.contains($0) })
         }
-        guard let target = targets.max(by: { $0.matchIndex < $1.matchIndex }) else { return }
+        guard let target else { return }
         health.diskSpace.transferStarted(now: now.monotonic)
         output.hit(.transferredForDiskSpace)
-        log(
-            .info, "disk_transfer",
-            "the disk is low; transferring leadership to node \(target.id), which has free space")
-        startTransfer(to: target.id, now: now)
+        log(.info, "disk_transfer", "disks are low; transferring leadership to node \(target), which has free space")
+        startTransfer(to: target, now: now)
         processRaftEffects(now: now)
     }
 
     /// Tells the other nodes at once. Before its next probe, a busy leader could fill the rest of the last segment with
     /// new leases, and leave nothing for renewals.
     private mutating func reportLowDisk(now: TimeReading) {
-        let report = PeerPing.Report(clock: now.monotonic, applied: appliedIndex, isDiskLow: true)
+        let report = pingReport(for: nil, now: now.monotonic)
         for connection in sessions.peerConnections {
             output.send(to: connection) {
                 PeerPing(correlation: PeerPing.unsolicited, report: report).encodeFrame(into: &$0)

@@ -16,9 +16,7 @@ extension Replica {
         reportProgress(now: now)
         reportQuarantine(now: now)
         reportDivergence(now: now)
-        let reachesLeader = raft.leader.flatMap(peers.connection) != nil
-        let isBehind = reachesLeader && raft.membership.isVoter(configuration.id) && now >= readyUntil
-        _ = health.outages.lag.update(isDown: isBehind, now: now)
+
     }
 
     private mutating func reportPeers(now: MonotonicTime) {

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+internal import LeaseholdJournal
 internal import LeaseholdWire
 internal import Raft
 
@@ -9,15 +10,19 @@ extension Replica {
     /// Another thread can compare it with the clock. It then needs no further turn to see that the node is no longer
     /// ready.
     package var readyUntil: MonotonicTime {
-        stopState == .running && isVoter
-            ? min(health.readiness.readyUntil(applied: appliedIndex), diskKeepsUpUntil) : .zero
+        stopState == .running && isVoter && storesInTime ? health.readiness.readyUntil(applied: appliedIndex) : .zero
     }
 
-    /// A follower applies entries that are not on its disk yet. Only its disk lets it stand in for another voter.
-    var diskKeepsUpUntil: MonotonicTime {
-        guard !raft.isLeader, let since = raft.diskBehindQuorumSince else { return .never }
-        return since + NodeReadiness.timeout
+    /// Which voters count. Nil unless this node leads.
+    var verdict: VoterHealth? { raft.isLeader ? VoterHealth(raft, peers, isDiskLow: journal.isDiskLow) : nil }
+
+    /// A follower applies entries that are not on its disk yet, so its state does not show this.
+    private var storesInTime: Bool {
+        raft.isLeader ? !raft.isOwnDiskLagging : raft.durableIndex >= health.readiness.mustStore
     }
+
+    /// Whether this node does not store entries in time, and its disk is the reason.
+    var isDiskBehind: Bool { !storesInTime && raft.isDiskStalled }
 
     /// Whether the node is ready, and if not, why.
     func readiness(at now: MonotonicTime) -> NodeReadiness {
@@ -31,6 +36,7 @@ extension Replica {
     mutating func recordQuorumRoundTrip(begunAt time: MonotonicTime) {
         // Before that, the time is that of the election, and the leader may not have applied all committed entries.
         guard raft.hasCommittedInTerm else { return }
+        health.readiness.mustStore = .zero
         health.readiness.recordRoundTrip(begunAt: time, leaderApplied: committedIndex, ownApplied: appliedIndex)
     }
 

@@ -1,4 +1,5 @@
 internal import LeaseholdBase
+internal import LeaseholdPeerWire
 internal import Raft
 
 /// How long a node waits on its connections to others.
@@ -59,6 +60,8 @@ struct PeerLink: Sendable {
 
     /// How many dials to one node may be in progress.
     static let maxDials = 8
+    /// A node acknowledges reads of at least this size. That is less than a full TCP segment, and more than a heartbeat.
+    static let bulkBytes = 1_024
 
     let id: NodeID
     /// The incarnation of the other node, if known.
@@ -81,6 +84,12 @@ struct PeerLink: Sendable {
     private var nextProbe = MonotonicTime.zero
     /// When something other than a response to a probe arrived on the open connection.
     private var lastReceiptAt = MonotonicTime.zero
+    /// Until when the other node counts as receiving bulk data, behind which probes wait.
+    private var busyUntil = MonotonicTime.zero
+    /// Whether a probe has waited behind data for so long that another connection would only send that data again.
+    private var hasBacklog = false
+    /// Limits how often this node acknowledges the bulk data of the other one.
+    var acknowledgements = Throttle(interval: .milliseconds(50))
     /// The usual round trip. Shorter samples count at once. Longer ones count an eighth, because a lost packet also
     /// makes them long.
     private(set) var roundTrip = Nanoseconds.zero
@@ -91,6 +100,8 @@ struct PeerLink: Sendable {
     var knownLevel: UInt64?
     /// Whether the other node's disk was low when it last reported it. `nil` if it has not done so on this connection.
     var isDiskLow: Bool?
+    /// The nodes to which the other node had a connection at its last report, and when that arrived.
+    private(set) var reportedLinks: (nodes: [NodeID], at: MonotonicTime)?
     /// The other node's clock, compared with this node's.
     var clock: ClockComparison
     /// The version of the moved members' addresses that the other node was sent last.
@@ -215,7 +226,8 @@ struct PeerLink: Sendable {
         clock.reset()
         failures = 0
         pendingProbe = nil
-        nextProbe = now + probeInterval(now: now)
+        // The other node counts only once it has reported its links.
+        nextProbe = reportedLinks == nil ? now : now + probeInterval(now: now)
         return replaced == connection ? nil : replaced
     }
 
@@ -242,7 +254,7 @@ struct PeerLink: Sendable {
         if let pendingProbe {
             let lastSign = max(pendingProbe.at, lastReceiptAt)
             if now >= lastSign + probeTimeout { return .close(connection) }
-            return now >= lastSign + responseTimeout(at: pendingProbe.at) && replacement == nil ? .redial : .wait
+            return now >= lastSign + redialTimeout(at: pendingProbe.at) && replacement == nil ? .redial : .wait
         }
         return now >= nextProbe ? .probe(connection) : .wait
     }
@@ -257,6 +269,23 @@ struct PeerLink: Sendable {
 
     /// Records that the other node sent something else. The response to the probe may be queued behind it.
     mutating func recordReceipt(now: MonotonicTime) { lastReceiptAt = now }
+
+    /// Records what the other node says about itself.
+    mutating func recordReport(_ report: PeerPing.Report, now: MonotonicTime) {
+        (isDiskLow, reportedLinks) = (report.isDiskLow, (report.links, now))
+    }
+
+    /// Records that the other node has received data.
+    mutating func recordAcknowledgement(now: MonotonicTime) {
+        (lastReceiptAt, busyUntil) = (now, now + timeouts.probeTimeout)
+        if let pendingProbe, now - pendingProbe.at >= timeouts.redialTimeout { hasBacklog = true }
+    }
+
+    /// Records the round trip of a probe, unless it has waited behind data. That says nothing about distance or losses.
+    mutating func recordProbeRoundTrip(since sentAt: MonotonicTime, now: MonotonicTime) {
+        if now - sentAt < timeouts.redialTimeout { hasBacklog = false }
+        if !hasBacklog { recordRoundTrip(now - sentAt, now: now) }
+    }
 
     /// Records a response to a probe. A replacement that is almost ready is still completed.
     mutating func recordProbeResponse() {
@@ -294,7 +323,14 @@ struct PeerLink: Sendable {
     }
 
     /// A new connection does not help if the path is merely long.
-    private var probeTimeout: Nanoseconds { max(timeouts.probeTimeout, roundTrip * 4) }
+    private var probeTimeout: Nanoseconds { max(timeouts.probeTimeout * (hasBacklog ? 2 : 1), roundTrip * 4) }
+
+    /// After how much silence another connection is dialed, for a probe that was sent at a time. A link that is full loses
+    /// packets, and then pauses.
+    private func redialTimeout(at time: MonotonicTime) -> Nanoseconds {
+        hasBacklog
+            ? probeTimeout / 2 : max(responseTimeout(at: time), time < busyUntil ? timeouts.redialTimeout : .zero)
+    }
 
     private func probeInterval(now: MonotonicTime) -> Nanoseconds {
         now < lossyUntil ? timeouts.lossyProbeInterval : timeouts.probeInterval
@@ -324,7 +360,7 @@ struct PeerLink: Sendable {
         // The other process may restart, with another origin of its clock.
         clock.reset()
         pendingProbe = nil
-        isDiskLow = nil
+        (isDiskLow, reportedLinks, hasBacklog) = (nil, nil, false)
         if let next = replacement {
             (state, replacement) = (next, nil)
         } else {
@@ -360,7 +396,7 @@ struct PeerLink: Sendable {
         guard let pendingProbe else { return min(attemptDeadline, nextProbe) }
         let timeout =
             replacement == nil
-            ? min(responseTimeout(at: pendingProbe.at), probeTimeout) : probeTimeout
+            ? min(redialTimeout(at: pendingProbe.at), probeTimeout) : probeTimeout
         return min(attemptDeadline, max(pendingProbe.at, lastReceiptAt) + timeout)
     }
 }

@@ -83,17 +83,17 @@ extension Peers {
         _ output: inout TurnOutput
     ) -> (sentAt: MonotonicTime, applied: LogIndex)? {
         guard let index = index(of: node, using: connection) else { return nil }
+        if let report = response.report { self[index].recordReport(report, now: now) }
         guard response.correlation != PeerPing.unsolicited else {
-            self[index].isDiskLow = response.report?.isDiskLow
+            self[index].recordAcknowledgement(now: now)
             return nil
         }
         defer { self[index].recordProbeResponse() }
         guard let probe = self[index].pendingProbe, probe.correlation == response.correlation else { return nil }
-        self[index].recordRoundTrip(now - probe.at, now: now)
+        self[index].recordProbeRoundTrip(since: probe.at, now: now)
         warnIfDistant(index, &output)
         guard let report = response.report else { return nil }
         self[index].clock.recordExchange(sentAt: probe.at, reading: report.clock, receivedAt: now)
-        self[index].isDiskLow = report.isDiskLow
         return (probe.at, report.applied)
     }
 

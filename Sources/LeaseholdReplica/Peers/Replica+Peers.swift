@@ -177,10 +177,11 @@ extension Replica {
     }
 
     /// Handles a probe: returns it with a report.
-    mutating func handlePeerPing(_ body: RawSpan, _ session: Session, now: TimeReading) throws(ByteDecodingError) {
+    mutating func handlePeerPing(_ body: RawSpan, from sender: NodeID, _ session: Session, now: TimeReading)
+        throws(ByteDecodingError)
+    {
         var ping = try PeerPing(decoding: body)
-        ping.report = PeerPing.Report(
-            clock: now.monotonic, applied: max(appliedIndex, committedIndex), isDiskLow: journal.isDiskLow)
+        ping.report = pingReport(for: sender, now: now.monotonic)
         if ping.requestsDiskSpace {
             journal.requestSpaceCheck()
             ping.requestsDiskSpace = false
@@ -188,16 +189,37 @@ extension Replica {
         output.send(to: session.connection) { ping.encodeFrame(into: &$0) }
     }
 
+    func pingReport(for receiver: NodeID?, now: MonotonicTime) -> PeerPing.Report {
+        let isLagging = receiver != nil && raft.peers.contains { $0.id == receiver && $0.isLagging }
+        return PeerPing.Report(
+            clock: now, applied: max(appliedIndex, committedIndex), isDiskLow: journal.isDiskLow,
+            mustStore: isLagging ? raft.lastIndex : .zero, links: peers.connected)
+    }
+
+    /// Shows a node that its data arrives. On a slow link, its probes wait behind that data for seconds.
+    mutating func acknowledgeBulkData(on connection: ConnectionID, now: MonotonicTime) {
+        guard case .peer(let sender) = sessions[connection]?.role, let link = peers.index(of: sender.node),
+            peers[link].acknowledgements.allow(now: now)
+        else { return }
+        let acknowledgement = PeerPing(correlation: PeerPing.unsolicited, report: pingReport(for: nil, now: now))
+        output.send(to: connection) { acknowledgement.encodeFrame(into: &$0) }
+    }
+
     /// Handles the response to a probe. That of the leader shows how far this node is behind.
     mutating func handlePingResponse(
         _ body: RawSpan, from node: NodeID, _ connection: ConnectionID, now: TimeReading
     ) throws(ByteDecodingError) {
         let response = try PeerPing(decoding: body)
+        if response.correlation == PeerPing.unsolicited {
+            snapshots.outgoing[node]?.postponeResend(until: now.monotonic + configuration.electionTimeout)
+        }
         guard let probe = peers.handleProbeResponse(response, from: node, connection, now: now.monotonic, &output),
             node == raft.leader
         else { return }
         health.staleness.recordProgress(
             leaderApplied: probe.applied, ownApplied: appliedIndex, probedAt: probe.sentAt, now: now.monotonic)
+        health.readiness.mustStore = response.report?.mustStore ?? .zero
+        guard raft.membership.isQuorum({ $0 == configuration.id || peers.connection(to: $0) != nil }) else { return }
         health.readiness.recordRoundTrip(begunAt: probe.sentAt, leaderApplied: probe.applied, ownApplied: appliedIndex)
     }
 }

@@ -1,12 +1,16 @@
 internal import LeaseStateMachine
-internal import LeaseholdBase
+package import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdPeerWire
-internal import LeaseholdWire
+package import LeaseholdWire
 internal import Raft
 
 /// Finds what a node reports about itself.
-enum SelfCheck {
+package enum SelfCheck {
+    /// What `status` shows if it asks only this node.
+    package static func diagnosis(by replica: Replica, now: TimeReading) -> Diagnosis {
+        Diagnosis(members: replica.raft.membership.memberStatuses, conditions: conditions(knownTo: replica, now: now))
+    }
     /// The node's own condition, followed by those that other members have reported to it.
     static func conditions(knownTo replica: Replica, now: TimeReading) -> [NodeCondition] {
         var conditions = [condition(of: replica, now: now)]
@@ -33,9 +37,7 @@ enum SelfCheck {
         condition.isUpToDate = replica.raft.leader != nil && replica.staleness(at: now) <= NodeStatus.maxStaleness
         condition.isReady = now.monotonic < replica.readyUntil
         condition.problems = problems(of: replica, now: now.monotonic)
-        // A joint membership needs two majorities, so a count of voters promises nothing.
-        let isJoint = replica.raft.membership.isJoint
-        condition.canStandIn = condition.isReady && !isJoint && !condition.problems.contains(where: \.code.impairsVoter)
+        condition.verdict = replica.verdict
         guard !replica.peers.isWithdrawn else { return condition }
         for member in replica.raft.membership.members where member.id != condition.node {
             var link = NodeCondition.Link(to: member.id)
@@ -65,12 +67,12 @@ enum SelfCheck {
                 .diskLow, "its journal has almost reached its limit on disk",
                 next: "look for snapshot_failed in its log")
         }
-        if now >= replica.diskKeepsUpUntil {
-            if !has(.diskHung) { add(.diskSlow, "its disk is far behind the others", next: SyncHistory.advice) }
-        } else if replica.health.outages.lag.isLasting(at: now) {
-            add(
-                .nodeBehind, "it does not keep up with the leader", next: "check its load, and apply_stalled in its log"
-            )
+        if replica.isDiskBehind, !has(.diskHung) {
+            add(.diskSlow, "its disk is far behind the others", next: SyncHistory.advice)
+        }
+        // A follower that lags may not know that the change has finished.
+        if replica.raft.membership.isJoint, replica.isLeader || replica.raft.leader == nil {
+            problems.append(replica.raft.membership.pendingChange)
         }
         if replica.clockStatus.isOutlier {
             add(.clockWrong, "its clock runs \(replica.clockStatus.name)", next: "repair its clock source")
@@ -100,6 +102,15 @@ extension Replica {
 }
 
 extension Membership {
+    /// Describes a joint membership.
+    var pendingChange: Problem {
+        let (old, new) = (NodeID.list(outgoing), NodeID.list(voters))
+        return Problem(
+            .changePending,
+            "the change of the voters from \(old) to \(new) has not finished, and needs a majority of both",
+            next: "start or repair the missing voters, and keep their data")
+    }
+
     var memberStatuses: [MemberStatus] {
         members.map {
             MemberStatus(

@@ -60,6 +60,11 @@ struct OutgoingSnapshot: Sendable {
     /// Sends a waiting piece at once, because consensus asks again.
     mutating func sendSoon(now: MonotonicTime) { nextSend = min(nextSend, now) }
 
+    /// Records that the peer is still receiving data, so the current piece is not lost.
+    mutating func postponeResend(until time: MonotonicTime) {
+        if unansweredCopies > 0 { nextSend = max(nextSend, time) }
+    }
+
     mutating func pause(until time: MonotonicTime) {
         stage = .waiting
         nextSend = time

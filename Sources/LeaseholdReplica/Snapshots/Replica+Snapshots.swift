@@ -32,8 +32,9 @@ extension Replica {
         }
         let context = context(at: now.monotonic)
         switch request {
-        case .begin(let index):
-            let needsEntry = snapshots.beginDownload(atLeast: index, requester, &journal, context, &output)
+        case .begin(let index, let timeout):
+            let needsEntry = snapshots.beginDownload(
+                atLeast: index, timeout: timeout, requester, &journal, context, &output)
             if needsEntry, raft.isLeader, proposals.pulse.inFlight == nil { _ = appendPulse(now: now) }
         case .piece(let reference, let offset, let count):
             let piece = SnapshotDownloads.PieceRequest(

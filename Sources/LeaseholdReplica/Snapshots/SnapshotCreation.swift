@@ -25,6 +25,8 @@ struct SnapshotCreation: Sendable {
     private(set) var requested: (index: LogIndex, until: MonotonicTime)?
     /// The earliest time for a snapshot that is due only because it was requested.
     private var nextRequestedStart = MonotonicTime.zero
+    /// When a snapshot was last requested for a newer entry, or the journal last had room for more of one.
+    var progressedAt = MonotonicTime.zero
 
     /// The delay after which a client asks again for a requested snapshot.
     static let retryDelay: Nanoseconds = .milliseconds(100)
@@ -44,7 +46,13 @@ struct SnapshotCreation: Sendable {
 
     /// Records that a client wants a snapshot of this entry or a later one.
     mutating func request(_ index: LogIndex, now: MonotonicTime) {
+        if requested.map({ index > $0.index || now >= $0.until }) ?? true { progressedAt = now }
         requested = (max(index, requested?.index ?? .zero), now + Self.requestTimeout)
+    }
+
+    /// For how long a requested snapshot has not advanced. The pause after the previous one does not count.
+    func timeWithoutProgress(at now: MonotonicTime) -> Nanoseconds {
+        now - (isIdle ? max(progressedAt, nextRequestedStart) : progressedAt)
     }
 
     /// Whether a snapshot is due because a client wants a newer one than `last`. After a large snapshot the next one

@@ -12,7 +12,8 @@ extension SnapshotTransfers {
     /// nothing about it is kept.
     /// - Returns: Whether the new snapshot has to wait for another entry in the log.
     mutating func beginDownload(
-        atLeast index: LogIndex, _ requester: Requester, _ journal: inout Journal, _ context: NodeContext,
+        atLeast index: LogIndex, timeout: Nanoseconds, _ requester: Requester, _ journal: inout Journal,
+        _ context: NodeContext,
         _ output: inout TurnOutput
     ) -> Bool {
         guard context.applied.index >= index else {
@@ -28,7 +29,7 @@ extension SnapshotTransfers {
         #endif
         // A damaged snapshot is not offered. Another one is being created from the state in memory.
         guard isRecent, let id = newest, !isDamaged(id) else {
-            return requestSnapshot(atLeast: index, requester, &journal, context, &output)
+            return requestSnapshot(atLeast: index, timeout: timeout, requester, &journal, context, &output)
         }
         if downloads.admit(requester.connection, now: context.now) {
             output.hit(.downloadStarted)
@@ -43,7 +44,8 @@ extension SnapshotTransfers {
     }
 
     private mutating func requestSnapshot(
-        atLeast index: LogIndex, _ requester: Requester, _ journal: inout Journal, _ context: NodeContext,
+        atLeast index: LogIndex, timeout: Nanoseconds, _ requester: Requester, _ journal: inout Journal,
+        _ context: NodeContext,
         _ output: inout TurnOutput
     ) -> Bool {
         if journal.isDiskLow, creation.isIdle {
@@ -54,6 +56,11 @@ extension SnapshotTransfers {
         }
         output.hit(.snapshotRequested)
         creation.request(index, now: context.now)
+        guard creation.timeWithoutProgress(at: context.now) < timeout else {
+            let message = "its snapshot has made no progress for \(timeout); check its disk"
+            output.refuse(requester, with: Refusal(.snapshotGone, message: message), context)
+            return false
+        }
         // The previous snapshot must be installed first, which needs another batch in the journal. And a damaged
         // snapshot can only be replaced after another entry. If the cluster is idle, the leader appends one. A follower
         // may have to wait.

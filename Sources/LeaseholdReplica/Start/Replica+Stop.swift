@@ -1,5 +1,6 @@
 package import LeaseholdBase
 internal import LeaseholdJournal
+internal import LeaseholdWire
 internal import Raft
 
 extension Replica {
@@ -21,7 +22,7 @@ extension Replica {
     mutating func beginStop(now: TimeReading) {
         log(.info, "stopping", "transferring leadership and closing the journal")
         stopState = .transferringLeadership(until: now.monotonic + raft.responseTimeout)
-        if isInitialized, raft.isLeader { startTransfer(to: nil, now: now) }
+        if isInitialized, raft.isLeader { startTransfer(to: verdict?.bestSuccessor(of: raft), now: now) }
     }
 
     /// Continues a graceful stop.

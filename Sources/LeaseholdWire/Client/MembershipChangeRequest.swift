@@ -103,6 +103,9 @@ package struct MemberList: Hashable, Sendable {
     /// All members, ordered by ID. At most ``WireLimits/statusMembers``.
     package var members: [Item]
 
+    /// The members that do not count at the moment (``VoterHealth``), if the leader has responded.
+    package var unhealthy: [NodeID] = []
+
     package init(cluster: ClusterID, members: [Item]) {
         self.cluster = cluster
         self.members = members
@@ -123,6 +126,7 @@ package struct MemberList: Hashable, Sendable {
             bytes.append(shortText: item.member.peerAddress)
             bytes.append(shortText: item.member.clientAddress)
         }
+        bytes.append(nodes: unhealthy)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -141,6 +145,7 @@ package struct MemberList: Hashable, Sendable {
                 clientAddress: try reader.shortText(upTo: WireLimits.addressBytes), incarnation: incarnation)
             members.append(Item(member: member, isVoter: votes))
         }
+        unhealthy = try reader.nodes()
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -7,9 +7,10 @@ package enum NodeReadiness: UInt8, Hashable, Sendable {
     case ready = 1
     /// The node is a learner, or not a member.
     case notVoter = 2
-    /// The last round trip is too old.
+    /// The last round trip is too old, or the node has no links to a majority.
     case noRoundTrip = 3
-    /// The node reaches the leader, but has not applied or synced what the leader had applied ``timeout`` ago.
+    /// The node reaches the leader, but has not applied what the leader had applied ``timeout`` ago, or does not
+    /// store entries in time.
     case catchingUp = 4
     /// The node was asked to stop.
     case stopping = 5

@@ -21,22 +21,24 @@ package struct SnapshotReference: Hashable, Sendable {
 /// Downloads a snapshot from a node's disk. The client first requests its reference, and then each piece of the file.
 /// The node keeps no state for a download.
 ///
-///     begin   | 1 u8 | at least u64 |
+///     begin   | 1 u8 | at least u64 | timeout u64 |
 ///     piece   | 2 u8 | index u64 | term u64 | bytes u64 | checksum u32 | offset u64 | count u32 |
 ///
 /// The response is a ``SnapshotResponse``, or a refusal with ``RefusalCode/snapshotInProgress`` or
 /// ``RefusalCode/snapshotGone``.
 package enum SnapshotRequest: Hashable, Sendable {
     /// Requests the newest snapshot. If its index is too low, the node creates a new one. Retries are safe.
-    case begin(atLeast: LogIndex)
+    /// If that makes no progress for `timeout`, it refuses with ``RefusalCode/snapshotGone``.
+    case begin(atLeast: LogIndex, timeout: Nanoseconds = .seconds(10))
     /// Requests up to `count` bytes of the snapshot from an offset on.
     case piece(SnapshotReference, offset: Int, count: Int)
 
     package func encode(into bytes: inout [UInt8]) {
         switch self {
-        case .begin(let index):
+        case .begin(let index, let timeout):
             bytes.append(SnapshotStep.begin.rawValue)
             bytes.append(uint64: index.rawValue)
+            bytes.append(nanoseconds: timeout)
         case .piece(let reference, let offset, let count):
             bytes.append(SnapshotStep.piece.rawValue)
             reference.encode(into: &bytes)
@@ -50,7 +52,7 @@ package enum SnapshotRequest: Hashable, Sendable {
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         switch try SnapshotStep(decoding: &reader) {
-        case .begin: self = .begin(atLeast: LogIndex(try reader.uint64()))
+        case .begin: self = .begin(atLeast: LogIndex(try reader.uint64()), timeout: try reader.nanoseconds())
         case .piece:
             let reference = try SnapshotReference(decoding: &reader)
             let (offset, count) = (try reader.uint64(), try reader.uint32())

@@ -31,24 +31,32 @@ package struct Diagnosis: Sendable {
     /// Whether any up-to-date node confirms a leader with a majority.
     package var hasQuorum: Bool { conditions.contains { $0.isUpToDate && !isSilent($0.node) } }
 
-    /// How many voters may fail without an outage, whichever they are.
-    ///
-    /// Any voter may have to lead next, so only voters that all reach each other count. With several broken links, the
-    /// result can be too low.
-    package var failuresTolerated: Int {
-        let voters = members.filter(\.isVoter)
-        var group = voters.compactMap { condition(of: $0.node) }.filter(\.canStandIn)
-        while true {
-            let broken = group.map { one in
-                group.count { $0.node != one.node && !(one.reaches($0.node) && $0.reaches(one.node)) }
+    /// The verdict of the newest leader, with what the nodes say about themselves. Nil if no leader has reported.
+    package var health: VoterHealth? {
+        guard var health = conditions.compactMap(\.verdict).max(by: { $0.term < $1.term }) else { return nil }
+        for index in health.nodes.indices {
+            var node = health.nodes[index]
+            if let own = condition(of: node.id) {
+                (node.defect, node.links) = (node.defect ?? own.defect, own.links.map(\.node).filter(own.reaches))
             }
-            guard let most = broken.max(), most > 0, let worst = broken.firstIndex(of: most) else { break }
-            group.remove(at: worst)
+            if isSilent(node.id) { node.defect = .silent }
+            health.nodes[index] = node
         }
-        return hasQuorum ? max(0, group.count - (voters.count / 2 + 1)) : 0
+        return health
     }
 
-    /// The problem of the whole cluster, and then those of each member.
+    private var voters: [NodeID] { members.filter(\.isVoter).map(\.node) }
+
+    /// How many voters may fail without an outage, whichever they are. With several broken links, the result can be too
+    /// low.
+    package var failuresTolerated: Int {
+        // A joint membership needs two majorities, so a count of voters promises nothing.
+        guard hasQuorum, let health, !conditions.contains(where: { $0.has(.changePending) }) else { return 0 }
+        let leaving = conditions.filter { $0.has(.stopWaiting) }.map(\.node)
+        return max(0, health.workingGroup(among: voters, without: leaving).count - (voters.count / 2 + 1))
+    }
+
+    /// The problem of the whole cluster, and then those of each member. Every voter that does not count has one.
     package var problems: [Problem] {
         var problems: [Problem] = []
         if !hasQuorum {
@@ -57,12 +65,26 @@ package struct Diagnosis: Sendable {
         }
         // The errors of a node that is cut off say nothing about the others.
         let observers = conditions.filter { !isCutOff($0) }
+        let (health, voters) = (hasQuorum ? health : nil, voters)
+        let group = health?.workingGroup(among: voters) ?? []
         for member in members {
             let own = conditions.first { $0.node == member.node }?.problems ?? []
-            for var problem in [connectionProblem(of: member, observers)].compactMap(\.self) + own {
+            var found = [connectionProblem(of: member, observers)].compactMap(\.self) + own
+            if let health, member.isVoter, !group.contains(member.node),
+                !found.contains(where: \.code.explainsMissingVoter)
+            {
+                found.insert(health.problem(of: member.node, among: voters), at: 0)
+            }
+            for var problem in found {
                 problem.node = member.node
                 problems.append(problem)
             }
+        }
+        if problems.isEmpty, health == nil {
+            let cause = "the leader has not reported which voters count"
+            return [
+                Problem(.nodeUnreachable, cause, next: "ask the leader, and check that all nodes have the same list")
+            ]
         }
         return problems
     }

@@ -55,8 +55,8 @@ package struct NodeCondition: Hashable, Sendable {
     /// See ``NodeStatus/isUpToDate``.
     package var isUpToDate = false
     package var isReady = false
-    /// Whether the node can be part of a majority that grants leases.
-    package var canStandIn = false
+    /// The verdict of a leader. Nil on any other node.
+    package var verdict: VoterHealth?
     package var links: [Link] = []
     package var problems: [Problem] = []
 
@@ -72,6 +72,11 @@ package struct NodeCondition: Hashable, Sendable {
         return problems.reduce(errors) { $0 + $1.cause.utf8.count + $1.nextStep.utf8.count }
     }
 
+    func has(_ code: ProblemCode) -> Bool { problems.contains { $0.code == code } }
+
+    /// Why the node itself says that it does not count. An idle leader notices no hung disk.
+    var defect: VoterHealth.Defect? { has(.diskHung) ? .behind : has(.diskLow) ? .diskLow : isReady ? nil : .notReady }
+
     func link(to node: NodeID) -> Link? { links.first { $0.node == node } }
 
     /// Whether the connection to another node is open.
@@ -81,7 +86,8 @@ package struct NodeCondition: Hashable, Sendable {
         bytes.append(uint64: node.rawValue)
         bytes.append(role.rawValue)
         bytes.append(shortText: version)
-        for flag in [isUpToDate, isReady, canStandIn] { bytes.append(flag: flag) }
+        for flag in [isUpToDate, isReady, verdict != nil] { bytes.append(flag: flag) }
+        verdict?.encode(into: &bytes)
         bytes.append(UInt8(min(links.count, Self.maxLinks)))
         for link in links.prefix(Self.maxLinks) {
             bytes.append(uint64: link.node.rawValue)
@@ -100,7 +106,8 @@ package struct NodeCondition: Hashable, Sendable {
         guard let role = NodeRole(rawValue: try reader.byte()) else { throw .unsupported }
         self.role = role
         version = try reader.shortText(upTo: 255)
-        (isUpToDate, isReady, canStandIn) = (try reader.flag(), try reader.flag(), try reader.flag())
+        (isUpToDate, isReady) = (try reader.flag(), try reader.flag())
+        if try reader.flag() { verdict = try VoterHealth(decoding: &reader) }
         for _ in 0..<(try reader.count(upTo: Self.maxLinks)) {
             var link = Link(to: NodeID(try reader.uint64()))
             if try reader.flag() {

@@ -8,6 +8,7 @@ package enum ProblemCode: String, Sendable, CaseIterable {
     case linkDown = "link_down"
     case nodeBehind = "node_behind"
     case stopWaiting = "stop_waiting"
+    case changePending = "change_pending"
     case clockWrong = "clock_wrong"
     case diskLow = "disk_low"
     case diskSlow = "disk_slow"
@@ -28,10 +29,11 @@ package enum ProblemCode: String, Sendable, CaseIterable {
     /// A kind that only a later version knows.
     case other
 
-    /// Whether a voter with this problem cannot stand in for another one, even if it is ready.
-    package var impairsVoter: Bool {
+    /// Whether the problem can be the reason why a voter does not count.
+    var explainsMissingVoter: Bool {
         switch self {
-        case .stopWaiting, .diskLow, .diskHung: true
+        case .nodeUnreachable, .nodeCutOff, .linkDown, .diskLow, .diskSlow, .diskHung, .diskRolledBack, .logDiverged:
+            true
         default: false
         }
     }

@@ -26,9 +26,9 @@ package enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     case internalError = 9
     /// The target is not a voter of the cluster. A retry will not help.
     case memberUnknown = 10
-    /// The target did not take over leadership in time, and the leader continues. The target may still take over.
+    /// The target does not count, or did not take over leadership in time. In the second case it may still take over.
     case transferFailed = 11
-    /// Without the unresponsive nodes, the new voters would not be a quorum. The change can be forced.
+    /// The new voters would have no working majority. The change can be forced.
     case losesQuorum = 12
     /// The learner has not caught up yet. Retry later.
     case notCaughtUp = 13
@@ -37,7 +37,7 @@ package enum RefusalCode: UInt16, Hashable, Sendable, CaseIterable {
     /// The new member is invalid: its ID was used before, or another member has the same ID or address. A retry will
     /// not help.
     case memberRefused = 15
-    /// The requested snapshot was replaced by a newer one, or cannot be read. Start over.
+    /// The requested snapshot was replaced by a newer one, or cannot be read or created. Start over.
     case snapshotGone = 16
     /// The node is creating the requested snapshot. Retry later.
     case snapshotInProgress = 17

@@ -34,12 +34,12 @@ package enum RaftMark: UInt8, CoverageMark {
     case timeoutGrownByLateResponse
     /// A vote arrived after the timeout of its election, and was counted.
     case electionResumedByLateVote
-    /// A leader with a stalled disk stepped down, because its transfer failed.
+    /// A leader with a stalled disk stepped down.
     case steppedDownForStalledDisk
     /// A leader started a transfer.
     case transferBegun
-    /// A leader started a transfer because its disk is stalled.
-    case transferBegunByStalledDisk
+    /// A leader started a transfer because an entry has waited too long.
+    case transferBegunByStall
     /// A transfer timed out.
     case transferTimedOut
     /// A follower started an election because the leader asked for it.
@@ -90,8 +90,6 @@ package enum RaftMark: UInt8, CoverageMark {
     case membershipChangeRefused
     /// A membership change was refused because a learner has not caught up.
     case promotionTooEarly
-    /// A membership change was refused because the responsive voters after it would not be a quorum.
-    case quorumLossRefused
     /// An uncommitted membership was truncated with its entry.
     case membershipRolledBack
     /// A removed leader started a transfer, because its removal is committed.

@@ -48,7 +48,4 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
     case notCaughtUp(NodeID, entriesBehind: UInt64)
     /// The learner does not respond. Retry later.
     case unresponsive(NodeID)
-    /// These voters have not responded for an election timeout, and without them the new voters have no quorum. The
-    /// cluster could commit nothing. This is the only refusal that can be forced.
-    case losesQuorum(silent: [NodeID])
 }

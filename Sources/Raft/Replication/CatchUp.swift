@@ -1,6 +1,6 @@
 import LeaseholdBase
 
-/// Decides whether a learner keeps up with the log, by the rounds of the thesis (§4.2.1).
+/// Measures whether a peer keeps up with the log, by the rounds of the thesis (§4.2.1).
 ///
 /// A round replicates all entries that the leader's log had when the round started. Later entries belong to the next
 /// round. A learner whose last round took less than an election timeout would not delay commits for longer than that as
@@ -24,9 +24,11 @@ struct CatchUp: Sendable, BitwiseCopyable {
         (target, startedAt) = (last, now)
     }
 
+    /// The duration of the last complete round or of the current one, whichever is longer.
+    func duration(at now: MonotonicTime) -> Nanoseconds { max(lastRoundDuration ?? .zero, now - startedAt) }
+
     /// Whether the last complete round took less than the limit, and the current one has not exceeded it.
     func isDone(within limit: Nanoseconds, at now: MonotonicTime) -> Bool {
-        guard let lastRoundDuration else { return false }
-        return lastRoundDuration < limit && now - startedAt < limit
+        lastRoundDuration != nil && duration(at: now) < limit
     }
 }

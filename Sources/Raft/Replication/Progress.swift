@@ -90,6 +90,9 @@ struct Progress: Sendable {
         isResponsive(within: limit, at: now) && catchUp.isDone(within: limit, at: now)
     }
 
+    /// How long the peer needs to store the entries that the leader has.
+    func catchUpDuration(at now: MonotonicTime) -> Nanoseconds { catchUp.duration(at: now) }
+
     /// Records that the peer's log matches this one durably up to an index. A late response with a lower index changes
     /// nothing.
     ///

@@ -70,14 +70,4 @@ extension LeaderState {
         removedPeers.removeAll { $0.member.id == id }
     }
 
-    /// The voters that have not responded within a time. This node itself counts as responsive.
-    func unresponsiveVoters(among voters: [NodeID], id: NodeID, within limit: Nanoseconds, at now: MonotonicTime)
-        -> [NodeID]
-    {
-        voters.filter { voter in
-            guard voter != id else { return false }
-            guard let peer = peerIndex(of: voter) else { return true }
-            return !peers[peer].isResponsive(within: limit, at: now)
-        }
-    }
 }

@@ -4,8 +4,7 @@ import LeaseholdBase
 struct LeaderState: Sendable {
     /// A leadership transfer in progress (thesis §3.10).
     struct Transfer: Hashable, Sendable {
-        /// If a transfer for the leader's clock or disk fails, the leader steps down.
-        enum Cause { case request, clock, disk }
+        enum Cause { case request, clock, stall }
 
         var target: NodeID
         var cause: Cause
@@ -24,6 +23,10 @@ struct LeaderState: Sendable {
     var isRemoved = false
     var reads = ReadQueue()
     var transfer: Transfer?
+    /// The greatest index that some voter has stored, and how long the first one has needed for it.
+    var firstStored: (index: LogIndex, delay: Nanoseconds)
+    /// An entry that a follower has stored and that is not both committed and on this disk, and since when.
+    var awaited: (index: LogIndex, since: MonotonicTime)?
     /// Numbers the rounds of heartbeats and reads, from 1. No number is used twice (trap 21).
     private(set) var round: UInt64 = 0
     /// Whether the end of the turn starts a new round even if no read needs one.
@@ -46,6 +49,7 @@ struct LeaderState: Sendable {
         id: NodeID, membership: Membership, log: RaftLog, heartbeat: Nanoseconds, at now: MonotonicTime
     ) {
         termStartIndex = log.lastIndex.next
+        firstStored = (log.lastIndex, .zero)
         logClock = LogClock(from: log.lastLogTime, at: now, heartbeat: heartbeat)
         #if PLANTED_BUGS
         if planted(.leaderKeepsAbsoluteTimes) {

@@ -27,6 +27,8 @@ struct SnapshotDownloadHarness {
     var download: SnapshotDownload
     var nodes: [Node]
     var leader = 1
+    /// The nodes that do not count, according to the leader.
+    var unhealthy: [NodeID] = []
     /// The cluster of the nodes.
     var cluster = ClientHarness.cluster
     var bytes: [UInt8] = []
@@ -132,7 +134,9 @@ struct SnapshotDownloadHarness {
             }
             guard let membership = Membership(clusterID: cluster, members: members, voters: members.map(\.id))
             else { return }
-            MemberList(membership).encodeFrame(client.makeHeader(request, .members), into: &frame)
+            var list = MemberList(membership)
+            list.unhealthy = unhealthy
+            list.encodeFrame(client.makeHeader(request, .members), into: &frame)
         case .snapshot:
             guard let requestCount = try? SnapshotRequest(decoding: request.body.span.bytes) else {
                 Issue.record("the request cannot be read")
@@ -160,7 +164,7 @@ struct SnapshotDownloadHarness {
         if let refusal = nodes[node].refusal { return refuse(refusal) }
         let header = client.makeHeader(request, .snapshot)
         switch requestCount {
-        case .begin(let index):
+        case .begin(let index, _):
             guard nodes[node].applied >= index else { return refuse(.notReady) }
             if let snapshot = nodes[node].snapshot, snapshot.reference.index >= index {
                 return SnapshotResponse.encodeFrame(begun: snapshot.reference, header, into: &frame)

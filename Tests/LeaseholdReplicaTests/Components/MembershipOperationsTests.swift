@@ -25,17 +25,6 @@ struct MembershipOperationsTests {
         #expect(operations.change == nil)
     }
 
-    @Test func votersGetAnElectionTimeoutBeforeTheProposal() {
-        var operations = MembershipOperations()
-        let timeout = Nanoseconds.seconds(1)
-        operations.begin(.remove(NodeID(3)), isForced: false, requester(0), as: .anonymous, now: .zero)
-        #expect(operations.change?.deadline(electionTimeout: timeout) == MonotonicTime.zero + timeout)
-        operations.changeProposed()
-        #expect(
-            operations.change?.deadline(electionTimeout: timeout) == MonotonicTime.zero
-                + PendingMembershipChange.timeout)
-    }
-
     @Test func removalIsLoggedOnceEachTime() {
         var operations = MembershipOperations()
         let logged = [false, true, true, false, true].map { operations.shouldLogRemoval(isRemoved: $0) }

@@ -159,58 +159,16 @@ struct MembershipScripts {
         #expect(leader.change(.promote(NodeID(4))) == .refused(.unresponsive(NodeID(4))))
     }
 
-    @Test func changeThatLosesTheQuorumMustBeForced() throws {
-        // One of three nodes is unresponsive, so the other follower cannot be removed.
+    @Test func changeWaitsForAMajorityOfTheNewVoters() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2])
-        #expect(leader.change(.remove(NodeID(2))) == .refused(.losesQuorum(silent: [NodeID(3)])))
-        // The unresponsive node can be removed.
-        #expect(leader.change(.remove(NodeID(3))) == .appended(LogIndex(3), Term(2)))
+        #expect(leader.change(.remove(NodeID(2))) == .appended(LogIndex(3), Term(2)))
         leader.commitAll(with: [2])
-        #expect(leader.membership == membership([1, 2], highest: 3))
-        var forced = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2])
-        #expect(forced.change(.remove(NodeID(2)), isForced: true) == .appended(LogIndex(3), Term(2)))
-        forced.commitAll(with: [2])
-        #expect(forced.raft.membershipChangeInProgress == LogIndex(3))
-        forced.commitAll(with: [3])
-        #expect(forced.membership == membership([1, 3]))
+        #expect(leader.raft.membershipChangeInProgress == LogIndex(3))
+        leader.commitAll(with: [3])
+        #expect(leader.membership == membership([1, 3]))
         // The only voter cannot be removed.
         var lone = try ScriptedNode.leader(membership([1], learners: [2]), heard: [2])
-        #expect(lone.change(.remove(NodeID(1)), isForced: true) == .refused(.noVoters))
-    }
-
-    /// A voter that crashed a moment ago still counts as responsive. A caller that passes the time of its first attempt
-    /// learns whether the voter has responded since.
-    @Test func voterWithoutRecentContactDoesNotCount() throws {
-        var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
-        leader.tick(after: 40)
-        let asked = leader.now.monotonic
-        let removal = MembershipChange.remove(NodeID(2))
-        #expect(leader.change(removal, heardSince: asked) == .refused(.losesQuorum(silent: [NodeID(3)])))
-        leader.tick(after: 60)
-        leader.commitAll(with: [2])
-        #expect(leader.change(removal, heardSince: asked) == .refused(.losesQuorum(silent: [NodeID(3)])))
-        leader.commitAll(with: [3])
-        leader.accept(
-            leader.raft.lastIndex.rawValue, round: leader.raft.role.leaderState?.round ?? 0, term: 2, from: 3)
-        #expect(leader.change(removal, heardSince: asked) == .appended(LogIndex(3), Term(2)))
-        // A change that removes no voter does not wait for responses. Neither does a forced one.
-        var forced = try ScriptedNode.leader(membership([1, 2, 3], learners: [4]), heard: [2, 3, 4])
-        let now = forced.now.monotonic
-        #expect(forced.change(.remove(NodeID(4)), heardSince: now) == .appended(LogIndex(3), Term(2)))
-        forced.commitAll(with: [2, 3])
-        #expect(forced.change(removal, isForced: true, heardSince: now) == .appended(LogIndex(4), Term(2)))
-    }
-
-    @Test func unresponsiveVoterDoesNotCount() throws {
-        var leader = try ScriptedNode.leader(membership([1, 2, 3, 4]), heard: [2, 3, 4])
-        for _ in 0..<15 {
-            leader.tick(after: 40)
-            leader.commitAll(with: [2, 3])
-        }
-        #expect(
-            leader.change(.reconfigure(promote: [], remove: [NodeID(2), NodeID(3)]))
-                == .refused(.losesQuorum(silent: [NodeID(4)])))
-        #expect(leader.change(.reconfigure(promote: [], remove: [NodeID(3)])) == .appended(LogIndex(3), Term(2)))
+        #expect(lone.change(.remove(NodeID(1))) == .refused(.noVoters))
     }
 
     @Test func newLeaderCompletesAJointMembership() throws {

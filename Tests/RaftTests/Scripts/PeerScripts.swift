@@ -26,18 +26,4 @@ struct PeerScripts {
         #expect(ScriptedNode(1, try recovery(membership([1, 2]))).raft.peers == [])
     }
 
-    @Test func impossibleTransferIsRefusedWithAReason() throws {
-        var leader = try ScriptedNode.leader(membership([1, 2, 3], learners: [4]), heard: [2, 4])
-        #expect(leader.raft.transferRefusal(for: NodeID(2)) == nil)
-        #expect(leader.raft.transferRefusal(for: nil) == nil)
-        #expect(leader.raft.transferRefusal(for: NodeID(1)) == .alreadyLeader)
-        #expect(leader.raft.transferRefusal(for: NodeID(3)) == .unresponsive(NodeID(3)))
-        #expect(leader.raft.transferRefusal(for: NodeID(4)) == .notVoter(NodeID(4)))
-        leader.step(.transferLeadership(to: NodeID(2)))
-        #expect(leader.raft.transferRefusal(for: NodeID(3)) == .transferring(to: NodeID(2)))
-        let alone = try ScriptedNode.leader(membership([1], learners: [4]), heard: [4])
-        #expect(alone.raft.transferRefusal(for: nil) == .noTarget)
-        let follower = ScriptedNode(1, try recovery(membership([1, 2])))
-        #expect(follower.raft.transferRefusal(for: nil) == .notLeader)
-    }
 }

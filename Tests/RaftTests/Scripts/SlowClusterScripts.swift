@@ -41,7 +41,7 @@ struct SlowClusterScripts {
     @Test func trap26_leaderWithAStalledDiskTransfersThenStepsDown() throws {
         var leader = try leader()
         _ = leader.propose()
-        run(&leader, for: 2_400, match: 3)
+        run(&leader, for: 1_900, match: 3)
         #expect(leader.committed == LogIndex(3) && !leader.raft.isTransferring)
         run(&leader, for: 300, match: 3)
         #expect(leader.sent(to: 2).contains(.timeoutNow))
@@ -58,7 +58,7 @@ struct SlowClusterScripts {
             #expect(leader.propose([UInt8](repeating: 0, count: 600)) == .appended(LogIndex(index), Term(2)))
             run(&leader, for: 100, match: index)
         }
-        #expect(leader.propose() == .transferring && leader.raft.isYieldingForDisk)
+        #expect(leader.propose() == .transferring && leader.raft.isYieldingForStall)
     }
 
     @Test func candidateWaitsForItsOwnDiskAndAsLongForOthers() throws {
@@ -94,7 +94,7 @@ struct SlowClusterScripts {
     @Test func slowDiskDoesNotDelayTheQuorumCheck() throws {
         var leader = try leader()
         _ = leader.propose()
-        run(&leader, for: 2_000, match: 3)
+        run(&leader, for: 1_900, match: 3)
         leader.persistAll()
         leader.tick(after: 500)
         #expect(!leader.raft.isLeader && leader.raft.responseTimeout > usual)

@@ -6,9 +6,9 @@ import Testing
 extension ScriptedNode {
     /// Proposes a change and ends the turn.
     mutating func change(
-        _ change: MembershipChange, isForced: Bool = false, heardSince: MonotonicTime = .zero
+        _ change: MembershipChange
     ) -> MembershipResult {
-        let result = raft.proposeMembershipChange(change, isForced: isForced, heardSince: heardSince, now: now)
+        let result = raft.proposeMembershipChange(change, now: now)
         #expect(raft.violations() == [])
         endTurn()
         return result

@@ -40,7 +40,7 @@ struct MembershipLedger {
 
     /// Checks a node list that a client received. It must be committed, since an uncommitted one may be rolled back.
     func checkMemberList(_ list: MemberList, reportedTo client: String, _ findings: inout Findings) {
-        guard !committedLists.contains(list) else { return }
+        guard !committedLists.contains(MemberList(cluster: list.cluster, members: list.members)) else { return }
         let members = list.members.map { "\($0.node) at \($0.member.peerAddress)" }.joined(separator: ", ")
         findings.add(
             21, by: client, "read that the members are \(members)", "no committed entry contains this membership")

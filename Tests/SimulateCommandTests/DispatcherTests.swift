@@ -96,7 +96,8 @@ struct DispatcherTests {
     @Test func fleetProfilesTakeTurns() {
         #expect(
             Profile.supported == [
-                .smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .failover, .slowdown, .quiet,
+                .smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .failover, .slowdown, .lasting,
+                .quiet,
             ])
         #expect(Dispatcher(commands: Subcommand.all).run(["run", "1", "--profile", "restores"]) == 1)
     }

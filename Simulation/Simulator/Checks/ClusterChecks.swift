@@ -34,6 +34,9 @@ final class ClusterChecks {
     private var healthyPeriodStart: HealthyPeriodStart?
     private var electionTimes = ElectionTimes(samplePeriod: ClusterChecks.samplePeriod)
     private var lastHealthSampleAt: UInt64 = 0
+    /// When a fault last affected a node or a link between nodes, and when the last such fault began.
+    private var lastFaultAt: UInt64?
+    private var lastNewFaultAt: UInt64 = 0
     /// For how long delays (property 16) and term growth (23) were checked, in nanoseconds. Both need a majority that
     /// has been healthy for a while.
     private(set) var checkedTime: (delays: UInt64, terms: UInt64) = (0, 0)
@@ -117,7 +120,9 @@ final class ClusterChecks {
     /// A fault affected these processes, or their connections with the others.
     func recordDisturbance(of processIndices: [Int], from others: [Int]? = nil, at now: UInt64) {
         health.recordDisturbance(of: processIndices, from: others, at: now)
-        if processIndices.contains(where: { $0 < nodeCount }) { lowDisk = LowDiskCheck() }
+        if processIndices.contains(where: { $0 < nodeCount }) {
+            (lowDisk, lastFaultAt, lastNewFaultAt) = (LowDiskCheck(), now, now)
+        }
         clockDrift.recordDisturbance(of: processIndices, nodeCount: nodeCount)
     }
 
@@ -148,10 +153,7 @@ final class ClusterChecks {
             world.violate(
                 30, by: node.label, "is in term \(facts.term)", "only a node that was removed has sent such a term")
         }
-        // Such a leader must transfer its leadership, although no fault is active.
-        if facts.isLeader, world.plan.hasSlowBatches, replica.raft.isDiskStalled {
-            health.recordDisturbance(of: [node.processIndex], at: world.now)
-        }
+
         let before = nodeHistories.lastObservation(of: node.processIndex)
         nodeHistories.checkTurn(facts, node.label, &world.findings)
         leadershipTransfers.check(
@@ -288,13 +290,15 @@ final class ClusterChecks {
 
     private func sampleHealth(_ world: World) {
         let clusterHealth = world.clusterHealth
+        if !clusterHealth.isFlawless { lastFaultAt = world.now }
         health.sample(
             at: world.now, healthyNodes: clusterHealth.healthyNodes, reachableNodes: clusterHealth.reachableNodes,
-            leader: clusterHealth.leader, voterGroups: clusterHealth.voterGroups)
+            voterGroups: clusterHealth.voterGroups)
         clockDrift.sample(world.driftingLeader, &world.findings)
         let catchUpTime = world.plan.transferTime(snapshotBytes: snapshots.largestByteCount)
         lowDisk.sample(world.termOfLeaderWithLowDisk(clusterHealth), catchUpTime: catchUpTime, &world.findings)
-        termGrowth.sample(healthySince: health.healthySince, newestTerm: clusterHealth.newestTerm, &world.findings)
+        let settledSince = health.healthySince.map { max($0, lastNewFaultAt) }
+        termGrowth.sample(healthySince: settledSince, newestTerm: clusterHealth.newestTerm, &world.findings)
         let passed = min(world.now - lastHealthSampleAt, MajorityHealth.maxSampleGap)
         lastHealthSampleAt = world.now
         electionTimes.recordElectionCount(leaders.count, by: world.now)
@@ -303,7 +307,7 @@ final class ClusterChecks {
             claims.stopDelayChecks()
             return
         }
-        if world.now >= since + TermGrowthCheck.settlingTime { checkedTime.terms += passed }
+        if world.now >= max(since, lastNewFaultAt) + TermGrowthCheck.settlingTime { checkedTime.terms += passed }
         if healthyPeriodStart?.since != since {
             healthyPeriodStart = HealthyPeriodStart(
                 since: since, observedAt: world.now, logTime: claims.logTime)
@@ -318,7 +322,8 @@ final class ClusterChecks {
         claims.checkExpirationDelays(
             healthySince: began.observedAt, logTimeAtStart: began.logTime, bounds: bounds, &world.findings
         ) {
-            elections.count(since: $0)
+            // The fault may have hit the leader, whose successor is not elected yet.
+            [lastFaultAt] since in elections.count(since: since) + (lastFaultAt.map { $0 >= since } == true ? 1 : 0)
         }
     }
 

@@ -15,6 +15,10 @@ extension Plan {
             }
             return
         }
+        guard profile != .lasting else {
+            self.init(lastingSeed: seed)
+            return
+        }
         guard profile != .flood else {
             self.init(profile: mix64(seed) % 2 == 0 ? .swarm : .http, seed: seed, faultDuration: faultDuration)
             self.profile = profile

@@ -63,6 +63,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var failover: FailoverPlan?
     /// A lasting degradation of all nodes. Nil means none.
     package var slowdown: SlowdownPlan?
+    /// Faults that do not end, instead of a recovery. Nil means that the cluster is healed.
+    package var lasting: LastingPlan?
     /// The processor time of nodes. Nil means that their work takes no time.
     package var processor: ProcessorPlan?
     /// Membership changes in order of time.

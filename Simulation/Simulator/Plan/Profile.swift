@@ -21,6 +21,8 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case failover
     /// Slow disks, slow processors, long round trips and packet loss, on all nodes at once and for a minute.
     case slowdown
+    /// One combination of faults that do not end, and leave a healthy majority. See ``Enumeration``.
+    case lasting
     /// No faults. Any disturbance is a bug of the program.
     case quiet
 }

@@ -106,10 +106,6 @@ extension Plan {
         work.ttlAtMost = max(work.ttlAtMost, 3 * process.longestElectionTimeout)
     }
 
-    /// Whether an entry can wait half an election timeout for a disk without faults. A batch that is larger than a
-    /// segment needs up to 12 syncs while old segments are removed, and may wait for another such batch.
-    var hasSlowBatches: Bool { 24 * disk.timeAtMost / 1_000 >= process.electionTimeout / 2 }
-
     /// Chooses election timeouts that suit the network and the disks. A leader transfers leadership when a batch takes
     /// half an election timeout (trap 26). A batch that starts a segment takes five disk operations and may wait for
     /// another one.

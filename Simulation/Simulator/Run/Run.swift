@@ -45,7 +45,8 @@ package struct Run {
         world.abort = abort
         world.startAll()
         world.failover?.run(in: world, progress: progress)
-        let report = report(of: world, stuck: world.failover == nil ? runPhases(in: world) : [])
+        if let lasting = plan.lasting { LastingScene(world).run(lasting) }
+        let report = report(of: world, stuck: world.failover == nil && plan.lasting == nil ? runPhases(in: world) : [])
         world.discardEvents()
         return (report, world.history)
     }

@@ -1,8 +1,21 @@
 package import CommandLineToolkit
+import Foundation
 internal import Simulator
 
 /// Flag values of `simulate`.
 extension Arguments {
+    /// The value of `--jobs`.
+    func jobs() throws(CommandError) -> Int {
+        try integer("jobs", in: 1...256) ?? ProcessInfo.processInfo.activeProcessorCount
+    }
+
+    /// The value of `--failures`. Creates the directory.
+    func failureDirectory() throws(CommandError) -> String? {
+        guard let directory = text("failures") else { return nil }
+        try TextFile.makeDirectory(directory)
+        return directory
+    }
+
     /// Default limit for durations: a million hours, which fit into nanoseconds.
     package static let maxTime = 3_600_000_000_000
 

@@ -9,6 +9,10 @@ extension Flag {
         "time", "TIME", "simulated duration of the fault phase (default: chosen by the profile)")
     /// Requests JSON output.
     static let json = Flag.boolean("json", "print JSON instead of text")
+    /// Number of child processes.
+    static let jobs = Flag.value("jobs", "N", "number of parallel processes (default: the number of processors)")
+    /// Where replay files are written.
+    static let failures = Flag.value("failures", "DIR", "write a replay file for each failed seed")
     /// Real time limit of a seed.
     static let timeout = Flag.value("timeout", "TIME", "real time limit of a seed (default 120s)")
 }

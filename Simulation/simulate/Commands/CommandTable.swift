@@ -3,7 +3,8 @@ package import CommandLineToolkit
 extension Subcommand {
     /// All commands in the order of the help.
     package static let all: [Subcommand] = [
-        .run, .fleet, .failover, .replay, .shrink, .verifyDeterminism, .crashStates, .history, .check, .plan, .view,
+        .run, .fleet, .enumeration, .failover, .replay, .shrink, .verifyDeterminism, .crashStates, .history, .check,
+        .plan, .view,
         .trace,
         .mutants,
     ]

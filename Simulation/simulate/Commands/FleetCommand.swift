@@ -8,10 +8,10 @@ extension Subcommand {
         flags: [
             .value("seeds", "A..B", "seeds to run, including both ends"),
             .value("duration", "TIME", "start no further seeds after this real time; without --seeds, uses new seeds"),
-            .value("jobs", "N", "number of parallel processes (default: the number of processors)"),
+            .jobs,
             .value("profile", "P", "one profile, or all (default), which take turns"), .time, .timeout,
             .value("verify", "N", "run one seed in N twice and compare the runs (default 0: never)"),
-            .value("failures", "DIR", "write a replay file for each failed seed"), .json,
+            .failures, .json,
         ],
         summary: "Runs many seeds in child processes and summarizes the results.",
         details: """
@@ -34,14 +34,11 @@ extension Subcommand {
         let fresh = UInt64(Date().timeIntervalSince1970) * 1_000
         var fleet = FleetRun(
             first: range?.lowerBound ?? fresh, last: range?.upperBound, duration: duration, profiles: profiles,
-            jobs: try arguments.integer("jobs", in: 1...256) ?? ProcessInfo.processInfo.activeProcessorCount,
+            jobs: try arguments.jobs(),
             timeout: try arguments.time("timeout") ?? 120_000)
         fleet.faultDuration = try arguments.faultDuration()
         fleet.verificationInterval = try arguments.integer("verify", in: 0...1_000_000_000) ?? 0
-        if let directory = arguments.text("failures") {
-            try TextFile.makeDirectory(directory)
-            fleet.failureDirectory = directory
-        }
+        fleet.failureDirectory = try arguments.failureDirectory()
         try convertingErrors { try fleet.run() }
         let summary = FleetSummary(
             fleet.results, firstSeed: fleet.first, seedsAsked: fleet.seedCount, elapsed: fleet.elapsed,

@@ -109,16 +109,16 @@ struct PropertyTests {
         var health = MajorityHealth(nodeCount: 3)
         let all = [0b110, 0b101, 0b011]
         for tick in 0...30 as ClosedRange<UInt64> {
-            health.sample(at: tick * 100_000_000, healthyNodes: 0b111, reachableNodes: all, leader: 0)
+            health.sample(at: tick * 100_000_000, healthyNodes: 0b111, reachableNodes: all)
         }
         #expect(health.healthySince == 0)
         // Node 2 cannot reach node 1, but reaches node 0. Two majorities are healthy, and the third is not.
-        health.sample(at: 3_100_000_000, healthyNodes: 0b111, reachableNodes: [0b110, 0b001, 0b001], leader: 0)
+        health.sample(at: 3_100_000_000, healthyNodes: 0b111, reachableNodes: [0b110, 0b001, 0b001])
         #expect(health.healthySince == 0)
-        // The leader is not in it.
-        health.sample(at: 3_200_000_000, healthyNodes: 0b110, reachableNodes: all, leader: 0)
+        // The healthy nodes have no link.
+        health.sample(at: 3_200_000_000, healthyNodes: 0b110, reachableNodes: [0b110, 0b001, 0b001])
         #expect(health.healthySince == nil)
-        health.sample(at: 3_300_000_000, healthyNodes: 0b110, reachableNodes: all, leader: 1)
+        health.sample(at: 3_300_000_000, healthyNodes: 0b110, reachableNodes: all)
         #expect(health.healthySince == 3_300_000_000)
         health.recordDisturbance(of: [2], at: 3_350_000_000)
         #expect(health.healthySince == 3_350_000_000)
@@ -128,7 +128,7 @@ struct PropertyTests {
         health.recordDisturbance(of: [1], from: [0, 2], at: 3_370_000_000)
         #expect(health.healthySince == 3_370_000_000)
         // After a long time without samples, nothing is known.
-        health.sample(at: 9_000_000_000, healthyNodes: 0b110, reachableNodes: all, leader: 1)
+        health.sample(at: 9_000_000_000, healthyNodes: 0b110, reachableNodes: all)
         #expect(health.healthySince == 9_000_000_000)
     }
 }

@@ -1,5 +1,5 @@
 /// Tracks since when a majority of the nodes has been healthy without interruption: running, responsive, with fast
-/// disks, connected to each other, and not led from outside.
+/// disks, and connected to each other. It does not matter which node leads.
 ///
 /// Properties 16 and 23 apply only during such a period. Every possible majority is tracked separately, because a
 /// majority whose members keep changing makes no progress.
@@ -26,10 +26,9 @@ struct MajorityHealth {
     /// - Parameters:
     ///   - fit: Nodes that are running and responsive and have fast disks.
     ///   - reaches: For each node, those that it can exchange messages with over fault-free paths.
-    ///   - leader: The leader of the newest term, if it can continue to lead.
     ///   - groups: The voters of each group that needs its own majority. Empty means all nodes.
     mutating func sample(
-        at now: UInt64, healthyNodes: Int, reachableNodes: [Int], leader: Int?, voterGroups: [Int] = []
+        at now: UInt64, healthyNodes: Int, reachableNodes: [Int], voterGroups: [Int] = []
     ) {
         let groups = voterGroups.isEmpty ? [1 << nodeCount - 1] : voterGroups
         // With other voters, every majority is a new one.
@@ -40,7 +39,6 @@ struct MajorityHealth {
         for set in healthySinceBySet.indices where isMajority(set, groups) {
             let isHealthy =
                 set & ~healthyNodes == 0 && isConnected(set, reachableNodes)
-                && (leader.map { set & (1 << $0) != 0 } ?? true)
             if !isHealthy {
                 healthySinceBySet[set] = nil
             } else if isLate || healthySinceBySet[set] == nil {

@@ -6,16 +6,25 @@ import Raft
 
 /// The health of nodes and paths at one moment. Sets of nodes are bit sets.
 struct ClusterHealth {
-    /// Nodes that are running and responsive, with fast disks and correct clocks.
+    /// Nodes that are running and responsive, with fast disks. None while a clock is wrong.
     var healthyNodes = 0
     /// For each node, those with which it can exchange messages over fault-free paths.
     var reachableNodes: [Int] = []
-    /// Leader of the newest term, if it can continue to lead.
+    /// Leader of the newest term.
     var leader: Int?
     /// Voters of each group that needs its own majority, for all memberships that are in effect on some node.
     var voterGroups: [Int] = []
     /// The highest term of any node.
     var newestTerm = Term.zero
+
+    /// Whether all voters are healthy and reach each other.
+    var isFlawless: Bool {
+        let voters = voterGroups.reduce(0, |)
+        return voters & ~healthyNodes == 0
+            && reachableNodes.indices.allSatisfy {
+                voters & 1 << $0 == 0 || voters & ~(reachableNodes[$0] | 1 << $0) == 0
+            }
+    }
 }
 
 extension World {
@@ -46,25 +55,15 @@ extension World {
                 health.reachableNodes[other.processIndex] |= 1 << node.processIndex
             }
         }
+        // Times are promised only while all clocks are right. Any node may lead.
+        if nodes.contains(where: \.clock.hasFaultRate) { health.healthyNodes = 0 }
         // Only empty and removed nodes are running.
         if plan.declared != nil, health.voterGroups.isEmpty { health.healthyNodes = 0 }
         for node in nodes
         where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == health.newestTerm }) == true {
-            if !node.isOutsideCluster, canKeepLeading(node) { health.leader = node.processIndex }
+            if !node.isOutsideCluster { health.leader = node.processIndex }
         }
         return health
-    }
-
-    /// False for a leader that hears no majority or whose disk is stalled. Such a leader must be replaced, even if the
-    /// others still hear it.
-    private func canKeepLeading(_ leader: SimulatedNode) -> Bool {
-        guard leader.disk.faults.stalledUntil <= now else { return false }
-        guard let membership = leader.running?.inPlace({ $0.raft.membership }) else { return false }
-        return membership.isQuorum { id in
-            guard id != leader.id, let other = node(id) else { return id == leader.id }
-            return other.isUp
-                && network.paths[network.path(from: other.processIndex, to: leader.processIndex)].blocks == 0
-        }
     }
 
     private func isHealthy(_ node: SimulatedNode, as member: Member?) -> Bool {
@@ -73,7 +72,7 @@ extension World {
         guard slowdown == nil, node.declared.nameIsStaleUntil <= now else { return false }
         // A node that ran out of disk space retries only after a while, even if space is available again.
         guard !(node.running?.inPlace { $0.journal.isDiskLow } ?? true) else { return false }
-        return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now) && !node.clock.hasFaultRate
+        return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now)
             && node.disk.faults.slowFactor <= 1
             && node.disk.faults.stalledUntil <= now && node.stalledUntil <= now + maxUnnoticedStall
     }

@@ -1,0 +1,132 @@
+internal import LeaseholdBase
+internal import LeaseholdReplica
+internal import LeaseholdWire
+internal import Raft
+
+/// Runs a ``LastingPlan``, and checks that a healthy majority serves (property 53).
+///
+/// Wherever healthy nodes form a majority of the voters and reach each other:
+///
+/// - A new lease is granted within 10 s of the last fault, and of the lease before it.
+/// - Holders with the default TTL keep their leases.
+/// - After those 10 s, no leader is elected, and `status` neither overstates what is tolerated nor passes its check.
+/// - An operator's command is refused, or leaves all that true. A backup succeeds.
+final class LastingScene {
+    /// The time that the manual promises, in nanoseconds.
+    private static let bound: UInt64 = 10_000_000_000
+    /// For how long the cluster is watched after the last event. That is longer than the holders' TTL.
+    private static let watchTime: UInt64 = 16_000_000_000
+
+    private let world: World
+    private let holders = FailoverScene(FailoverPlan(clients: 3))
+    private let newcomer: AcquiringClient
+    private let administrator: OperatorClient
+    /// The last fault, or the end of the operator's command.
+    private var lastEventAt: UInt64 = 0
+    private var longestWait: UInt64 = 0
+
+    init(_ world: World) {
+        self.world = world
+        newcomer = AcquiringClient(label: "the newcomer", world)
+        world.addAndStart(newcomer)
+        administrator = OperatorClient(label: "the operator", world)
+        world.addAndStart(administrator)
+    }
+
+    func run(_ plan: LastingPlan) {
+        guard setUp() else { return }
+        let founders = voters(of: world.membership)
+        let lastFault = world.plan.faults.map { UInt64($0.at) * 1_000_000 }.max() ?? world.now
+        run(until: lastFault + 1)
+        // A plan that was written by hand may leave no majority, or have faults that end.
+        guard damage.leavesMajority(of: founders), world.plan.faults.allSatisfy({ $0.lasts >= 120_000 }) else { return }
+        lastEventAt = lastFault
+        if let command = plan.command { perform(command, lastFault: lastFault) }
+        watch(until: lastEventAt + Self.bound, lastFault: lastFault)
+        let (elections, grants) = (world.checks.electionCount, newcomer.grantCount)
+        watch(until: lastEventAt + Self.watchTime, lastFault: lastFault) { checkStatus() }
+        require(world.checks.electionCount == elections, "still elects leaders after 10 s")
+        require(newcomer.grantCount > grants, "has stopped granting leases")
+        world.statistics.recoveryTimes = [longestWait / 1_000_000]
+        world.findings.countEvaluation(of: 53)
+    }
+
+    /// Starts the holders, whose renewals are spread over their interval, and makes the first node the leader.
+    private func setUp() -> Bool {
+        for time: UInt64 in [2_000, 3_700, 5_400] {
+            run(until: time * 1_000_000)
+            world.addAndStart(HoldingClient(in: holders, world))
+        }
+        func isReady() -> Bool { world.nodes[0].running?.inPlace { $0.isLeader } == true && holders.everGranted == 3 }
+        if !isReady() { administrator.begin(LastingPlan.Command(kind: .transfer, at: 0, nodes: [0]), world) }
+        run(until: UInt64(LastingPlan.setupTime) * 1_000_000 - 1)
+        require(isReady(), "is not led by its first node, or has not granted all leases, before any fault")
+        return world.violations.isEmpty
+    }
+
+    private func perform(_ command: LastingPlan.Command, lastFault: UInt64) {
+        watch(until: UInt64(command.at) * 1_000_000, lastFault: lastFault)
+        administrator.begin(command, world)
+        let limit = world.now + 3 * Self.bound
+        while administrator.isBusy, world.now < limit, world.violations.isEmpty {
+            watch(until: world.now + 1, lastFault: lastFault)
+        }
+        require(!administrator.isBusy, "has not ended the command \(command.kind.rawValue) within 30 s")
+        require(administrator.backupFailure == nil, "has failed a backup: \(administrator.backupFailure ?? "")")
+        lastEventAt = world.now
+    }
+
+    /// Runs in steps, and checks the service after each.
+    private func watch(until end: UInt64, lastFault: UInt64, _ check: () -> Void = {}) {
+        while world.now < end, world.violations.isEmpty {
+            run(until: world.now + 250_000_000)
+            let waits = newcomer.takeWaits(since: lastFault, now: world.now)
+            longestWait = max(longestWait, waits)
+            require(longestWait <= Self.bound, "has granted no lease for \(seconds(longestWait))")
+            require(holders.figures.losses == 0, "has cost \(holders.figures.losses) holders their leases")
+            let committed = world.checks.memberships.committed ?? .none
+            require(
+                damage.leavesMajority(of: voters(of: committed)),
+                "has changed its voters to \(committed.voters), which have no healthy majority")
+            check()
+        }
+    }
+
+    /// Checks what `status` shows at each member that can answer.
+    private func checkStatus() {
+        for node in world.nodes where !node.isPaused(at: world.now) {
+            let now = node.reading(at: world.now)
+            guard let replica = node.replica, replica.raft.membership.member(node.id) != nil else { continue }
+            let (diagnosis, voters) = (SelfCheck.diagnosis(by: replica, now: now), voters(of: replica.raft.membership))
+            let tolerated = damage.failuresTolerated(by: voters)
+            require(
+                diagnosis.failuresTolerated <= tolerated,
+                "tolerates \(tolerated) failures, but \(node.label) reports \(diagnosis.failuresTolerated)")
+            require(!damage.affects(voters) || !diagnosis.problems.isEmpty, "has no problem according to \(node.label)")
+        }
+    }
+
+    /// What the active faults have done. A voter whose directory is gone counts as one more machine, which is sick.
+    private var damage: Damage {
+        let count = world.nodes.count
+        let subjects = world.faultEngine.active.flatMap { position in
+            let (state, kind) = (world.faultEngine[position], world.plan.faults[position].kind)
+            let isOfLinks = kind.category == "partitions" || kind.category == "packets"
+            return state.targets.filter { $0 < count }.flatMap { one in
+                isOfLinks ? state.peers.filter { $0 < count }.map { 1 << one | 1 << $0 } : [1 << one]
+            }
+        }
+        return Damage(subjects: subjects + [1 << count])
+    }
+
+    private func voters(of membership: Membership) -> Int {
+        membership.voters.reduce(0) { $0 | 1 << (world.node($1)?.processIndex ?? world.nodes.count) }
+    }
+
+    private func run(until time: UInt64) { world.run(for: Nanoseconds(Int64(time - min(time, world.now)))) }
+
+    private func require(_ condition: Bool, _ failure: @autoclosure () -> String) {
+        guard !condition, world.violations.isEmpty else { return }
+        world.violate(53, by: "the cluster", failure(), "its faults leave a healthy, connected majority")
+    }
+}

@@ -1,0 +1,150 @@
+"""A healthy majority serves during faults that do not end. Nodes and holders have their default settings."""
+
+import itertools
+import os
+import signal
+import time
+import uuid
+
+import pytest
+
+from harness import libraries, processes
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.driver import Driver
+from harness.slow_disks import SlowDisks
+from harness.timing import boot_time, milliseconds, say, wait_for
+
+DEFAULT_TTL = 15
+LONGEST_WAIT = 6
+#: L is the leader, F and G are its followers, and C are the clients. `cut:LF` cuts a link.
+OUTAGES = {
+    "leader killed": "kill:L",
+    "leader frozen": "freeze:L",
+    "leader unplugged": "cut:LF cut:LG cut:LC",
+    "leader receives nothing": "deafen:L",
+    "leader's disk hangs": "hang:L",
+    "leader cut from the nodes": "cut:LF cut:LG",
+    "leader cut from the clients": "cut:LC",
+    "leader cut from one follower": "cut:LF",
+    "follower frozen": "freeze:F",
+    "follower's disk hangs": "hang:F",
+    "follower cut from the nodes": "cut:FL cut:FG",
+    "follower unplugged": "cut:FL cut:FG cut:FC",
+    "leader's disk hangs, one link cut": "hang:L cut:LF",
+    "leader's disk slow, one link cut": "slow:L cut:LF",
+    "leader's disk hangs, cut from the clients": "hang:L cut:LC",
+    "leader cut from one follower and the clients": "cut:LF cut:LC",
+    "follower's disk hangs, cut from the leader": "hang:F cut:FL",
+    "leader killed, restarts with a hung disk": "kill:L restart:L hang:L",
+}
+
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(240)]
+
+
+class Scene:
+    """Three machines with disks that can be slowed."""
+
+    def __init__(self, stage, lan):
+        self.lan, self.disks = lan, SlowDisks(stage.directory)
+        self.cluster = Cluster(stage, "lan", http=True, lan=lan, insecure=True)
+        for node in self.cluster.nodes.values():
+            node.start(before=self.disks.prefix(node.id))
+        self.cluster.init()
+        self.cluster.ready()
+        leader = self.cluster.leader()
+        self.nodes = dict(zip("LFG", [leader, *(node for node in self.cluster.running if node is not leader)], strict=True))
+        self.line = CommandLine(self.cluster.binary, self.cluster.endpoints)
+        wait_for(lambda: self.exit_status("status", "--check") == 0, 15, "a cluster without problems")
+
+    def exit_status(self, *arguments):
+        return self.run(*arguments)[0]
+
+    def run(self, *arguments):
+        return processes.run([self.cluster.binary, *map(str, arguments)], 60, env=self.line.environment)
+
+    def begin(self, faults):
+        for fault in faults.split():
+            kind, roles = fault.split(":")
+            node = self.nodes[roles[0]]
+            match kind:
+                case "kill":
+                    node.kill()
+                case "restart":
+                    node.start(before=self.disks.prefix(node.id))
+                    time.sleep(0.3)
+                case "freeze":
+                    os.kill(node.pid, signal.SIGSTOP)
+                case "hang" | "slow":
+                    self.disks.set_delay([node.id], 3600 if kind == "hang" else 3)
+                case "deafen":
+                    self.lan.drop(self.lan.machines, [node.machine])
+                case "cut":
+                    other = self.lan.local if roles[1] == "C" else self.nodes[roles[1]].machine
+                    self.lan.separate([node.machine], [other])
+
+    def heal(self):
+        self.lan.heal()
+        self.disks.set_delay(self.cluster.nodes, 0)
+        for node in self.cluster.running:
+            os.kill(node.pid, signal.SIGCONT)
+
+
+@pytest.fixture
+def scene(stage, lan):
+    scene = Scene(stage, lan)
+    yield scene
+    scene.heal()
+
+
+@pytest.mark.parametrize("faults", OUTAGES.values(), ids=OUTAGES)
+def test_leases_are_granted_and_kept(stage, scene, faults):
+    addresses = [node.http_address for node in scene.cluster.running]
+    # Each node is the first endpoint of one holder.
+    drivers = [
+        Driver(
+            libraries.library("python"),
+            f"{stage.directory}/holder{first}.log",
+            {"LEASEHOLD_ENDPOINTS": ",".join(addresses[first:] + addresses[:first])},
+        )
+        for first in range(3)
+    ]
+    tenures = [driver.hold(f"held/{number}", ttl=DEFAULT_TTL).started() for number, driver in enumerate(drivers)]
+    scene.begin(faults)
+    grants = [boot_time()]
+    while boot_time() < grants[0] + DEFAULT_TTL + 5:
+        if scene.exit_status("acquire", f"new/{uuid.uuid4()}", "--timeout", f"{LONGEST_WAIT}s") == 0:
+            grants.append(boot_time())
+        time.sleep(0.1)
+    longest = max(later - earlier for earlier, later in itertools.pairwise([*grants, boot_time()]))
+    say(f"the longest wait was {milliseconds(longest)}")
+    assert longest <= LONGEST_WAIT
+    for tenure in tenures:
+        tenure.check_held()
+    assert scene.exit_status("status", "--check") != 0, "status finds no problem"
+    for driver in drivers:
+        driver.kill()
+
+
+@pytest.mark.parametrize(
+    ("faults", "removed", "reason"), [("hang:F", "G", "does not store new entries"), ("cut:FG", "L", "no connection with node")]
+)
+def test_removal_that_would_stop_the_cluster_is_refused(scene, faults, removed, reason):
+    scene.begin(faults)
+    # A cut link is noticed within 1.5 s. A hung disk needs no time, although the cluster is idle.
+    time.sleep(2 if "cut" in faults else 0)
+    status, _, error = scene.run("node", "remove", scene.nodes[removed].id)
+    assert status != 0 and reason in error and "--force" in error, error
+    assert scene.exit_status("acquire", "after") == 0
+
+
+def test_backup_avoids_a_hung_disk_or_ends_at_its_timeout(stage, scene):
+    scene.begin("hang:F")
+    assert scene.exit_status("acquire", "held") == 0
+    began = boot_time()
+    status, _, error = scene.run("backup", "save", f"{stage.directory}/never", "--node", scene.nodes["F"].id, "--timeout", "3s")
+    assert status != 0 and "no progress" in error and boot_time() - began < 6, error
+    for number in range(4):
+        began = boot_time()
+        assert scene.exit_status("backup", "save", f"{stage.directory}/backup{number}") == 0
+        assert boot_time() - began < 5, "the backup has waited for the hung disk"

@@ -44,9 +44,9 @@ static void exec_child(const leasehold_spawn_options *options, pid_t parent, int
 #else
     if (options->dies_with_parent && leasehold_start_parent_watch() < 0) goto failed;
 #endif
-    // The witness must be in the group before the program can handle a signal.
+    // The signal probe must be in the group before the program can handle a signal.
     char byte;
-    while (options->witness > 0 && read(report, &byte, 1) < 0 && errno == EINTR) {}
+    while (options->signal_probe > 0 && read(report, &byte, 1) < 0 && errno == EINTR) {}
     // Blocked and ignored signals survive exec, but programs expect to start with the defaults.
     for (int number = 1; number < 32; number++) {
         int always_reset = number == SIGPIPE || number == SIGCHLD;
@@ -87,9 +87,9 @@ int32_t leasehold_spawn(const leasehold_spawn_options *options) {
     int error = child < 0 ? errno : 0;
     close(report[1]);
     if (child > 0) {
-        if (options->witness > 0) {
+        if (options->signal_probe > 0) {
             setpgid(child, child);
-            setpgid(options->witness, child);
+            setpgid(options->signal_probe, child);
             shutdown(report[0], SHUT_WR);
         }
         // If exec succeeds, the socket closes without any data.

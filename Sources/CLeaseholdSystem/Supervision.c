@@ -145,14 +145,14 @@ int32_t leasehold_probe_supervision(void) {
     return result;
 }
 
-int32_t leasehold_start_witness(void) {
+int32_t leasehold_start_signal_probe(void) {
     sigset_t all, before;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     pid_t parent = getpid();
     int32_t child = (int32_t)checked(fork());
     if (child == 0) {
-        prctl(PR_SET_NAME, "lease-witness");
+        prctl(PR_SET_NAME, "lease-signals");
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         while (getppid() == parent) pause();
         _exit(0);
@@ -241,7 +241,7 @@ int32_t leasehold_become_subreaper(void) { return -ENOSYS; }
 int32_t leasehold_processes(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
 int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity) { return -ENOSYS; }
 int32_t leasehold_probe_supervision(void) { return -ENOSYS; }
-int32_t leasehold_start_witness(void) { return -ENOSYS; }
+int32_t leasehold_start_signal_probe(void) { return -ENOSYS; }
 int32_t leasehold_is_pending(int32_t pid, int32_t signal) { return 0; }
 int32_t leasehold_channel_create(int32_t ends[2]) { return -ENOSYS; }
 

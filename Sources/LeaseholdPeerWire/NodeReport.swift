@@ -15,7 +15,7 @@ package struct MemberTimer: Hashable, Sendable {
 ///
 ///     | protocols | peer address | client address | progress | sequence u64 | identity | cluster | levels |
 ///     | fault u8 | receiver is rolled back u8 | committed index u64 | its term u64 |
-///     | count u8 | declared addresses | application | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
+///     | count u8 | declared addresses | join request | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
 ///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition | optional fields |
 package struct NodeReport: Hashable, Sendable {
@@ -55,7 +55,7 @@ package struct NodeReport: Hashable, Sendable {
     /// The peer addresses in the sender's list, in order.
     package var declared: [String] = []
     /// The cluster that the sender asks to add it with a new ID, or uninitialized.
-    package var application = ClusterID.uninitialized
+    package var joinRequest = ClusterID.uninitialized
     /// A cluster that the sender has seen while its directory was empty, or uninitialized.
     package var seenCluster = ClusterID.uninitialized
     /// Whether the sender's directory is empty, and it agrees to found a cluster.
@@ -100,7 +100,7 @@ package struct NodeReport: Hashable, Sendable {
         let names = declared.prefix(Self.maxDeclaredNodes)
         bytes.append(UInt8(names.count))
         for name in names { bytes.append(shortText: name) }
-        bytes.append(cluster: application)
+        bytes.append(cluster: joinRequest)
         bytes.append(cluster: seenCluster)
         for flag in [mayBootstrap, hasLeader, isReady] { bytes.append(flag: flag) }
         bytes.append(stopStage.rawValue)
@@ -141,7 +141,7 @@ package struct NodeReport: Hashable, Sendable {
         let count = Int(try reader.byte())
         guard count <= Self.maxDeclaredNodes, process != .unknown else { throw .invalid }
         for _ in 0..<count { declared.append(try reader.shortText(upTo: WireLimits.addressBytes)) }
-        application = try reader.cluster()
+        joinRequest = try reader.cluster()
         seenCluster = try reader.cluster()
         (mayBootstrap, hasLeader, isReady) = (try reader.flag(), try reader.flag(), try reader.flag())
         guard let stopStage = StopStage(rawValue: try reader.byte()) else { throw .unsupported }

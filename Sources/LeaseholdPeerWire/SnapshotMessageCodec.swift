@@ -1,7 +1,7 @@
 package import LeaseholdBase
 package import LeaseholdWire
 
-/// How a node answers a piece of a snapshot.
+/// How a node answers a chunk of a snapshot.
 package enum SnapshotReply: Hashable, Sendable {
     /// The node has the file up to this offset and needs the next bytes. If these are the bytes just sent, it has no
     /// room for them yet.
@@ -20,8 +20,8 @@ package enum SnapshotReply: Hashable, Sendable {
 package struct ReceivedSnapshotMessage: Hashable, Sendable {
     package enum Content: Hashable, Sendable {
         /// Bytes of the file from an offset on, as a range of the frame's body. May be empty.
-        case piece(offset: Int, bytes: Range<Int>)
-        /// The answer to a piece.
+        case chunk(offset: Int, bytes: Range<Int>)
+        /// The answer to a chunk.
         case reply(SnapshotReply)
     }
 
@@ -34,13 +34,13 @@ package struct ReceivedSnapshotMessage: Hashable, Sendable {
 
 /// Encodes and decodes messages about snapshots, the bodies of ``FrameKind/snapshot`` frames.
 ///
-///     | envelope 32 | term u64 | index u64 | its term u64 | bytes u64 | checksum u32 | kind u8 | offset u64 | piece …
+///     | envelope 32 | term u64 | index u64 | its term u64 | bytes u64 | checksum u32 | kind u8 | offset u64 | chunk …
 ///
-/// One piece is in flight at a time, and each is answered. To resume a transfer, the sender sends any piece, and the
+/// One chunk is in flight at a time, and each is answered. To resume a transfer, the sender sends any chunk, and the
 /// reply tells which one is next.
 package enum SnapshotMessageCodec {
     private enum Kind: UInt8 {
-        case piece = 1
+        case chunk = 1
         case next = 2
         case complete = 3
         case notNeeded = 4
@@ -48,18 +48,18 @@ package enum SnapshotMessageCodec {
         case refused = 6
     }
 
-    /// Appends a piece as a complete frame. It has at most ``WireLimits/snapshotPieceBytes`` bytes.
+    /// Appends a chunk as a complete frame. It has at most ``WireLimits/snapshotChunkBytes`` bytes.
     package static func encodeFrame(
-        piece: RawSpan, at offset: Int, of reference: SnapshotReference, term: Term, _ envelope: PeerEnvelope,
+        chunk: RawSpan, at offset: Int, of reference: SnapshotReference, term: Term, _ envelope: PeerEnvelope,
         into bytes: inout [UInt8]
     ) {
-        precondition(piece.byteCount <= WireLimits.snapshotPieceBytes, "a piece must not exceed its limit")
-        let start = begin(.piece, offset: offset, reference, term, envelope, in: &bytes)
-        bytes.append(bytes: piece)
+        precondition(chunk.byteCount <= WireLimits.snapshotChunkBytes, "a chunk must not exceed its limit")
+        let start = begin(.chunk, offset: offset, reference, term, envelope, in: &bytes)
+        bytes.append(bytes: chunk)
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Appends the answer to a piece as a complete frame.
+    /// Appends the answer to a chunk as a complete frame.
     package static func encodeFrame(
         _ reply: SnapshotReply, to reference: SnapshotReference, term: Term, _ envelope: PeerEnvelope,
         into bytes: inout [UInt8]
@@ -90,7 +90,7 @@ package enum SnapshotMessageCodec {
         return start
     }
 
-    /// Decodes a frame's body. Rejects a piece outside the file.
+    /// Decodes a frame's body. Rejects a chunk outside the file.
     package static func decode(_ body: RawSpan) throws(ByteDecodingError) -> ReceivedSnapshotMessage {
         var reader = ByteReader(body)
         let envelope = try PeerEnvelope(decoding: &reader)
@@ -105,13 +105,13 @@ package enum SnapshotMessageCodec {
         else { throw .invalid }
         let content: ReceivedSnapshotMessage.Content
         switch kind {
-        case .piece:
+        case .chunk:
             let bytes = body.byteCount - reader.remaining..<body.byteCount
-            guard bytes.count <= WireLimits.snapshotPieceBytes, UInt64(bytes.count) <= byteCount - offset else {
+            guard bytes.count <= WireLimits.snapshotChunkBytes, UInt64(bytes.count) <= byteCount - offset else {
                 throw .invalid
             }
             _ = try reader.slice(bytes.count)
-            content = .piece(offset: Int(offset), bytes: bytes)
+            content = .chunk(offset: Int(offset), bytes: bytes)
         case .next: content = .reply(.next(offset: Int(offset)))
         case .complete: content = .reply(.complete)
         case .notNeeded: content = .reply(.notNeeded)

@@ -45,10 +45,10 @@ extension Replica {
     package var automationStatus: AutomationStatus? { automation?.value.status }
     /// The number of nodes that are being sent a snapshot.
     package var outgoingSnapshotCount: Int { snapshots.outgoing.count }
-    /// The number of snapshot pieces that clients wait for.
+    /// The number of snapshot chunks that clients wait for.
     package var pendingDownloadCount: Int { snapshots.downloads.count }
-    /// The limit of ``pendingDownloadCount``, which includes the piece that is being read.
-    package static var maxPendingDownloads: Int { SnapshotDownloads.maxQueuedPieces + 1 }
+    /// The limit of ``pendingDownloadCount``, which includes the chunk that is being read.
+    package static var maxPendingDownloads: Int { SnapshotDownloads.maxQueuedChunks + 1 }
     /// The nodes whose clocks were found to be faster or slower than this one's.
     package var clockEvidence: [(node: NodeID, evidence: ClockComparison.Evidence)] {
         // Indices, not links: an iterator copies each link, and this runs after every turn.

@@ -69,8 +69,8 @@ package struct ReplicaConfiguration: Sendable {
     package var snapshotBytesPerTurn = 64 << 10
     /// How many bytes of a snapshot are written and synced in one step. By default the journal decides.
     package var snapshotStepBytes: Int?
-    /// How many bytes of a snapshot one message to a peer contains, at most ``WireLimits/snapshotPieceBytes``.
-    package var snapshotPieceBytes = 64 << 10
+    /// How many bytes of a snapshot one message to a peer contains, at most ``WireLimits/snapshotChunkBytes``.
+    package var snapshotChunkBytes = 64 << 10
     /// How many bytes of snapshots are sent in a second, to all receivers together.
     package var snapshotBytesPerSecond = 32 << 20
     /// How many bytes of log are kept before a snapshot, for followers that are a little behind. By default the journal

@@ -159,12 +159,12 @@ package enum ReplicaLimits {
     /// Watches of a node. Further ones are refused with `overloaded`.
     package static let watches = 20_000
     /// Requests that follow one waiting claim. A further one replaces the oldest, whose client then asks again.
-    package static let followersPerClaim = 4
-    /// New requests that wait for a change of a partition group, in one ``groupFollowerLifetime``. One identity has
+    package static let subscribersPerClaim = 4
+    /// New requests that wait for a change of a partition group, in one ``groupSubscriberLifetime``. One identity has
     /// a quarter. Further clients learn of a change when they ask again.
-    package static let groupFollowers = 32_768
+    package static let groupSubscribers = 32_768
     /// How long such a request is kept at least.
-    package static let groupFollowerLifetime: Nanoseconds = .milliseconds(2_500)
+    package static let groupSubscriberLifetime: Nanoseconds = .milliseconds(2_500)
     /// What a read of an assignment costs beside its content, in bytes of local reads.
     package static let assignmentBytes = 256
     /// A node whose state may be older than this refuses to follow claims or groups, with `not_ready`.

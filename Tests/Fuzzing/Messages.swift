@@ -161,7 +161,7 @@ extension MessageKind {
         } decode: {
             try TransferRequest(decoding: $0.span.bytes)
         },
-        MessageKind([SnapshotRequest.begin(atLeast: LogIndex(3)), .piece(reference, offset: 7, count: 9)]) { request in
+        MessageKind([SnapshotRequest.begin(atLeast: LogIndex(3)), .chunk(reference, offset: 7, count: 9)]) { request in
             bytes { request.encode(into: &$0) }
         } decode: {
             try SnapshotRequest(decoding: $0.span.bytes)
@@ -321,14 +321,14 @@ extension MessageKind {
             try WatchStartedResponse(decoding: $0.span.bytes)
         },
         MessageKind([
-            SnapshotResponse.begun(reference), .piece(SnapshotPiece(reference: reference, offset: 5, bytes: [1, 2])),
+            SnapshotResponse.begun(reference), .chunk(SnapshotChunk(reference: reference, offset: 5, bytes: [1, 2])),
         ]) { message in
             response { header, frame in
                 switch message {
                 case .begun(let reference): SnapshotResponse.encodeFrame(begun: reference, header, into: &frame)
-                case .piece(let piece):
+                case .chunk(let chunk):
                     SnapshotResponse.encodeFrame(
-                        piece: piece.bytes.span.bytes, at: piece.offset, of: piece.reference, header, into: &frame)
+                        chunk: chunk.bytes.span.bytes, at: chunk.offset, of: chunk.reference, header, into: &frame)
                 }
             }
         } decode: {
@@ -433,17 +433,17 @@ extension MessageKind {
         },
         MessageKind([
             body {
-                let piece: [UInt8] = [1, 2, 3]
+                let chunk: [UInt8] = [1, 2, 3]
                 SnapshotMessageCodec.encodeFrame(
-                    piece: piece.span.bytes, at: 5, of: reference, term: Term(3), envelope, into: &$0)
+                    chunk: chunk.span.bytes, at: 5, of: reference, term: Term(3), envelope, into: &$0)
             },
             body {
                 SnapshotMessageCodec.encodeFrame(
                     .next(offset: 5), to: reference, term: Term(3), envelope, into: &$0)
             },
         ]) {
-            if case .piece(_, let range) = try SnapshotMessageCodec.decode($0.span.bytes).content {
-                require(range.upperBound <= $0.count, "a piece is part of its message")
+            if case .chunk(_, let range) = try SnapshotMessageCodec.decode($0.span.bytes).content {
+                require(range.upperBound <= $0.count, "a chunk is part of its message")
             }
         },
         MessageKind([InitializeRequest(), InitializeRequest(ticket: ticket)]) { request in

@@ -4,13 +4,13 @@ import LeaseholdWire
 import Testing
 
 struct SnapshotDownloadTests {
-    @Test func snapshotIsDownloadedFromAFollowerInPieces() {
+    @Test func snapshotIsDownloadedFromAFollowerInChunks() {
         var harness = SnapshotDownloadHarness()
         harness.run()
         #expect(harness.events.last == .complete && harness.download.minimumIndex == LogIndex(100))
         #expect(harness.bytes == SnapshotDownloadHarness.snapshot(LogIndex(100)).bytes)
         #expect(harness.servers.count == 1 && harness.servers != [NodeID(1)])
-        // Two requests while the snapshot is created, one that succeeds, and ten pieces.
+        // Two requests while the snapshot is created, one that succeeds, and ten chunks.
         #expect(
             harness.nodes[1].requestCount + harness.nodes[2].requestCount == 13 && harness.nodes[0].requestCount == 0)
     }
@@ -33,7 +33,7 @@ struct SnapshotDownloadTests {
     }
 
     @Test func onlyTheGivenNodeServesTheSnapshot() {
-        var harness = SnapshotDownloadHarness(SnapshotDownloadOptions(node: NodeID(1), pieceBytes: 100))
+        var harness = SnapshotDownloadHarness(SnapshotDownloadOptions(node: NodeID(1), chunkBytes: 100))
         harness.run()
         #expect(harness.events.last == .complete && harness.servers == [NodeID(1)])
         var unknown = SnapshotDownloadHarness(SnapshotDownloadOptions(node: NodeID(7)))
@@ -43,10 +43,10 @@ struct SnapshotDownloadTests {
 
     @Test func replacedSnapshotIsDownloadedFromItsBeginning() {
         var harness = SnapshotDownloadHarness()
-        var pieces = 0
-        harness.beforePiece = { harness in
-            pieces += 1
-            guard pieces == 5 else { return }
+        var chunks = 0
+        harness.beforeChunk = { harness in
+            chunks += 1
+            guard chunks == 5 else { return }
             for node in 0..<3 { harness.nodes[node].snapshot = SnapshotDownloadHarness.snapshot(LogIndex(130)) }
         }
         harness.run()
@@ -58,7 +58,7 @@ struct SnapshotDownloadTests {
     @Test func repeatedSnapshotReplacementFailsTheDownload() {
         var harness = SnapshotDownloadHarness()
         var index: UInt64 = 200
-        harness.beforePiece = { harness in
+        harness.beforeChunk = { harness in
             index += 1
             for node in 0..<3 { harness.nodes[node].snapshot = SnapshotDownloadHarness.snapshot(LogIndex(index)) }
         }
@@ -72,10 +72,10 @@ struct SnapshotDownloadTests {
 
     @Test func downloadResumesAfterADisconnection() throws {
         var harness = SnapshotDownloadHarness()
-        var pieces = 0
-        harness.beforePiece = { harness in
-            pieces += 1
-            guard pieces == 5, let server = harness.servers.last else { return }
+        var chunks = 0
+        harness.beforeChunk = { harness in
+            chunks += 1
+            guard chunks == 5, let server = harness.servers.last else { return }
             // The node restarts, and still has the same snapshot.
             harness.stop(Int(server.rawValue) - 1)
             harness.nodes[Int(server.rawValue) - 1].isUp = true
@@ -87,10 +87,10 @@ struct SnapshotDownloadTests {
 
     @Test func anotherNodeServesAfterTheFirstDied() {
         var harness = SnapshotDownloadHarness()
-        var pieces = 0
-        harness.beforePiece = { harness in
-            pieces += 1
-            guard pieces == 5, let server = harness.servers.last else { return }
+        var chunks = 0
+        harness.beforeChunk = { harness in
+            chunks += 1
+            guard chunks == 5, let server = harness.servers.last else { return }
             harness.stop(Int(server.rawValue) - 1)
             // The other nodes have newer snapshots.
             for node in 0..<3 { harness.nodes[node].applied = LogIndex(140) }
@@ -105,16 +105,16 @@ struct SnapshotDownloadTests {
     @Test func downloadResumesAtAnotherNodeWithTheSameSnapshot() {
         var harness = SnapshotDownloadHarness()
         for node in 0..<3 { harness.nodes[node].snapshot = SnapshotDownloadHarness.snapshot(LogIndex(110)) }
-        var pieces = 0
-        harness.beforePiece = { harness in
-            pieces += 1
-            guard pieces == 5, let server = harness.servers.last else { return }
+        var chunks = 0
+        harness.beforeChunk = { harness in
+            chunks += 1
+            guard chunks == 5, let server = harness.servers.last else { return }
             harness.stop(Int(server.rawValue) - 1)
         }
         harness.run()
         #expect(
             harness.events.last == .complete && harness.bytes == SnapshotDownloadHarness.snapshot(LogIndex(110)).bytes)
-        #expect(harness.servers.count == 1 && pieces == 11)
+        #expect(harness.servers.count == 1 && chunks == 11)
     }
 
     /// Log indices of one cluster mean nothing in another one.
@@ -135,10 +135,10 @@ struct SnapshotDownloadTests {
             }
             harness.cluster = other
         }
-        var pieces = 0
-        harness.beforePiece = { harness in
-            pieces += 1
-            if pieces == 5 { replaceCluster(&harness) }
+        var chunks = 0
+        harness.beforeChunk = { harness in
+            chunks += 1
+            if chunks == 5 { replaceCluster(&harness) }
         }
         if !midWay {
             // The cluster changes while the first one is still creating its snapshot.
@@ -149,7 +149,7 @@ struct SnapshotDownloadTests {
         #expect(harness.client.core.clusterID == other && harness.client.clusterChanges.count == 1)
         #expect(
             harness.failure == .clusterChanged(from: ClientHarness.cluster, to: other) && harness.download.isFinished)
-        #expect(!harness.events.contains(.complete) && pieces == (midWay ? 5 : 0))
+        #expect(!harness.events.contains(.complete) && chunks == (midWay ? 5 : 0))
     }
 
     @Test func laggingNodesAreSkipped() {
@@ -185,7 +185,7 @@ struct SnapshotDownloadTests {
 
     @Test func stalledDownloadTimesOut() {
         var harness = SnapshotDownloadHarness()
-        harness.beforePiece = { harness in
+        harness.beforeChunk = { harness in
             for node in 0..<3 { harness.stop(node) }
         }
         let start = harness.client.now
@@ -198,7 +198,7 @@ struct SnapshotDownloadTests {
     }
 
     @Test func everyNodeGetsItsTimeout() {
-        var plan = SnapshotDownloadOptions(pieceBytes: 100)
+        var plan = SnapshotDownloadOptions(chunkBytes: 100)
         plan.stallTimeout = plan.timeout
         var harness = SnapshotDownloadHarness(plan)
         harness.nodes[1].isSilent = true

@@ -75,7 +75,7 @@ struct SnapshotReceivingTests {
         }
         let receipts = [
             offer(0..<100, &harness), offer(100..<700, &harness),
-            // A repeated piece, one from further on, and the first one again.
+            // A repeated chunk, one from further on, and the first one again.
             offer(100..<700, &harness), offer(900..<1_000, &harness), offer(0..<100, &harness),
             offer(700..<701, &harness), offer(701..<bytes.count, &harness), offer(0..<100, &harness),
         ]
@@ -169,7 +169,7 @@ struct SnapshotReceivingTests {
         #expect(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
     }
 
-    @Test func snapshotsAreReadInPieces() throws {
+    @Test func snapshotsAreReadInChunks() throws {
         var harness = try longLog()
         harness.takeAndInstallSnapshot(count: 2_000)
         let id = try #require(harness.journal.snapshot?.id)
@@ -179,7 +179,7 @@ struct SnapshotReceivingTests {
                 for: .peer(NodeID(2)), id, from: bytes.count, count: 700, into: &harness.effects)
             #expect(begun)
             let result = performRead(&harness) { bytes += $0 }
-            guard case .piece(.peer(NodeID(2)), id, _) = result else {
+            guard case .chunk(.peer(NodeID(2)), id, _) = result else {
                 Issue.record("\(result)")
                 return
             }
@@ -204,7 +204,7 @@ struct SnapshotReceivingTests {
             let (completion, bytes) = harness.disk.perform(harness.effects.removeFirst(), of: harness.journal)
             guard harness.journal.isSnapshotRead(completion.number) else { continue }
             result = harness.journal.handleSnapshotReadCompletion(completion, bytes: bytes.span.bytes)
-            if case .piece = result { body(bytes) }
+            if case .chunk = result { body(bytes) }
         }
         return result
     }

@@ -54,12 +54,12 @@ struct SnapshotTests {
 
     @Test func snapshotFileDependsOnlyOnItsContent() throws {
         let expected = JournalHarness.file(LogIndex(9), Term(2), count: 200_000)
-        for piece in [1_000, 65_536, 65_537, 199_999] {
+        for chunk in [1_000, 65_536, 65_537, 199_999] {
             var writer = SnapshotFileWriter(JournalHarness.header(LogIndex(9), Term(2)))
             let content = JournalHarness.content(LogIndex(9), count: 200_000)
             var bytes: [UInt8] = []
-            for start in stride(from: 0, to: content.count, by: piece) {
-                writer.append(content.span.bytes.extracting(start..<min(content.count, start + piece)))
+            for start in stride(from: 0, to: content.count, by: chunk) {
+                writer.append(content.span.bytes.extracting(start..<min(content.count, start + chunk)))
                 writer.drainOutput(into: &bytes)
             }
             #expect(writer.finish() == expected.id)
@@ -67,8 +67,8 @@ struct SnapshotTests {
             #expect(bytes == expected.bytes && bytes.count == expected.id.byteCount)
             var reader = SnapshotFileReader(name: "f")
             var found: [UInt8] = []
-            for start in stride(from: 0, to: bytes.count, by: piece) {
-                reader.feed(bytes.span.bytes.extracting(start..<min(bytes.count, start + piece)))
+            for start in stride(from: 0, to: bytes.count, by: chunk) {
+                reader.feed(bytes.span.bytes.extracting(start..<min(bytes.count, start + chunk)))
                 while let item = try reader.next() {
                     switch item {
                     case .header(let header): #expect(header == JournalHarness.header(LogIndex(9), Term(2)))

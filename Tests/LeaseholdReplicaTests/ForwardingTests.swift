@@ -282,10 +282,10 @@ struct ForwardingTests {
         AssignmentRequest(group: "orders", knownVersion: version).encode(into: &body)
         forward(.assignment, body, to: &node)
         #expect(try node.takeResponses().map(\.header.kind) == [.assignment])
-        #expect(node.replica.watches.groupFollowers.isEmpty == true)
+        #expect(node.replica.watches.groupSubscribers.isEmpty == true)
         node.client = client
         _ = try node.request(.assignment, body)
-        #expect(node.replica.watches.groupFollowers.isEmpty == false)
+        #expect(node.replica.watches.groupSubscribers.isEmpty == false)
     }
 
     @Test func leaderServesForwardedCommands() throws {

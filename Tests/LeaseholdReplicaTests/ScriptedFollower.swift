@@ -128,11 +128,11 @@ struct ScriptedFollower {
         return try Replica.open(node.replica.configuration, disk: &disk, seed: 5, now: node.now)
     }
 
-    /// Sends a piece of the snapshot.
+    /// Sends a chunk of the snapshot.
     mutating func send(_ range: Range<Int>) {
         receiveFromLeader { [bytes, snapshot, term, envelope = envelope] in
             SnapshotMessageCodec.encodeFrame(
-                piece: bytes.span.bytes.extracting(range), at: range.lowerBound, of: snapshot, term: term, envelope,
+                chunk: bytes.span.bytes.extracting(range), at: range.lowerBound, of: snapshot, term: term, envelope,
                 into: &$0)
         }
     }

@@ -28,26 +28,26 @@ extension SingleNode {
         throw ByteDecodingError.invalid
     }
 
-    mutating func downloadPiece(of reference: SnapshotReference, from offset: Int, count: Int = 700) throws
-        -> SnapshotPiece
+    mutating func downloadChunk(of reference: SnapshotReference, from offset: Int, count: Int = 700) throws
+        -> SnapshotChunk
     {
-        var response = try request(.piece(reference, offset: offset, count: count))
+        var response = try request(.chunk(reference, offset: offset, count: count))
         for _ in 0..<1_000 where response == nil {
             time += 10_000_000
             runTurn()
             response = try takeResponses().first
         }
         let got = try #require(response)
-        guard case .piece(let piece) = try SnapshotResponse(decoding: got.body.span.bytes) else {
+        guard case .chunk(let chunk) = try SnapshotResponse(decoding: got.body.span.bytes) else {
             throw ByteDecodingError.invalid
         }
-        return piece
+        return chunk
     }
 
     mutating func downloadAll(_ reference: SnapshotReference) throws -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < reference.byteCount {
-            bytes += try downloadPiece(of: reference, from: bytes.count).bytes
+            bytes += try downloadChunk(of: reference, from: bytes.count).bytes
         }
         return bytes
     }

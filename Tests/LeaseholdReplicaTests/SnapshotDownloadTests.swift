@@ -64,7 +64,7 @@ struct SnapshotDownloadTests {
         node.time += 10_000_000
         node.runTurn()
         #expect(node.replica.journal.snapshot?.id.lastIndex == index)
-        #expect(try node.downloadPiece(of: reference, from: 0).bytes == Array(saved.prefix(700)))
+        #expect(try node.downloadChunk(of: reference, from: 0).bytes == Array(saved.prefix(700)))
     }
 
     /// A snapshot was created while the last entry was written. It blocks the next one until another batch installs it.
@@ -101,7 +101,7 @@ struct SnapshotDownloadTests {
         // Once the second is installed, the first is gone.
         try grant(&node, 1_001)
         node.runTurn()
-        #expect(try refusal(node.request(.piece(first, offset: 0, count: 10))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(first, offset: 0, count: 10))) == .snapshotGone)
     }
 
     @Test func laggingNodeRefusesADownload() throws {
@@ -125,7 +125,7 @@ struct SnapshotDownloadTests {
         }
         for number in 1...60 as ClosedRange<UInt64> { try grant(&node, number) }
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
-        _ = try node.downloadPiece(of: reference, from: 0)
+        _ = try node.downloadChunk(of: reference, from: 0)
         // More log than makes a snapshot due otherwise, but less than four times as much.
         for number in 100...150 as ClosedRange<UInt64> { try grant(&node, number) }
         #expect(node.replica.journal.snapshot.map { $0.id.lastIndex } == reference.index)
@@ -135,7 +135,7 @@ struct SnapshotDownloadTests {
             node.runTurn()
         }
         #expect(node.replica.journal.snapshot.map { $0.id.lastIndex > reference.index } == true)
-        #expect(try refusal(node.request(.piece(reference, offset: 700, count: 700))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(reference, offset: 700, count: 700))) == .snapshotGone)
     }
 
     @Test func concurrentDownloadsAreLimited() throws {
@@ -149,7 +149,7 @@ struct SnapshotDownloadTests {
                 #expect(response?.header.kind == .snapshot)
             } else {
                 #expect(try refusal(response) == .overloaded)
-                #expect(try refusal(node.request(.piece(reference, offset: 0, count: 1))) == .overloaded)
+                #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 1))) == .overloaded)
             }
         }
         // One of the two clients disconnects.
@@ -171,7 +171,7 @@ struct SnapshotDownloadTests {
         var node = try node()
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         node.disk.faults.failingReads = 1
-        #expect(try refusal(node.request(.piece(reference, offset: 0, count: 700))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .snapshotGone)
         let next = try node.beginDownload(atLeast: reference.index)
         #expect(next != reference && node.stopReason == nil)
         #expect(try node.downloadAll(next).count == next.byteCount)
@@ -190,7 +190,7 @@ struct SnapshotDownloadTests {
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         let marked = node.replica.appliedIndex
         node.disk.faults.failingReads = 1
-        #expect(try refusal(node.request(.piece(reference, offset: 0, count: 700))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .snapshotGone)
         let start = node.time
         let next = try node.beginDownload(atLeast: marked)
         #expect(next != reference && node.time - start < 5_000_000_000)
@@ -201,8 +201,8 @@ struct SnapshotDownloadTests {
     @Test func closedConnectionCancelsItsDownload() throws {
         var node = try node(bytesPerSecond: 1)
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
-        _ = try node.downloadPiece(of: reference, from: 0)
-        #expect(try node.request(.piece(reference, offset: 700, count: 700)) == nil)
+        _ = try node.downloadChunk(of: reference, from: 0)
+        #expect(try node.request(.chunk(reference, offset: 700, count: 700)) == nil)
         #expect(node.replica.pendingDownloadCount == 1)
         node.replica.closed(node.client, now: node.now)
         node.runTurn()

@@ -28,7 +28,7 @@ struct SnapshotTimeoutTests {
         }
         #expect(node.replica.outgoingSnapshotCount == 1)
         #expect(
-            !node.replica.snapshots.isSending(now: node.now.monotonic), "a node without any piece postpones nothing")
+            !node.replica.snapshots.isSending(now: node.now.monotonic), "a node without any chunk postpones nothing")
         for _ in 0..<20 {
             node.time += 100_000_000
             node.runTurn()
@@ -37,15 +37,15 @@ struct SnapshotTimeoutTests {
         #expect(node.replica.violations() == [])
     }
 
-    @Test func slowLinkGetsFewCopiesOfAPiece() {
+    @Test func slowLinkGetsFewCopiesOfAChunk() {
         let id = SnapshotID(lastIndex: LogIndex(9), lastTerm: Term(1), byteCount: 1_000, checksum: 0)
         var transfer = OutgoingSnapshot(to: NodeID(2), id, now: .zero)
-        for _ in 0..<3 { transfer.recordSentPiece(100, now: transfer.nextSend, resendAfter: .seconds(1)) }
+        for _ in 0..<3 { transfer.recordSentChunk(100, now: transfer.nextSend, resendAfter: .seconds(1)) }
         let now = transfer.nextSend
         #expect(now == MonotonicTime.zero + Nanoseconds.seconds(1 + 2 + 4))
         _ = transfer.recordProgress(100, now: now, bytesPerSecond: .max, pause: .zero)
-        transfer.recordSentPiece(100, now: now, resendAfter: .seconds(1))
-        // The responses to the other copies do not mean that the peer lacks room for the new piece.
+        transfer.recordSentChunk(100, now: now, resendAfter: .seconds(1))
+        // The responses to the other copies do not mean that the peer lacks room for the new chunk.
         for _ in 0..<2 { _ = transfer.recordProgress(100, now: now, bytesPerSecond: .max, pause: .zero) }
         #expect(transfer.nextSend == now + .seconds(1))
     }
@@ -60,7 +60,7 @@ struct SnapshotTimeoutTests {
         outgoing.restart(with: id(6), now: MonotonicTime(0) + .seconds(20))
         #expect(outgoing.hasTimedOut(now: end))
         let later = MonotonicTime(0) + .seconds(1)
-        outgoing.recordSentPiece(50, now: later, resendAfter: .seconds(1))
+        outgoing.recordSentChunk(50, now: later, resendAfter: .seconds(1))
         var hasProgressed = outgoing.recordProgress(0, now: later, bytesPerSecond: 1_000, pause: .seconds(1))
         #expect(!hasProgressed && outgoing.hasTimedOut(now: end))
         hasProgressed = outgoing.recordProgress(50, now: later, bytesPerSecond: 1_000, pause: .seconds(1))

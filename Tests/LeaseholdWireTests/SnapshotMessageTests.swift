@@ -14,10 +14,10 @@ struct SnapshotMessageTests {
         return bytes
     }
 
-    private func frame(_ piece: [UInt8], at offset: Int) -> [UInt8] {
+    private func frame(_ chunk: [UInt8], at offset: Int) -> [UInt8] {
         var bytes: [UInt8] = []
         SnapshotMessageCodec.encodeFrame(
-            piece: piece.span.bytes, at: offset, of: reference, term: Term(5), PeerMessageTests.envelope, into: &bytes)
+            chunk: chunk.span.bytes, at: offset, of: reference, term: Term(5), PeerMessageTests.envelope, into: &bytes)
         return bytes
     }
 
@@ -38,19 +38,19 @@ struct SnapshotMessageTests {
         }
     }
 
-    @Test func piecesRoundTrip() throws {
-        for (piece, offset) in [([1, 2, 3], 0), ([], 1_000), ([9], 999)] as [([UInt8], Int)] {
-            let bytes = frame(piece, at: offset)
+    @Test func chunksRoundTrip() throws {
+        for (chunk, offset) in [([1, 2, 3], 0), ([], 1_000), ([9], 999)] as [([UInt8], Int)] {
+            let bytes = frame(chunk, at: offset)
             let received = try decode(bytes)
-            guard case .piece(offset, let range) = received.content else {
+            guard case .chunk(offset, let range) = received.content else {
                 Issue.record("\(received)")
                 return
             }
-            #expect(Array(bytes[(FrameHeader.byteCount + range.lowerBound)...]) == piece)
+            #expect(Array(bytes[(FrameHeader.byteCount + range.lowerBound)...]) == chunk)
         }
     }
 
-    @Test func pieceOutsideTheFileIsRejected() {
+    @Test func chunkOutsideTheFileIsRejected() {
         #expect(throws: ByteDecodingError.invalid) { try decode(frame([1, 2], at: 999)) }
         #expect(throws: ByteDecodingError.invalid) { try decode(frame(.next(offset: 1_001))) }
     }

@@ -7,8 +7,8 @@ struct SnapshotRequestTests {
     private static let reference = SnapshotReference(
         position: LogPosition(index: LogIndex(700), term: Term(4)), byteCount: 1_000_000, checksum: 0xABCD_EF01)
     private static let requests: [SnapshotRequest] = [
-        .begin(atLeast: .zero), .begin(atLeast: LogIndex(.max)), .piece(reference, offset: 0, count: 1),
-        .piece(reference, offset: 999_999, count: Int(UInt32.max)),
+        .begin(atLeast: .zero), .begin(atLeast: LogIndex(.max)), .chunk(reference, offset: 0, count: 1),
+        .chunk(reference, offset: 999_999, count: Int(UInt32.max)),
     ]
 
     private func encoded(_ request: SnapshotRequest) -> [UInt8] {
@@ -22,9 +22,9 @@ struct SnapshotRequestTests {
         switch answer {
         case .begun(let reference):
             SnapshotResponse.encodeFrame(begun: reference, ClientMessageTests.header, into: &frame)
-        case .piece(let piece):
+        case .chunk(let chunk):
             SnapshotResponse.encodeFrame(
-                piece: piece.bytes.span.bytes, at: piece.offset, of: piece.reference, ClientMessageTests.header,
+                chunk: chunk.bytes.span.bytes, at: chunk.offset, of: chunk.reference, ClientMessageTests.header,
                 into: &frame)
         }
         let body = try body(of: frame, .response)
@@ -34,8 +34,8 @@ struct SnapshotRequestTests {
         return view.body.withUnsafeBytes { Array($0) }
     }
 
-    private func piece(_ bytes: [UInt8], at offset: Int) -> SnapshotResponse {
-        .piece(SnapshotPiece(reference: Self.reference, offset: offset, bytes: bytes))
+    private func chunk(_ bytes: [UInt8], at offset: Int) -> SnapshotResponse {
+        .chunk(SnapshotChunk(reference: Self.reference, offset: offset, bytes: bytes))
     }
 
     @Test func requestsRoundTrip() throws {
@@ -47,25 +47,25 @@ struct SnapshotRequestTests {
     }
 
     @Test func responsesRoundTrip() throws {
-        let most = [UInt8](repeating: 7, count: WireLimits.snapshotPieceBytes)
-        for answer in [.begun(Self.reference), piece([1, 2, 3], at: 0), piece([9], at: 999_999), piece(most, at: 5)] {
+        let most = [UInt8](repeating: 7, count: WireLimits.snapshotChunkBytes)
+        for answer in [.begun(Self.reference), chunk([1, 2, 3], at: 0), chunk([9], at: 999_999), chunk(most, at: 5)] {
             let bytes = try encoded(answer)
             let decoded = try SnapshotResponse(decoding: bytes.span.bytes)
             #expect(decoded == answer)
         }
     }
 
-    @Test func pieceOutsideItsFileIsRejected() throws {
-        let behind = encoded(.piece(Self.reference, offset: 1_000_000, count: 1))
+    @Test func chunkOutsideItsFileIsRejected() throws {
+        let behind = encoded(.chunk(Self.reference, offset: 1_000_000, count: 1))
         #expect(throws: ByteDecodingError.invalid) { try SnapshotRequest(decoding: behind.span.bytes) }
-        let none = encoded(.piece(Self.reference, offset: 0, count: 0))
+        let none = encoded(.chunk(Self.reference, offset: 0, count: 0))
         #expect(throws: ByteDecodingError.invalid) { try SnapshotRequest(decoding: none.span.bytes) }
-        for answer in [piece([1, 2], at: 999_999), piece([1], at: 1_000_000)] {
+        for answer in [chunk([1, 2], at: 999_999), chunk([1], at: 1_000_000)] {
             let bytes = try encoded(answer)
             #expect(throws: ByteDecodingError.invalid) { try SnapshotResponse(decoding: bytes.span.bytes) }
         }
-        // A download with empty pieces would never end.
-        let empty = Array(try encoded(piece([1], at: 3)).dropLast())
+        // A download with empty chunks would never end.
+        let empty = Array(try encoded(chunk([1], at: 3)).dropLast())
         #expect(throws: ByteDecodingError.invalid) { try SnapshotResponse(decoding: empty.span.bytes) }
     }
 
@@ -80,7 +80,7 @@ struct SnapshotRequestTests {
         let areRefused = Mutation.everyTruncationIsRefused(requests) { _ = try SnapshotRequest(decoding: $0) }
         let asked = Mutation.run(seed: 21, corpus: requests) { _ = try SnapshotRequest(decoding: $0) }
         #expect(areRefused && asked.refused > 0 && asked.accepted > 0)
-        let answers = try [SnapshotResponse.begun(Self.reference), piece([1, 2, 3, 4], at: 10)].map(encoded)
+        let answers = try [SnapshotResponse.begun(Self.reference), chunk([1, 2, 3, 4], at: 10)].map(encoded)
         let tally = Mutation.run(seed: 22, corpus: answers) { _ = try SnapshotResponse(decoding: $0) }
         #expect(tally.refused > 0 && tally.accepted > 0)
     }

@@ -73,7 +73,7 @@ struct ReplayFileTests {
         #expect(refused { $0.process.uncommittedBytes = -1 }?.contains("uncommittedBytes is -1") == true)
         #expect(refused { $0.process.heartbeat = 9_999 }?.contains("heartbeat is 9999") == true)
         #expect(refused { ($0.founders, $0.nodes) = (3, 9) }?.contains("between 3 and 7") == true)
-        #expect(refused { $0.snapshots?.pieceBytes = 0 }?.contains("pieceBytes is 0") == true)
+        #expect(refused { $0.snapshots?.chunkBytes = 0 }?.contains("chunkBytes is 0") == true)
         let promotion = MemberChange(at: 5, client: 0, kind: .promote, node: 12)
         #expect(refused { $0.members = [promotion] }?.contains("members[0]: node is 12, but must be within") == true)
     }

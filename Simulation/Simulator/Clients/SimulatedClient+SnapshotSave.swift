@@ -23,12 +23,12 @@ extension SimulatedClient {
         guard snapshotSave == nil, core != nil else { return }
         var random = randomSource(.save, operationCount)
         let now = steadyNow(world)
-        // Small pieces make the download slow, so that the state changes meanwhile.
-        let most = max(1, world.plan.snapshots?.pieceBytes ?? 4_096)
+        // Small chunks make the download slow, so that the state changes meanwhile.
+        let most = max(1, world.plan.snapshots?.chunkBytes ?? 4_096)
         // A node that sends a snapshot to a client that does not read it creates no other for up to 30 s.
         let timeout = mustComplete ? .seconds(40) : random.duration(in: .milliseconds(300)...(.seconds(4)))
         var plan = SnapshotDownloadOptions(
-            pieceBytes: mustComplete ? most : random.integer(in: max(1, most / 16)...most), timeout: timeout,
+            chunkBytes: mustComplete ? most : random.integer(in: max(1, most / 16)...most), timeout: timeout,
             creationTimeout: .seconds(mustComplete ? 40 : 15))
         if !mustComplete, random.chance(1, in: 3) {
             plan.node = NodeID(UInt64(random.integer(in: 1...world.plan.nodes)))
@@ -55,7 +55,7 @@ extension SimulatedClient {
         let now = steadyNow(world)
         world.record(.client, processIndex, value: 0) { "save: \(Self.describe(result))" }
         handleDownloadEvents(snapshotSave?.download.handleCompletion(of: handle, result, core, now: now) ?? [], world)
-        // The next piece is requested in a turn of its own.
+        // The next chunk is requested in a turn of its own.
         if snapshotSave != nil { world.scheduleTurn(self) }
     }
 

@@ -10,7 +10,7 @@ extension SnapshotPlan {
         configuration.retainedTailBytes = tailBytes
         configuration.snapshotBytesPerTurn = shareBytes
         configuration.snapshotStepBytes = stepBytes
-        configuration.snapshotPieceBytes = pieceBytes
+        configuration.snapshotChunkBytes = chunkBytes
         configuration.snapshotBytesPerSecond = bytesPerSecond
     }
 }

@@ -137,7 +137,7 @@ extension Plan {
         if random.chance(1, in: 2) { drawn.tailBytes = 1 << random.integer(in: 10...16) }
         drawn.shareBytes = 1 << random.integer(in: 7...14)
         drawn.stepBytes = 1 << random.integer(in: 9...15)
-        drawn.pieceBytes = 1 << random.integer(in: 7...15)
+        drawn.chunkBytes = 1 << random.integer(in: 7...15)
         drawn.bytesPerSecond = 1 << random.integer(in: 14...24)
         snapshots = drawn
     }

@@ -81,7 +81,7 @@ extension Plan {
             RangeCheck("snapshots.tailBytes", snapshots.tailBytes, 0...1 << 40),
             RangeCheck("snapshots.shareBytes", snapshots.shareBytes, 1...1 << 24),
             RangeCheck("snapshots.stepBytes", snapshots.stepBytes, 1...1 << 24),
-            RangeCheck("snapshots.pieceBytes", snapshots.pieceBytes, 1...256 << 10),
+            RangeCheck("snapshots.chunkBytes", snapshots.chunkBytes, 1...256 << 10),
             RangeCheck("snapshots.bytesPerSecond", snapshots.bytesPerSecond, 1...1 << 40),
         ]
     }

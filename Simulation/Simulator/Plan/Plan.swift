@@ -155,7 +155,7 @@ package struct SnapshotPlan: Codable, Hashable, Sendable {
     /// Bytes that are written and synced per step.
     package var stepBytes = 8 << 10
     /// Bytes in each message to a peer.
-    package var pieceBytes = 4 << 10
+    package var chunkBytes = 4 << 10
     /// Bytes per second to all peers.
     package var bytesPerSecond = 4 << 20
 

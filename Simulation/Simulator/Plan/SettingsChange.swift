@@ -96,8 +96,8 @@ extension Plan {
         process.heartbeat = random.integer(in: 50...100)
         // With space for only one entry, each would take a round trip.
         process.uncommittedBytes = max(process.uncommittedBytes, 4_096)
-        // Each piece of a snapshot takes a round trip.
-        if let bytes = snapshots?.pieceBytes { snapshots?.pieceBytes = max(bytes, 16 << 10) }
+        // Each chunk of a snapshot takes a round trip.
+        if let bytes = snapshots?.chunkBytes { snapshots?.chunkBytes = max(bytes, 16 << 10) }
         // A connection carries one buffer per round trip. With a small buffer, heartbeats would wait longer and longer
         // behind entries.
         if let bytes = network.systemBytes { network.systemBytes = max(bytes, 128 << 10) }

@@ -12,7 +12,7 @@ extension World {
     /// The memory limits of a connection to a listener.
     func limits(_ kind: ListenerKind) -> ConnectionLimits {
         let bytes = plan.network.queueBytes
-        // Large enough for a page of a list and a piece of a saved snapshot.
+        // Large enough for a page of a list and a chunk of a saved snapshot.
         return ConnectionLimits(maxOutputBytes: kind == .peer ? bytes : max(96 << 10, bytes / 64))
     }
 

@@ -54,7 +54,7 @@ extension PlantedBug {
     /// A node is isolated while it receives a snapshot. Turns are slow, because the bug makes that node spin.
     private static func interruptedSnapshot(_ plan: Plan) -> Plan {
         var (plan, snapshots) = (plain(plan, nodes: 3), SnapshotPlan())
-        (snapshots.logBytes, snapshots.pieceBytes, snapshots.bytesPerSecond) = (4_096, 128, 512)
+        (snapshots.logBytes, snapshots.chunkBytes, snapshots.bytesPerSecond) = (4_096, 128, 512)
         (plan.snapshots, plan.disk.segmentBytes) = (snapshots, 4_096)
         (plan.core, plan.process.turnDelayAtMost) = ([0, 1], 5_000)
         plan.faults.append(fault(plan, .crash, at: 3_000, lasts: 55_000, .processIndices([2])))

@@ -466,7 +466,7 @@ extension PlantedBug {
         case .rolledBackNodeVotesAgain:
             Trial([52], "declared", seeds: 200, "a node that was rolled back returns to consensus after a restart")
         case .cloneTrustedAtAnyAddress:
-            Trial([52], "declared", seeds: 200, "a clone applies as the successor of its original")
+            Trial([52], "declared", seeds: 200, "a clone asks to join as the successor of its original")
         case .liveMemberReplaced:
             Trial([45], "declared", seeds: 300, "a learner replaces the voter of its name without waiting for silence")
         case .removalByOwnList:

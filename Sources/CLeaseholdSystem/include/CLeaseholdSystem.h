@@ -221,8 +221,8 @@ typedef struct {
     int32_t inherited_descriptor;
     // The terminal whose foreground group the child's group becomes. -1: none.
     int32_t terminal;
-    // A child from leasehold_start_witness, which joins the new group before the program starts. 0: none.
-    int32_t witness;
+    // A child from leasehold_start_signal_probe, which joins the new group before the program starts. 0: none.
+    int32_t signal_probe;
 } leasehold_spawn_options;
 
 int32_t leasehold_spawn(const leasehold_spawn_options *options);
@@ -258,7 +258,7 @@ typedef struct {
     int32_t id, parent, group;
 } leasehold_process;
 
-// False in the portable backend, which has no subreaper, process list, witness or channel.
+// False in the portable backend, which has no subreaper, process list, signal probe or channel.
 extern const bool leasehold_has_supervision;
 // Makes this process the parent of orphaned descendants (a "child subreaper").
 int32_t leasehold_become_subreaper(void);
@@ -273,7 +273,7 @@ int32_t leasehold_process_tree(leasehold_process *list, int32_t capacity);
 // not of this PID namespace, 2 if it hides the child, and 3 if the signal is not permitted.
 int32_t leasehold_probe_supervision(void);
 // Starts an idle child that blocks all signals, and ends with the calling thread. Returns its PID.
-int32_t leasehold_start_witness(void);
+int32_t leasehold_start_signal_probe(void);
 // Returns 1 if /proc shows that the signal is pending for the process, else 0.
 int32_t leasehold_is_pending(int32_t pid, int32_t signal);
 int32_t leasehold_kill_group(int32_t group, int32_t signal);

@@ -31,7 +31,7 @@ struct ClusterView: Sendable {
     private(set) var newestLogTime = LogTime.zero
     /// Until when callers may hold claims that the client does not renew itself.
     private(set) var callerClaimsEndAt = MonotonicTime.zero
-    var witness = TokenWitness()
+    var rollbackDetector = RollbackDetector()
     private var replacement: Replacement?
 
     init(_ configuration: ClientConfiguration) {

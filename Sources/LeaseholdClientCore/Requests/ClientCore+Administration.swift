@@ -92,7 +92,7 @@ extension ClientCore {
         return requests.handle(index)
     }
 
-    /// Asks the node at an address for its snapshot, or for a piece of it (``SnapshotDownload``). If the node cannot be
+    /// Asks the node at an address for its snapshot, or for a chunk of it (``SnapshotDownload``). If the node cannot be
     /// reached, the request completes as *not done* at once.
     package mutating func getSnapshot(
         _ request: SnapshotRequest, at address: String, timeout: Nanoseconds? = nil, now: MonotonicTime
@@ -100,7 +100,7 @@ extension ClientCore {
         let endpoint = try pinnedEndpoint(at: address)
         let index = try submit(.snapshot, .snapshot, timeout: timeout, now: now)
         requests[index].pinnedEndpoint = endpoint
-        // A piece takes its time on a slow connection, and a second request would only delay it.
+        // A chunk takes its time on a slow connection, and a second request would only delay it.
         let timeout = (requests[index].deadline - now) / 3
         requests[index].attemptTimeout = Swift.max(configuration.attemptTimeout, timeout)
         request.encode(into: &requests[index].body)

@@ -319,7 +319,9 @@ extension ClientCore {
 
     /// Checks the token of a managed lease. After a rollback, fails the acquire, releases its claim and returns false.
     mutating func acceptGrant(of claim: ClaimID, _ token: FencingToken, to index: Int) -> Bool {
-        guard let rollback = cluster.witness.recordGrant(token, floor: requests[index].tokenFloor) else { return true }
+        guard let rollback = cluster.rollbackDetector.recordGrant(token, floor: requests[index].tokenFloor) else {
+            return true
+        }
         if case .acquire(let acquire) = requests[index].command { release(claim, of: acquire.name, ttl: acquire.ttl) }
         complete(index, with: .notDone(.rolledBack(rollback)))
         return false

@@ -24,13 +24,13 @@ extension ClientCore {
         recordDemand(of: index)
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
         if requests[index].isManaged, requests[index].firstSentAt == nil {
-            if let rollback = cluster.witness.rollback {
+            if let rollback = cluster.rollbackDetector.rollback {
                 // Only the end of this connection lets the client find the restored cluster.
                 connections.pingConnectedNodes(shortestTTL: leases.shortestTTL, &context)
                 complete(index, with: .notDone(.rolledBack(rollback)))
                 return true
             }
-            requests[index].tokenFloor = cluster.witness.highestToken
+            requests[index].tokenFloor = cluster.rollbackDetector.highestToken
         }
         let kind = requests[index].kind
         let identity = connections.endpoints[endpoint].identity

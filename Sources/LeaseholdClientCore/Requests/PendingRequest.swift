@@ -78,7 +78,7 @@ struct PendingRequest: Sendable {
     // Acquires and transfers.
     /// The client renews the lease after the grant.
     var isManaged = false
-    /// The grant must have a higher token (``TokenWitness``). Zero while a previous claim is being resumed.
+    /// The grant must have a higher token (``RollbackDetector``). Zero while a previous claim is being resumed.
     var tokenFloor = FencingToken(0)
     /// The acquire was cancelled in the meantime. Its grant is not used, and released.
     var isCancelled = false

@@ -12,7 +12,7 @@ enum RequestKind: Sendable {
     /// Moves the leadership to another node.
     case transferLeadership
     case changeMembers, members
-    /// Reads a snapshot, or a piece of it, from one node.
+    /// Reads a snapshot, or a chunk of it, from one node.
     case snapshot
     /// Renews managed leases. The client makes this request itself.
     case keepAlive

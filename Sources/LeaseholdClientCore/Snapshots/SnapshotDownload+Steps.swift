@@ -31,10 +31,10 @@ extension SnapshotDownload {
                 .begin(atLeast: minimumIndex ?? .zero, timeout: options.timeout), at: servers[serverIndex].address,
                 timeout: options.timeout,
                 now: now)
-        case .piece:
+        case .chunk:
             guard let reference else { throw .shutDown }
             return try core.getSnapshot(
-                .piece(reference, offset: offset, count: options.pieceBytes), at: servers[serverIndex].address,
+                .chunk(reference, offset: offset, count: options.chunkBytes), at: servers[serverIndex].address,
                 timeout: options.timeout, now: now)
         }
     }
@@ -58,14 +58,14 @@ extension SnapshotDownload {
             advance(to: .begin, now: now)
         case (.begin, .done(.snapshot(.begun(let found)))):
             if let failure = begin(found, &events, now: now) { return fail(failure) }
-        case (.piece, .done(.snapshot(.piece(let piece)))):
-            guard piece.reference == reference, piece.offset == offset else {
+        case (.chunk, .done(.snapshot(.chunk(let chunk)))):
+            guard chunk.reference == reference, chunk.offset == offset else {
                 return retry(.notDone(.abandoned), now: now)
             }
-            offset += piece.bytes.count
-            events.append(.bytes(piece.bytes))
-            advance(to: .piece, now: now)
-            if offset == piece.reference.byteCount {
+            offset += chunk.bytes.count
+            events.append(.bytes(chunk.bytes))
+            advance(to: .chunk, now: now)
+            if offset == chunk.reference.byteCount {
                 stage = .over
                 events.append(.complete)
             }
@@ -132,14 +132,14 @@ extension SnapshotDownload {
             (reference, offset) = (found, 0)
             events.append(.began(found, from: servers[serverIndex].node))
         }
-        advance(to: .piece, now: now)
+        advance(to: .chunk, now: now)
         return nil
     }
 
     private mutating func handleFailure(_ reason: NotDone, now: MonotonicTime) -> [Event] {
         switch (stage, reason) {
         case (_, .shutDown): return fail(.notDone(reason))
-        case (.piece, .refused(let refusal)) where refusal.code == .snapshotGone:
+        case (.chunk, .refused(let refusal)) where refusal.code == .snapshotGone:
             // The node has replaced its snapshot, or has restarted. The bytes are useful only if the next one is
             // identical.
             stage = .begin
@@ -156,7 +156,7 @@ extension SnapshotDownload {
             return servers.isEmpty ? fail(.creationTimedOut(slowNode)) : []
         case (.begin, .refused(let refusal)) where !refusal.isTransient: return skipServer(reason, now: now)
         // A follower may not have a new rule yet.
-        case (.begin, .declined), (.piece, .declined): return skipServer(reason, now: now)
+        case (.begin, .declined), (.chunk, .declined): return skipServer(reason, now: now)
         case (.index, .refused(let refusal)) where !refusal.isTransient,
             (.members, .refused(let refusal)) where !refusal.isTransient:
             return fail(.notDone(reason))
@@ -173,7 +173,7 @@ extension SnapshotDownload {
 
     /// If only one node may serve, its silence is reported differently from a missing leader.
     private func downloadError(for reason: NotDone) -> SnapshotDownloadError {
-        guard stage == .begin || stage == .piece, let node = options.node else { return .notDone(reason) }
+        guard stage == .begin || stage == .chunk, let node = options.node else { return .notDone(reason) }
         switch reason {
         case .unreachable(.wrongCluster), .unreachable(.protocolUnsupported): return .notDone(reason)
         case .unreachable, .abandoned: return .unresponsive(node)
@@ -187,7 +187,7 @@ extension SnapshotDownload {
         switch stage {
         case .index, .members, .over: break
         case .begin: useNextServer()
-        case .piece: if now - lastProgressAt >= options.serverRetryTime { useNextServer() }
+        case .chunk: if now - lastProgressAt >= options.serverRetryTime { useNextServer() }
         }
         return failIfStalled(failure, now: now)
     }

@@ -4,7 +4,7 @@ package import LeaseholdWire
 /// Downloads a snapshot from a running cluster. It contains everything that was acknowledged before the download began.
 ///
 /// The download first asks the leader for the commit index. Any snapshot of that entry or a later one is new enough.
-/// Then it asks a node for such a snapshot, preferably a follower, and downloads it in pieces. After a disconnection it
+/// Then it asks a node for such a snapshot, preferably a follower, and downloads it in chunks. After a disconnection it
 /// continues at the same node, or at another one that has the identical snapshot. If the node's snapshot was replaced,
 /// the download starts again. If the client moves to another cluster, the download fails: log indices of one cluster
 /// mean nothing in another.
@@ -44,7 +44,7 @@ package struct SnapshotDownload: Sendable {
         /// Ask a node for a snapshot.
         case begin
         /// Ask for the bytes at ``SnapshotDownload/offset``.
-        case piece
+        case chunk
         case over
     }
 
@@ -97,8 +97,8 @@ package struct SnapshotDownload: Sendable {
 package struct SnapshotDownloadOptions: Sendable, Hashable {
     /// The only node that may serve the snapshot; nil for any node.
     package var node: NodeID?
-    /// The size of a piece. A node may send less.
-    package var pieceBytes: Int
+    /// The size of a chunk. A node may send less.
+    package var chunkBytes: Int
     /// The timeout of each request.
     package var timeout: Nanoseconds
     /// The download fails after this time without progress. A node that reports that it is creating the snapshot counts
@@ -114,11 +114,11 @@ package struct SnapshotDownloadOptions: Sendable, Hashable {
 
     /// Creates options. The download stalls after three timeouts.
     package init(
-        node: NodeID? = nil, pieceBytes: Int = WireLimits.snapshotPieceBytes, timeout: Nanoseconds = .seconds(10),
+        node: NodeID? = nil, chunkBytes: Int = WireLimits.snapshotChunkBytes, timeout: Nanoseconds = .seconds(10),
         creationTimeout: Nanoseconds = .seconds(600)
     ) {
         self.node = node
-        self.pieceBytes = max(1, min(pieceBytes, WireLimits.snapshotPieceBytes))
+        self.chunkBytes = max(1, min(chunkBytes, WireLimits.snapshotChunkBytes))
         self.timeout = timeout
         self.creationTimeout = creationTimeout
         stallTimeout = timeout * 3

@@ -7,10 +7,10 @@ internal import LeaseholdWire
 
 /// A backup that is downloaded to standard output.
 ///
-/// Output cannot be taken back. So the piece with the trailer is written only after all checksums have matched, and a
+/// Output cannot be taken back. So the chunk with the trailer is written only after all checksums have matched, and a
 /// download that has written something never starts again. Without its trailer, no reader accepts the output.
 ///
-/// The state is not loaded. The command needs memory for one piece, so it can run in the container of a node.
+/// The state is not loaded. The command needs memory for one chunk, so it can run in the container of a node.
 package struct BackupStream: BackupDestination {
     private static var name: String { "the download" }
 
@@ -20,8 +20,8 @@ package struct BackupStream: BackupDestination {
     private var announced: SnapshotReference?
     private var sender = NodeID(0)
     private var cluster = ClusterID.uninitialized
-    /// The content of the trailer, and the piece that ends with it.
-    private var end: (id: SnapshotID, piece: [UInt8])?
+    /// The content of the trailer, and the chunk that ends with it.
+    private var end: (id: SnapshotID, chunk: [UInt8])?
     private var writtenCount = 0
     private(set) var corruption: DownloadCorruption?
     var isDamaged = false
@@ -38,16 +38,16 @@ package struct BackupStream: BackupDestination {
                 }
                 (reader, announced, sender, end) = (SnapshotFileReader(name: Self.name), reference, node, nil)
                 progress = ProgressLine("saving from node \(node)", total: reference.byteCount)
-            case .bytes(let piece) where end == nil:
-                do throws(JournalError) { try check(piece) } catch { try reject(error) }
-                if end == nil, !isDamaged { try write(piece) }
+            case .bytes(let chunk) where end == nil:
+                do throws(JournalError) { try check(chunk) } catch { try reject(error) }
+                if end == nil, !isDamaged { try write(chunk) }
             case .complete:
                 guard let end, end.id.checksum == announced?.checksum, end.id.byteCount == announced?.byteCount else {
                     let reason = "size or checksum differ from those the node announced"
                     try reject(.snapshotCorrupt(file: Self.name, offset: 0, reason: reason))
                     return false
                 }
-                try write(end.piece)
+                try write(end.chunk)
                 progress.end()
                 return true
             case .bytes, .failed: break
@@ -56,13 +56,13 @@ package struct BackupStream: BackupDestination {
         return false
     }
 
-    private mutating func check(_ piece: [UInt8]) throws(JournalError) {
-        unsafe reader.feed(piece.span.bytes)
+    private mutating func check(_ chunk: [UInt8]) throws(JournalError) {
+        unsafe reader.feed(chunk.span.bytes)
         while let item = try reader.next() {
             switch item {
             case .header(let header): cluster = header.cluster
             case .content: break
-            case .trailer(let id): end = (id, piece)
+            case .trailer(let id): end = (id, chunk)
             }
         }
     }
@@ -80,10 +80,10 @@ package struct BackupStream: BackupDestination {
         return CommandError(code, "the output is incomplete: \(reason); discard it, and run the command again")
     }
 
-    private mutating func write(_ piece: [UInt8]) throws(CommandError) {
-        try stream.writeBackup(piece)
-        writtenCount += piece.count
-        progress.advance(piece.count)
+    private mutating func write(_ chunk: [UInt8]) throws(CommandError) {
+        try stream.writeBackup(chunk)
+        writtenCount += chunk.count
+        progress.advance(chunk.count)
     }
 
     /// Writes the report on a complete download.

@@ -24,7 +24,7 @@ struct Guardian: ~Copyable {
     private var command = ProcessGroup(id: 0)
     private var status: ExitStatus?
     /// For a job at a terminal: a process in the command's group, until the command has ended.
-    private var witness: SignalWitness?
+    private var signalProbe: SignalProbe?
     private var hasRunner = true
     /// Signals that arrived before the command was started.
     private var earlySignals: [Signal] = []
@@ -98,8 +98,8 @@ struct Guardian: ~Copyable {
         options.diesWithParent = true
         options.inheritsIgnoredSignals = true
         options.foregroundTerminal = jobControl.terminalForStart()
-        if plan.isJob, jobControl.hasTerminal { witness = try SignalWitness() }
-        options.witness = witness
+        if plan.isJob, jobControl.hasTerminal { signalProbe = try SignalProbe() }
+        options.signalProbe = signalProbe
         command = ProcessGroup(id: try ChildProcess.spawn(options).id)
         report(.started(command.id))
         for signal in earlySignals { command.send(signal) }
@@ -114,9 +114,9 @@ struct Guardian: ~Copyable {
             case .noChildren: return false
             case .noChange: return true
             case .ended(let id, let status):
-                if id == witness?.process.id { witness = nil }
+                if id == signalProbe?.process.id { signalProbe = nil }
                 guard id == command.id, self.status == nil else { continue }
-                endWitness()
+                endSignalProbe()
                 self.status = status
                 state.commandExited(now: SystemClocks.monotonic)
             case .stopped(let id, let signal):
@@ -126,11 +126,13 @@ struct Guardian: ~Copyable {
     }
 
     /// Reports a signal of the terminal. TERM does not count, because scripts clean up with `kill 0`.
-    private mutating func endWitness() {
-        guard let witness = witness.take() else { return }
+    private mutating func endSignalProbe() {
+        guard let signalProbe = signalProbe.take() else { return }
         let ending: [Signal] = [.interrupt, .quit, .hangUp]
-        if ending.contains(where: { !SignalQueue.isIgnored($0) && witness.hasReceived($0) }) { report(.interrupted) }
-        try? witness.process.send(.kill)
+        if ending.contains(where: { !SignalQueue.isIgnored($0) && signalProbe.hasReceived($0) }) {
+            report(.interrupted)
+        }
+        try? signalProbe.process.send(.kill)
     }
 
     private mutating func receiveMessages() {

@@ -52,8 +52,8 @@ package enum JournalMark: UInt8, CoverageMark {
     case snapshotCancelled
     /// Writing a snapshot failed. Another one is taken later.
     case snapshotFailed
-    /// A piece of a snapshot arrived out of order.
-    case pieceOutOfOrder
+    /// A chunk of a snapshot arrived out of order.
+    case chunkOutOfOrder
     /// The install record of a snapshot is durable.
     case snapshotInstallWritten
     /// A received snapshot has replaced the log.

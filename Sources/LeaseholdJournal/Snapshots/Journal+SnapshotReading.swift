@@ -8,10 +8,10 @@ package enum SnapshotRecipient: Hashable, Sendable {
     case client
 }
 
-/// The result of reading a piece of a snapshot.
+/// The result of reading a chunk of a snapshot.
 package enum SnapshotReadResult: Hashable, Sendable {
     /// The data of the file from this offset on, at least one byte.
-    case piece(for: SnapshotRecipient, SnapshotID, offset: Int)
+    case chunk(for: SnapshotRecipient, SnapshotID, offset: Int)
     /// A newer snapshot has replaced this one.
     case replaced(for: SnapshotRecipient, SnapshotID)
     /// The data could not be read.
@@ -20,7 +20,7 @@ package enum SnapshotReadResult: Hashable, Sendable {
     case unknown
 }
 
-/// Reading a durable snapshot in pieces.
+/// Reading a durable snapshot in chunks.
 extension Journal {
     /// The newest durable snapshot of this log, installed or not. The install record is part of the next batch, which
     /// may take long if the cluster is idle.
@@ -38,7 +38,7 @@ extension Journal {
     /// Returns whether an effect is a read for ``handleSnapshotReadCompletion(_:bytes:)``.
     package func isSnapshotRead(_ number: DiskEffectNumber) -> Bool { snapshotReads.contains { $0.number == number } }
 
-    /// Starts to read a piece of a snapshot file.
+    /// Starts to read a chunk of a snapshot file.
     /// - Returns: False if the snapshot is neither installed nor ``readableSnapshot``, or if the offset is beyond its
     ///   end, or if too many reads are in progress.
     package mutating func readSnapshot(
@@ -79,6 +79,6 @@ extension Journal {
                 for: read.reader,
                 .snapshotCorrupt(file: name, offset: read.offset, reason: "the file ends early"))
         }
-        return .piece(for: read.reader, read.id, offset: read.offset)
+        return .chunk(for: read.reader, read.id, offset: read.offset)
     }
 }

@@ -1,24 +1,24 @@
 package import LeaseholdBase
 
-/// The result of receiving a piece of a snapshot.
+/// The result of receiving a chunk of a snapshot.
 package enum SnapshotReceipt: Hashable, Sendable {
-    /// Send the piece at this offset next. If that is the offset of the piece that was just offered, there was no space
+    /// Send the chunk at this offset next. If that is the offset of the chunk that was just offered, there was no space
     /// in the buffer, and it must be sent again later.
     case next(offset: Int)
     /// The snapshot is complete. ``JournalProgress/snapshotReceived(_:)`` follows when it is durable.
     case complete
     /// The log or another snapshot already contains this state.
     case notNeeded
-    /// Another operation must finish first. Send the piece again later.
+    /// Another operation must finish first. Send the chunk again later.
     case busy
     /// The data is invalid. The received part was discarded.
     case rejected(JournalError)
 }
 
-/// Receiving a snapshot from the leader in consecutive pieces. After an interruption, the sender offers any piece and
+/// Receiving a snapshot from the leader in consecutive chunks. After an interruption, the sender offers any chunk and
 /// learns the next offset from the result. The received part is kept until the process ends.
 extension Journal {
-    /// Receives a piece of a snapshot file.
+    /// Receives a chunk of a snapshot file.
     package mutating func receiveSnapshot(
         _ id: SnapshotID, from offset: Int, bytes: RawSpan, now: MonotonicTime, into effects: inout [DiskEffect]
     ) -> SnapshotReceipt {
@@ -31,7 +31,7 @@ extension Journal {
             guard beginReceiving(id, into: &effects) else { return .busy }
         }
         guard var write = snapshotWrite.take() else { return .busy }
-        let receipt = appendPiece(bytes, at: offset, of: id, to: &write)
+        let receipt = appendChunk(bytes, at: offset, of: id, to: &write)
         snapshotWrite = write
         if case .rejected = receipt {
             cancelSnapshot(into: &effects)
@@ -60,13 +60,13 @@ extension Journal {
         return true
     }
 
-    private mutating func appendPiece(
+    private mutating func appendChunk(
         _ bytes: RawSpan, at offset: Int, of id: SnapshotID, to write: inout SnapshotWrite
     ) -> SnapshotReceipt {
         if write.isCancelled { return .busy }
         if write.isComplete { return .complete }
         guard offset == write.totalCount else {
-            marks.hit(.pieceOutOfOrder)
+            marks.hit(.chunkOutOfOrder)
             return .next(offset: write.totalCount)
         }
         guard write.pending.count < 2 * configuration.snapshotStepBytes else { return .next(offset: offset) }

@@ -1,6 +1,6 @@
 package import LeaseholdBase
 
-/// Taking a snapshot. The caller provides the content in pieces. The journal writes it in small steps, so that batches
+/// Taking a snapshot. The caller provides the content in chunks. The journal writes it in small steps, so that batches
 /// are not delayed, and then installs it.
 ///
 ///     if journal.beginSnapshot(header, into: &effects) { machine.beginSnapshot() }

@@ -61,7 +61,7 @@ enum SegmentRemoval: Hashable, Sendable {
     case syncingDirectory(DiskEffectNumber)
 }
 
-/// A read of a snapshot piece that is in progress.
+/// A read of a snapshot chunk that is in progress.
 struct SnapshotRead: Hashable, Sendable {
     var number: DiskEffectNumber
     var reader: SnapshotRecipient

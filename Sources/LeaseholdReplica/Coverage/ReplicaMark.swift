@@ -163,7 +163,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case snapshotSendStarted
     /// A newer snapshot replaced the one that was being sent.
     case snapshotReplacedWhileSent
-    /// The first piece of a snapshot arrived.
+    /// The first chunk of a snapshot arrived.
     case snapshotReceiptStarted
     /// An offered snapshot was not needed.
     case snapshotNotNeeded
@@ -181,7 +181,7 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case downloadStarted
     /// A download was refused because of other downloads.
     case downloadRefused
-    /// A client requested a piece of a snapshot that had been replaced.
+    /// A client requested a chunk of a snapshot that had been replaced.
     case downloadOutdated
 
     // MARK: Watches

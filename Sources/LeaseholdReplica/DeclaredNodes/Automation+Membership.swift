@@ -26,7 +26,7 @@ extension Automation {
         }
         let diverged = discovery.contacts.map(\.report).filter {
             $0.cluster == context.cluster
-                && ($0.fault == .diverged || $0.application == context.cluster && raft.log.lacks($0.committed))
+                && ($0.fault == .diverged || $0.joinRequest == context.cluster && raft.log.lacks($0.committed))
         }
         let planner = MembershipPlanner(
             list: declaration.list, own: own, membership: context.membership, timers: timers, discovery: discovery,

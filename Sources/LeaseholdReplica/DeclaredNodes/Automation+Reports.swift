@@ -82,7 +82,7 @@ extension Automation {
         report.seenCluster = seenCluster ?? .uninitialized
         report.stopStage = !context.isRunning ? .exiting : stopWait == nil ? .running : .waiting
         if report.stopStage == .running {
-            report.application = application ?? .uninitialized
+            report.joinRequest = joinRequest ?? .uninitialized
             report.mayBootstrap = mayBootstrap && context.cluster == .uninitialized
         }
         // A power loss can undo a first entry that is not durable. Nodes that had seen its cluster would refuse another.
@@ -192,7 +192,7 @@ extension Automation {
         #if PLANTED_BUGS
         if planted(.cloneTrustedAtAnyAddress) { return false }
         #endif
-        let isReturning = report.cluster != .uninitialized && report.application == report.cluster
+        let isReturning = report.cluster != .uninitialized && report.joinRequest == report.cluster
         return report.fault != nil || report.isReceiverRolledBack || isReturning
     }
 }

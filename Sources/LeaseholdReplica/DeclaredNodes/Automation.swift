@@ -27,7 +27,7 @@ struct Automation: Sendable {
     var timers = MemberTimers()
     var rollCall = RollCall()
     /// The cluster that this node asks to add it.
-    private(set) var application: ClusterID?
+    private(set) var joinRequest: ClusterID?
     private(set) var mayBootstrap = false
     /// The first cluster that this node has seen while its directory was empty.
     var seenCluster: ClusterID?
@@ -112,7 +112,7 @@ struct Automation: Sendable {
         nextCheck = context.now + AutomationTimes.checkInterval
         guard firstEntry == nil else { return nil }
         updateTimers(raft, context)
-        let (enrollment, previousApplication) = (enrollment(context), application.take())
+        let (enrollment, previousRequest) = (enrollment(context), joinRequest.take())
         mayBootstrap = enrollment.mayBootstrap
         switch enrollment.decision {
         case .stay where raft.isLeader: return planMembership(enrollment.own, &raft, context, &output)
@@ -126,15 +126,15 @@ struct Automation: Sendable {
             report(.waiting, Self.initializationAdvice, now: context.now, &output)
         case .found(let entry): return adopt(entry, &output)
         case .wait(let reason): report(.waiting, reason, now: context.now, &output)
-        case .apply(let cluster):
-            application = cluster
+        case .requestJoin(let cluster):
+            joinRequest = cluster
             let subject = context.cluster == cluster ? "this node was removed, and joins" : "this node joins"
             let name = declaration.own.peerAddress
             let message = "\(subject) cluster \(cluster) once its leader declares \(name) and adds it"
             report(
                 .waiting, fault == .rolledBack ? Enrollment.rollbackAdvice(for: name) : message, now: context.now,
                 &output)
-            if previousApplication != cluster { requestReports(olderThan: .zero, context, &output) }
+            if previousRequest != cluster { requestReports(olderThan: .zero, context, &output) }
         case .startOver(let next): if stopWait == nil { return startOver(with: next, context, &output) }
         }
         return nil

@@ -3,9 +3,9 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// Decides how a declared node becomes a member: as a founder, or by applying to the leader of a cluster.
+/// Decides how a declared node becomes a member: as a founder, or by a join request to the leader of a cluster.
 ///
-/// A node applies if its directory is empty, if it was removed or rolled back, or if its cluster was replaced by
+/// A node asks to join if its directory is empty, if it was removed or rolled back, or if its cluster was replaced by
 /// a restore. A node touches its directory only when a committed membership contains the next one. So a node that no
 /// leader declares keeps its data, and the next directory belongs to a cluster from its first byte on.
 struct Enrollment {
@@ -17,7 +17,7 @@ struct Enrollment {
         /// This node is a founder, and stores the first entry.
         case found(BootstrapEntry)
         /// It asks the leader of this cluster to add it.
-        case apply(to: ClusterID)
+        case requestJoin(cluster: ClusterID)
         case startOver(NextDirectory)
         /// It cannot become a member now, for this reason.
         case wait(String)
@@ -65,7 +65,7 @@ struct Enrollment {
     private var nodeWithData: NodeReport? { discovery.contacts.map(\.report).first { $0.cluster != .uninitialized } }
 
     /// A declared node whose empty directory has seen a cluster.
-    private var witness: NodeReport? {
+    private var nodeThatSawCluster: NodeReport? {
         ([own] + declaration.list.names.compactMap { discovery.contact(named: $0)?.report }).first {
             $0.seenCluster != .uninitialized
         }
@@ -105,9 +105,9 @@ struct Enrollment {
             return .wait(
                 "\(other.peerAddress) declares this node for cluster \(other.cluster); add it to this node's list")
         }
-        if let witness {
+        if let node = nodeThatSawCluster {
             return .wait(
-                "this node is empty, and waits for a node of cluster \(witness.seenCluster), which \(witness.peerAddress) "
+                "this node is empty, and waits for a node of cluster \(node.seenCluster), which \(node.peerAddress) "
                     + "has seen; start one, or add one to the list; \(Self.restoreAdvice)")
         }
         return decideBootstrap()
@@ -150,7 +150,7 @@ struct Enrollment {
         if let report = clusterReports.first(where: \.isReady) ?? clusterReports.first {
             return .exists(report.cluster, isReady: report.isReady)
         }
-        if let witness { return .seen(witness.seenCluster, by: witness.peerAddress) }
+        if let node = nodeThatSawCluster { return .seen(node.seenCluster, by: node.peerAddress) }
         let (decision, first) = (decision, declaration.list.nodes[0])
         if case .wait(let reason) = decision { return .wait(reason) }
         guard first.peerAddress == own.peerAddress else { return .redirect(clientAddress: first.clientAddress) }
@@ -239,7 +239,7 @@ struct Enrollment {
         return clusters
     }
 
-    /// Applies to a cluster, until one of its committed memberships contains the next directory.
+    /// Asks to join a cluster, until one of its committed memberships contains the next directory.
     private func join(_ cluster: ClusterID, _ reports: [NodeReport]) -> Decision {
         for report in reports where report.cluster == cluster {
             guard let member = report.membership?.members.first(where: { $0.incarnation == own.process }) else {
@@ -249,6 +249,6 @@ struct Enrollment {
             let hasLog = own.newestMembershipIndex > .zero
             return .startOver(NextDirectory(identity: identity, cluster: cluster, keepsCurrent: hasLog))
         }
-        return .apply(to: cluster)
+        return .requestJoin(cluster: cluster)
     }
 }

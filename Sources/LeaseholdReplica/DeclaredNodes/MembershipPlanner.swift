@@ -72,10 +72,10 @@ struct MembershipPlanner {
 
     private func step(forLearner learner: Member) -> Step {
         let (delay, silence) = (AutomationTimes.promotionDelay, AutomationTimes.replacementDelay)
-        // A founder that had missed the first entry may have applied, received the entry after all, and lead now.
+        // A founder that had missed the first entry may have asked to join, received the entry after all, and lead now.
         let other = learner.peerAddress == own.peerAddress ? own : discovery.contact(named: learner.peerAddress)?.report
         if let other, other.identity.incarnation != learner.incarnation,
-            other.process != learner.incarnation || other.application != own.cluster
+            other.process != learner.incarnation || other.joinRequest != own.cluster
         {
             let reason = "another data directory answers for \(describe(learner))"
             guard isGone(learner.id) else { return .later("\(reason), which is removed after \(silence) of silence") }
@@ -115,7 +115,7 @@ struct MembershipPlanner {
         }
         let known = membership.member(report.identity.node)
         if report.cluster == own.cluster, known?.incarnation == report.identity.incarnation { return nil }
-        guard report.application == own.cluster else {
+        guard report.joinRequest == own.cluster else {
             if report.cluster == .uninitialized || report.cluster == own.cluster {
                 return .blocked("\(name) does not ask to join; its log says why")
             }

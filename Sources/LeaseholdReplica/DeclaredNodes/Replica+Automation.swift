@@ -19,7 +19,7 @@ extension Replica {
     }
 
     /// Stages the directory of ``StopReason/startOver(_:)``. The next start of the node uses it. After a crash before
-    /// that, the node applies again.
+    /// that, the node asks to join again.
     package static func stage(
         _ next: NextDirectory, on disk: inout some Disk, _ configuration: ReplicaConfiguration, seed: UInt64
     ) throws(JournalError) {

@@ -129,7 +129,7 @@ extension Automation {
         switch fault {
         case .rolledBack:
             let next =
-                application == nil
+                joinRequest == nil
                 ? "start the other nodes, or run leasehold backup restore"
                 : "wait until it has joined with a new ID"
             problems.append(

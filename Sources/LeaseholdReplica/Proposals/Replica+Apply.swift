@@ -33,7 +33,7 @@ extension Replica {
             }
             turn.applyWork += machine.workOfLastEntry
             if !turn.applyOutput.events.isEmpty { recordEvents(at: stamp) }
-            notifyGroupFollowers()
+            notifyGroupSubscribers()
             audit?.recordEntry(header, of: raft.log, turn.applyOutput)
             if raft.isLeader, header.term == raft.term {
                 output.metrics.value.countEntry(header, turn.applyOutput, log: raft.log, now: now.wall)

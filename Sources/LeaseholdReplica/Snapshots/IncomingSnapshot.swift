@@ -17,7 +17,7 @@ struct IncomingSnapshot: Sendable {
     }
 
     let id: SnapshotID
-    /// The node that has sent the last piece. It may have lost its leadership when everything has arrived.
+    /// The node that has sent the last chunk. It may have lost its leadership when everything has arrived.
     var sender: NodeID
     /// How many bytes of the file were loaded.
     private(set) var loadedBytes = 0
@@ -76,9 +76,9 @@ struct ReceivedState: Sendable {
     var bootstrapEntry: [UInt8]
 }
 
-/// The snapshot that this node receives, from its first piece until consensus has installed or refused it.
+/// The snapshot that this node receives, from its first chunk until consensus has installed or refused it.
 struct IncomingSnapshotState: Sendable {
-    /// How long a snapshot is kept without another piece.
+    /// How long a snapshot is kept without another chunk.
     private static let timeout: Nanoseconds = .seconds(30)
 
     private var loading: IncomingSnapshot?
@@ -86,16 +86,16 @@ struct IncomingSnapshotState: Sendable {
     private(set) var unloadable: SnapshotID?
     /// A complete state that consensus has not installed or refused yet.
     private var received: Boxed<ReceivedState>?
-    private var lastPieceAt = MonotonicTime.zero
+    private var lastChunkAt = MonotonicTime.zero
 
     /// Whether there is a complete state that consensus has not installed or refused yet.
     var hasReceived: Bool { received != nil }
     var isLoading: Bool { loading != nil }
     var loadedBytes: Int { loading?.loadedBytes ?? 0 }
-    /// When the snapshot is abandoned without another piece.
-    var deadline: MonotonicTime { lastPieceAt + Self.timeout }
+    /// When the snapshot is abandoned without another chunk.
+    var deadline: MonotonicTime { lastChunkAt + Self.timeout }
 
-    mutating func recordPiece(now: MonotonicTime) { lastPieceAt = now }
+    mutating func recordChunk(now: MonotonicTime) { lastChunkAt = now }
 
     /// Begins to load a snapshot, unless it is already being loaded.
     /// - Returns: Whether it is a new one.
@@ -110,7 +110,7 @@ struct IncomingSnapshotState: Sendable {
         return true
     }
 
-    /// Loads a piece, if it is the next one.
+    /// Loads a chunk, if it is the next one.
     mutating func load(_ bytes: RawSpan, at offset: Int) throws(IncomingSnapshot.LoadError) {
         guard loading?.loadedBytes == offset, bytes.byteCount > 0 else { return }
         try loading?.load(bytes)

@@ -2,13 +2,13 @@ internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdWire
 
-/// A snapshot that is being sent to one peer, piece by piece. The next piece is read after the peer has confirmed the
+/// A snapshot that is being sent to one peer, chunk by chunk. The next chunk is read after the peer has confirmed the
 /// one before, and no sooner than the rate limit allows.
 struct OutgoingSnapshot: Sendable {
     enum Stage: Hashable, Sendable {
-        /// The next piece is due at ``OutgoingSnapshot/nextSend``.
+        /// The next chunk is due at ``OutgoingSnapshot/nextSend``.
         case waiting
-        /// The next piece is being read.
+        /// The next chunk is being read.
         case reading
     }
 
@@ -21,15 +21,15 @@ struct OutgoingSnapshot: Sendable {
     /// How many bytes the peer has confirmed.
     private(set) var offset = 0
     private(set) var stage = Stage.waiting
-    /// When the next piece is due, or when the last one is sent again without a response.
+    /// When the next chunk is due, or when the last one is sent again without a response.
     private(set) var nextSend: MonotonicTime
-    /// Whether there was a connection to the peer when the last piece was due.
+    /// Whether there was a connection to the peer when the last chunk was due.
     var isConnected = true
     private var sentAt = MonotonicTime.zero
     private var sentBytes = 0
-    /// How many copies of the current piece are unanswered.
+    /// How many copies of the current chunk are unanswered.
     private var unansweredCopies = 0
-    /// How many responses to copies of the previous piece may still arrive.
+    /// How many responses to copies of the previous chunk may still arrive.
     private var staleResponses = 0
     /// When the peer last confirmed more than before, or when the transfer began.
     private var progressedAt: MonotonicTime
@@ -57,7 +57,7 @@ struct OutgoingSnapshot: Sendable {
         self.progressedAt = progressedAt
     }
 
-    /// Sends a waiting piece at once, because consensus asks again.
+    /// Sends a waiting chunk at once, because consensus asks again.
     mutating func sendSoon(now: MonotonicTime) { nextSend = min(nextSend, now) }
 
     /// Records that the peer is still receiving data, so the current piece is not lost.
@@ -71,15 +71,15 @@ struct OutgoingSnapshot: Sendable {
         (unansweredCopies, staleResponses) = (0, 0)
     }
 
-    /// Records that the piece at the offset is being read.
+    /// Records that the chunk at the offset is being read.
     mutating func beginReading() {
         stage = .reading
         nextSend = .never
     }
 
-    /// Records that a piece was sent. Without a response it is sent again, ever later: the copies may be what
+    /// Records that a chunk was sent. Without a response it is sent again, ever later: the copies may be what
     /// slows the link.
-    mutating func recordSentPiece(_ count: Int, now: MonotonicTime, resendAfter timeout: Nanoseconds) {
+    mutating func recordSentChunk(_ count: Int, now: MonotonicTime, resendAfter timeout: Nanoseconds) {
         stage = .waiting
         (sentAt, sentBytes) = (now, count)
         nextSend = now + timeout * (1 << Int64(min(unansweredCopies, 3)))
@@ -120,7 +120,7 @@ struct OutgoingSnapshots: Sendable {
     var isEmpty: Bool { transfers.isEmpty }
     /// Whether a newer snapshot would set a transfer back. That is not so for a peer that has nothing and is gone.
     var isActive: Bool { transfers.contains { $0.isConnected || $0.offset > 0 } }
-    /// When a piece is due.
+    /// When a chunk is due.
     var deadline: MonotonicTime {
         var deadline = MonotonicTime.never
         for transfer in transfers { deadline = min(deadline, transfer.nextSend) }
@@ -141,7 +141,7 @@ struct OutgoingSnapshots: Sendable {
         }
     }
 
-    /// The nodes for which a piece is due, the latest transfer first.
+    /// The nodes for which a chunk is due, the latest transfer first.
     func dueNodes(now: MonotonicTime) -> [NodeID] {
         transfers.reversed().filter { $0.nextSend <= now }.map(\.node)
     }

@@ -36,10 +36,10 @@ extension Replica {
             let needsEntry = snapshots.beginDownload(
                 atLeast: index, timeout: timeout, requester, &journal, context, &output)
             if needsEntry, raft.isLeader, proposals.pulse.inFlight == nil { _ = appendPulse(now: now) }
-        case .piece(let reference, let offset, let count):
-            let piece = SnapshotDownloads.PieceRequest(
+        case .chunk(let reference, let offset, let count):
+            let chunk = SnapshotDownloads.ChunkRequest(
                 requester: requester, id: reference.id, offset: offset, count: count)
-            snapshots.enqueuePiece(piece, journal, context, &output)
+            snapshots.enqueueChunk(chunk, journal, context, &output)
         }
     }
 
@@ -53,14 +53,14 @@ extension Replica {
         }
         guard received.term == raft.term else { return }
         switch received.content {
-        case .piece(let offset, let bytes):
+        case .chunk(let offset, let bytes):
             // Only from the current leader, the only node that receives the result.
             guard raft.leader == sender.node, sender.node != configuration.id, !raft.isRemoved(sender.node) else {
                 return
             }
             var reply = SnapshotReply.refused
             do throws(IncomingSnapshot.LoadError) {
-                reply = try snapshots.receivePiece(
+                reply = try snapshots.receiveChunk(
                     body.extracting(bytes), at: offset, of: received.reference.id, from: sender.node, raft, &machine,
                     &journal, &random, context(at: now.monotonic), &output)
             } catch { handleLoadError(error, of: received.reference.id) }

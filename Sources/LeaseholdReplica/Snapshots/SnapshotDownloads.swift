@@ -1,13 +1,13 @@
 internal import LeaseholdBase
 internal import LeaseholdJournal
 
-/// Clients that download the current snapshot as a backup: when each was last active, and the pieces that they wait
+/// Clients that download the current snapshot as a backup: when each was last active, and the chunks that they wait
 /// for.
 ///
 /// Nothing else is stored for them, so a client that disappears blocks nothing.
 struct SnapshotDownloads: Sendable {
-    /// A piece that a client waits for.
-    struct PieceRequest: Sendable {
+    /// A chunk that a client waits for.
+    struct ChunkRequest: Sendable {
         var requester: Requester
         var id: SnapshotID
         var offset: Int
@@ -18,15 +18,15 @@ struct SnapshotDownloads: Sendable {
     static let maxClients = 2
     /// How long a client counts as active after its last request.
     static let clientTimeout: Nanoseconds = .seconds(10)
-    static let maxQueuedPieces = 4
+    static let maxQueuedChunks = 4
 
     private var clients: [(connection: ConnectionID, lastRequestAt: MonotonicTime)] = []
-    private var queue: [PieceRequest] = []
-    /// The piece that is being read.
-    private(set) var reading: PieceRequest?
+    private var queue: [ChunkRequest] = []
+    /// The chunk that is being read.
+    private(set) var reading: ChunkRequest?
     private var nextRead = MonotonicTime.zero
 
-    /// The number of pieces that clients wait for.
+    /// The number of chunks that clients wait for.
     var count: Int { queue.count + (reading == nil ? 0 : 1) }
 
     /// Whether a client is downloading.
@@ -49,32 +49,32 @@ struct SnapshotDownloads: Sendable {
         queue.removeAll { $0.requester.connection == connection }
     }
 
-    // MARK: Pieces
+    // MARK: Chunks
 
-    /// Queues a piece. It replaces the one that the same connection has waited for.
+    /// Queues a chunk. It replaces the one that the same connection has waited for.
     /// - Returns: False if the queue is full.
-    mutating func enqueue(_ request: PieceRequest) -> Bool {
+    mutating func enqueue(_ request: ChunkRequest) -> Bool {
         queue.removeAll { $0.requester.connection == request.requester.connection }
-        guard queue.count < Self.maxQueuedPieces else { return false }
+        guard queue.count < Self.maxQueuedChunks else { return false }
         queue.append(request)
         return true
     }
 
-    /// When the next piece may be read, by the rate limit. Never while none is queued or one is being read.
+    /// When the next chunk may be read, by the rate limit. Never while none is queued or one is being read.
     var deadline: MonotonicTime { reading == nil && !queue.isEmpty ? nextRead : .never }
 
-    /// Removes the next piece from the queue, if it is due, and records that it is being read.
-    mutating func beginReading(now: MonotonicTime) -> PieceRequest? {
+    /// Removes the next chunk from the queue, if it is due, and records that it is being read.
+    mutating func beginReading(now: MonotonicTime) -> ChunkRequest? {
         guard deadline <= now else { return nil }
         let request = queue.removeFirst()
         reading = request
         return request
     }
 
-    /// Records that the piece was read, or that it cannot be read.
-    /// - Parameter next: When the rate limit allows the next piece.
-    /// - Returns: The request, if a piece was being read.
-    mutating func finishReading(next: MonotonicTime? = nil) -> PieceRequest? {
+    /// Records that the chunk was read, or that it cannot be read.
+    /// - Parameter next: When the rate limit allows the next chunk.
+    /// - Returns: The request, if a chunk was being read.
+    mutating func finishReading(next: MonotonicTime? = nil) -> ChunkRequest? {
         if let next { nextRead = next }
         return reading.take()
     }

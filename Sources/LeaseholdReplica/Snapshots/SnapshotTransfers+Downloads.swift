@@ -2,7 +2,7 @@ internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdWire
 
-/// Backups: clients download the current snapshot, piece by piece. If it is older than requested, another one is
+/// Backups: clients download the current snapshot, chunk by chunk. If it is older than requested, another one is
 /// created.
 ///
 /// Every node serves downloads. A client first asks the leader for the commit index, and then downloads a snapshot that
@@ -80,11 +80,11 @@ extension SnapshotTransfers {
         output.refuse(requester, with: Refusal(.overloaded, retryAfter: .seconds(1), message: message), context)
     }
 
-    // MARK: Pieces
+    // MARK: Chunks
 
-    /// Queues a client's request for a piece, or refuses it.
-    mutating func enqueuePiece(
-        _ request: SnapshotDownloads.PieceRequest, _ journal: borrowing Journal, _ context: NodeContext,
+    /// Queues a client's request for a chunk, or refuses it.
+    mutating func enqueueChunk(
+        _ request: SnapshotDownloads.ChunkRequest, _ journal: borrowing Journal, _ context: NodeContext,
         _ output: inout TurnOutput
     ) {
         let (installed, readable) = (journal.snapshot?.id, journal.readableSnapshot?.id)
@@ -103,17 +103,17 @@ extension SnapshotTransfers {
         output.refuse(requester, with: Refusal(.snapshotGone, message: message), context)
     }
 
-    /// Reads the next piece for a client, if it is due.
-    mutating func readNextDownloadPiece(_ journal: inout Journal, _ context: NodeContext, _ output: inout TurnOutput) {
+    /// Reads the next chunk for a client, if it is due.
+    mutating func readNextDownloadChunk(_ journal: inout Journal, _ context: NodeContext, _ output: inout TurnOutput) {
         guard let request = downloads.beginReading(now: context.now) else { return }
-        let count = min(request.count, WireLimits.snapshotPieceBytes)
+        let count = min(request.count, WireLimits.snapshotChunkBytes)
         let isReading = journal.readSnapshot(
             for: .client, request.id, from: request.offset, count: count, into: &output.diskEffects)
         if !isReading { failDownload("another snapshot counts by now", context, &output) }
     }
 
-    /// Sends a piece that was read for a client.
-    mutating func sendDownloadPiece(
+    /// Sends a chunk that was read for a client.
+    mutating func sendDownloadChunk(
         _ bytes: RawSpan, at offset: Int, of id: SnapshotID, _ context: NodeContext, _ output: inout TurnOutput
     ) {
         let spacing = Int64(bytes.byteCount) * 1_000_000_000 / Int64(max(1, bytesPerSecondEach(context)))
@@ -122,15 +122,15 @@ extension SnapshotTransfers {
         }
         let header = context.responseHeader(for: request.requester, .snapshot)
         let start = output.bytes.count
-        SnapshotResponse.encodeFrame(piece: bytes, at: offset, of: SnapshotReference(id), header, into: &output.bytes)
+        SnapshotResponse.encodeFrame(chunk: bytes, at: offset, of: SnapshotReference(id), header, into: &output.bytes)
         output.send(from: start, to: request.requester.connection)
-        // After the last piece the client no longer counts.
+        // After the last chunk the client no longer counts.
         if offset + bytes.byteCount == id.byteCount {
             downloads.removeClient(request.requester.connection)
         }
     }
 
-    /// Refuses the piece that was being read for a client.
+    /// Refuses the chunk that was being read for a client.
     mutating func failDownload(_ message: String, _ context: NodeContext, _ output: inout TurnOutput) {
         guard let request = downloads.finishReading() else { return }
         refuseReplacedSnapshot(request.requester, message, context, &output)

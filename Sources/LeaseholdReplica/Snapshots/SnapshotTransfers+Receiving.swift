@@ -6,8 +6,8 @@ internal import Raft
 
 /// Receives a snapshot from the leader.
 extension SnapshotTransfers {
-    /// Receives a piece. The journal writes it to a file, and it is loaded into a second state beside the current one.
-    mutating func receivePiece(
+    /// Receives a chunk. The journal writes it to a file, and it is loaded into a second state beside the current one.
+    mutating func receiveChunk(
         _ bytes: RawSpan, at offset: Int, of id: SnapshotID, from sender: NodeID, _ raft: borrowing RaftNode,
         _ machine: inout StateMachine, _ journal: inout Journal, _ random: inout RandomSource, _ context: NodeContext,
         _ output: inout TurnOutput
@@ -21,14 +21,14 @@ extension SnapshotTransfers {
         // A snapshot of the state that is about to be replaced is useless. Nor may another be begun while this one
         // arrives: it would block this one again and again.
         abandonCreation(&machine, &output)
-        incoming.recordPiece(now: context.now)
+        incoming.recordChunk(now: context.now)
         creation.postpone(until: context.now + configuration.electionTimeout * 2)
         switch journal.receiveSnapshot(
             id, from: offset, bytes: bytes, now: context.now, into: &output.diskEffects)
         {
         case .next(let next):
             if next == offset + bytes.byteCount {
-                try loadPiece(bytes, at: offset, of: id, from: sender, &journal, &random, &output)
+                try loadChunk(bytes, at: offset, of: id, from: sender, &journal, &random, &output)
             }
             guard next == incoming.loadedBytes else {
                 // The file and the loaded state differ. The transfer starts again.
@@ -38,7 +38,7 @@ extension SnapshotTransfers {
             }
             return .next(offset: next)
         case .complete:
-            try loadPiece(bytes, at: offset, of: id, from: sender, &journal, &random, &output)
+            try loadChunk(bytes, at: offset, of: id, from: sender, &journal, &random, &output)
             return .complete
         case .notNeeded: return .notNeeded
         case .busy: return .busy
@@ -49,8 +49,8 @@ extension SnapshotTransfers {
         }
     }
 
-    /// Loads a piece, if it is the next one.
-    private mutating func loadPiece(
+    /// Loads a chunk, if it is the next one.
+    private mutating func loadChunk(
         _ bytes: RawSpan, at offset: Int, of id: SnapshotID, from sender: NodeID, _ journal: inout Journal,
         _ random: inout RandomSource, _ output: inout TurnOutput
     ) throws(IncomingSnapshot.LoadError) {

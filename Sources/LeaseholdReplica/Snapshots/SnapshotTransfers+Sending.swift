@@ -4,7 +4,7 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// Sends snapshots to peers that need entries which are no longer in the log. Each peer gets one piece at a time.
+/// Sends snapshots to peers that need entries which are no longer in the log. Each peer gets one chunk at a time.
 ///
 /// Functions return the event that consensus has to learn about, if there is one.
 extension SnapshotTransfers {
@@ -25,16 +25,16 @@ extension SnapshotTransfers {
         return nil
     }
 
-    /// Reads the pieces that are due. Ends transfers without progress.
+    /// Reads the chunks that are due. Ends transfers without progress.
     /// - Returns: The peers of the ended transfers.
-    mutating func sendDuePieces(
+    mutating func sendDueChunks(
         _ journal: inout Journal, _ peers: borrowing Peers, _ context: NodeContext, _ output: inout TurnOutput
     ) -> [NodeID] {
         if !context.isLeader { outgoing.removeAll() }
         var failed: [NodeID] = []
         for node in outgoing.dueNodes(now: context.now) {
             guard outgoing[node]?.hasTimedOut(now: context.now) == true else {
-                readPiece(for: node, &journal, peers, context, &output)
+                readChunk(for: node, &journal, peers, context, &output)
                 continue
             }
             output.hit(.snapshotSendTimedOut)
@@ -47,9 +47,9 @@ extension SnapshotTransfers {
         return failed
     }
 
-    // MARK: Pieces
+    // MARK: Chunks
 
-    private mutating func readPiece(
+    private mutating func readChunk(
         for node: NodeID, _ journal: inout Journal, _ peers: borrowing Peers, _ context: NodeContext,
         _ output: inout TurnOutput
     ) {
@@ -61,25 +61,25 @@ extension SnapshotTransfers {
         guard offset < id.byteCount else {
             // The peer has everything and installs it. It is asked from time to time, because it may also have lost
             // everything.
-            return sendPiece(RawSpan(), at: offset, of: id, to: node, peers, context, &output)
+            return sendChunk(RawSpan(), at: offset, of: id, to: node, peers, context, &output)
         }
         outgoing[node]?.beginReading()
         let isReading = journal.readSnapshot(
-            for: .peer(node), id, from: offset, count: configuration.snapshotPieceBytes, into: &output.diskEffects)
+            for: .peer(node), id, from: offset, count: configuration.snapshotChunkBytes, into: &output.diskEffects)
         if !isReading { pauseSending(to: node, context) }
     }
 
-    /// Handles that a piece was read for a peer or a client, or could not be read.
-    mutating func handlePieceRead(
+    /// Handles that a chunk was read for a peer or a client, or could not be read.
+    mutating func handleChunkRead(
         _ completion: DiskCompletion, bytes: RawSpan, _ journal: inout Journal, _ peers: borrowing Peers,
         _ context: NodeContext, _ output: inout TurnOutput
     ) -> RaftEvent? {
         switch journal.handleSnapshotReadCompletion(completion, bytes: bytes) {
-        case .piece(.peer(let node), let id, let offset):
+        case .chunk(.peer(let node), let id, let offset):
             guard let transfer = outgoing[node], transfer.id == id, transfer.stage == .reading,
                 transfer.offset == offset
             else { break }
-            sendPiece(bytes, at: offset, of: id, to: node, peers, context, &output)
+            sendChunk(bytes, at: offset, of: id, to: node, peers, context, &output)
         case .replaced(.peer(let node), _):
             output.hit(.snapshotReplacedWhileSent)
             outgoing[node]?.pause(until: context.now)
@@ -88,7 +88,7 @@ extension SnapshotTransfers {
             output.log(.error, error.code, error.description)
             creation.damagedSnapshot = journal.snapshot?.id
             return abandonSending(to: node)
-        case .piece(.client, let id, let offset): sendDownloadPiece(bytes, at: offset, of: id, context, &output)
+        case .chunk(.client, let id, let offset): sendDownloadChunk(bytes, at: offset, of: id, context, &output)
         case .replaced(.client, _): failDownload("another snapshot counts by now", context, &output)
         case .failed(.client, let error):
             output.log(.error, error.code, error.description)
@@ -99,23 +99,23 @@ extension SnapshotTransfers {
         return nil
     }
 
-    private mutating func sendPiece(
+    private mutating func sendChunk(
         _ bytes: RawSpan, at offset: Int, of id: SnapshotID, to node: NodeID, _ peers: borrowing Peers,
         _ context: NodeContext, _ output: inout TurnOutput
     ) {
         guard let route = peers.route(to: node) else { return pauseSending(to: node, context) }
         let timeout = configuration.electionTimeout
-        outgoing[node]?.recordSentPiece(bytes.byteCount, now: context.now, resendAfter: timeout)
+        outgoing[node]?.recordSentChunk(bytes.byteCount, now: context.now, resendAfter: timeout)
         let start = output.bytes.count
         SnapshotMessageCodec.encodeFrame(
-            piece: bytes, at: offset, of: SnapshotReference(id), term: context.term, route.envelope, into: &output.bytes
+            chunk: bytes, at: offset, of: SnapshotReference(id), term: context.term, route.envelope, into: &output.bytes
         )
         output.send(from: start, to: route.connection)
     }
 
     // MARK: Replies
 
-    /// Handles a peer's reply to a piece.
+    /// Handles a peer's reply to a chunk.
     /// - Parameter current: The snapshot that the journal has now.
     mutating func handleReply(
         _ reply: SnapshotReply, to reference: SnapshotReference, from node: NodeID, current: SnapshotID?,

@@ -40,8 +40,8 @@ struct SnapshotTransfers: Sendable {
             }
             continueCreation(&machine, &journal, context, &output)
         }
-        let failed = sendDuePieces(&journal, peers, context, &output)
-        readNextDownloadPiece(&journal, context, &output)
+        let failed = sendDueChunks(&journal, peers, context, &output)
+        readNextDownloadChunk(&journal, context, &output)
         return failed
     }
 
@@ -83,8 +83,8 @@ struct SnapshotTransfers: Sendable {
         var found: [String] = []
         if !isLeader, !outgoing.isEmpty { found.append("a node that does not lead sends snapshots") }
         if incoming.hasReceived { found.append("a received state outlives its turn") }
-        if downloads.count > SnapshotDownloads.maxQueuedPieces + 1 {
-            found.append("\(downloads.count) pieces wait for clients")
+        if downloads.count > SnapshotDownloads.maxQueuedChunks + 1 {
+            found.append("\(downloads.count) chunks wait for clients")
         }
         return found
     }

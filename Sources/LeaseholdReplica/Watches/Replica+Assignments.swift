@@ -37,7 +37,7 @@ extension Replica {
         if version == request.knownVersion { content = .unchanged }
         // A follower passes on only one response. Its client learns of a change when it asks again.
         if content == .unchanged, !isForwarded(requester) {
-            watches.groupFollowers.add(
+            watches.groupSubscribers.add(
                 requester, ownedBy: ticket.owner, of: group, wantsOwners: request.worker == nil, now: now.monotonic)
         }
         respond(to: requester, with: AssignmentResponse(metadata: metadata, version: version, content: content))
@@ -60,11 +60,12 @@ extension Replica {
     ///
     /// Workers get a notice only if the assignment may have changed, and not for each move. The answer to a roll call
     /// changes it without an event.
-    mutating func notifyGroupFollowers() {
-        guard !watches.groupFollowers.isEmpty else { return }
+    mutating func notifyGroupSubscribers() {
+        guard !watches.groupSubscribers.isEmpty else { return }
         let notice = AssignmentResponse(metadata: ReadMetadata(index: appliedIndex), version: 0, content: .notice)
         for change in machine.groupChanges {
-            for requester in watches.groupFollowers.remove(after: change) where sessions[requester.connection] != nil {
+            for requester in watches.groupSubscribers.remove(after: change) where sessions[requester.connection] != nil
+            {
                 output.hit(.groupChangeAnnounced)
                 respond(to: requester, with: notice)
             }
@@ -82,7 +83,7 @@ extension Replica {
 /// A client asks again every two seconds, so a request is kept only a little longer. Requests are in two generations,
 /// and the older one is dropped as a whole. A request beyond the limit gets no notice, and its client learns of a
 /// change when it asks again.
-struct GroupFollowers: Sendable {
+struct GroupSubscribers: Sendable {
     private struct Topic: Hashable {
         var group: [UInt8]
         var wantsOwners: Bool
@@ -90,13 +91,13 @@ struct GroupFollowers: Sendable {
 
     private struct Generation {
         /// Never iterated.
-        var followers: [Topic: [(requester: Requester, owner: FairShare.Owner)]] = [:]
+        var subscribers: [Topic: [(requester: Requester, owner: FairShare.Owner)]] = [:]
         var countsByOwner: [FairShare.Owner: Int] = [:]
         var count = 0
 
         mutating func remove(_ topic: Topic) -> [Requester] {
-            let removed = followers.removeValue(forKey: topic) ?? []
-            for follower in removed { countsByOwner[follower.owner]? -= 1 }
+            let removed = subscribers.removeValue(forKey: topic) ?? []
+            for subscriber in removed { countsByOwner[subscriber.owner]? -= 1 }
             count -= removed.count
             return removed.map(\.requester)
         }
@@ -115,12 +116,12 @@ struct GroupFollowers: Sendable {
     ) {
         if now >= currentEndsAt {
             (previous, current) = (current, Generation())
-            currentEndsAt = now + ReplicaLimits.groupFollowerLifetime
+            currentEndsAt = now + ReplicaLimits.groupSubscriberLifetime
         }
-        guard current.count < ReplicaLimits.groupFollowers,
-            current.countsByOwner[owner, default: 0] < ReplicaLimits.groupFollowers / 4
+        guard current.count < ReplicaLimits.groupSubscribers,
+            current.countsByOwner[owner, default: 0] < ReplicaLimits.groupSubscribers / 4
         else { return }
-        current.followers[Topic(group: group, wantsOwners: wantsOwners), default: []].append((requester, owner))
+        current.subscribers[Topic(group: group, wantsOwners: wantsOwners), default: []].append((requester, owner))
         current.countsByOwner[owner, default: 0] += 1
         current.count += 1
     }

@@ -31,7 +31,7 @@ extension Replica {
     }
 
     /// Responds to the requests that follow the claims which the last applied entry has granted or ended.
-    mutating func notifyFollowers() {
+    mutating func notifyClaimSubscribers() {
         for event in turn.applyOutput.events {
             switch event.kind {
             case .granted, .ended: break
@@ -40,7 +40,7 @@ extension Replica {
             #if PLANTED_BUGS
             if planted(.followedClaimNotAnnounced) { continue }
             #endif
-            for requester in watches.removeFollowers(of: event.claimID) where sessions[requester.connection] != nil {
+            for requester in watches.removeSubscribers(of: event.claimID) where sessions[requester.connection] != nil {
                 respond(to: requester, with: .changed(grantNotice(of: event.claimID, for: requester.connection)))
             }
         }

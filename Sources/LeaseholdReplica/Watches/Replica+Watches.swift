@@ -76,7 +76,7 @@ extension Replica {
     mutating func recordEvents(at stamp: EntryStamp) {
         watches.record(turn.applyOutput, at: stamp)
         notifyGrantedClients()
-        notifyFollowers()
+        notifyClaimSubscribers()
     }
 
     /// Tells clients that a claim which waited in a queue now holds its lease.

@@ -20,8 +20,8 @@ struct Watches: Sendable {
     private(set) var watchers: Watchers
     /// The requests that follow each waiting claim, oldest first. An element is removed when its claim leaves the
     /// queue. Never iterated.
-    private var followers: [ClaimID: [Requester]] = [:]
-    var groupFollowers = GroupFollowers()
+    private var subscribers: [ClaimID: [Requester]] = [:]
+    var groupSubscribers = GroupSubscribers()
 
     init(log: EventLog, watchers: Watchers) {
         self.log = log
@@ -49,20 +49,20 @@ struct Watches: Sendable {
     mutating func reset(after index: LogIndex) {
         log.reset(after: index)
         watchers.reset(to: log)
-        followers.removeAll()
+        subscribers.removeAll()
     }
 
     // MARK: Waiting claims
 
     /// Records that a request follows a waiting claim.
     mutating func follow(_ claim: ClaimID, for requester: Requester) {
-        if followers[claim]?.count == ReplicaLimits.followersPerClaim { followers[claim]?.removeFirst() }
-        followers[claim, default: []].append(requester)
+        if subscribers[claim]?.count == ReplicaLimits.subscribersPerClaim { subscribers[claim]?.removeFirst() }
+        subscribers[claim, default: []].append(requester)
     }
 
     /// Forgets a claim that has left its queue. Returns the requests that followed it.
-    mutating func removeFollowers(of claim: ClaimID) -> [Requester] {
-        followers.isEmpty ? [] : followers.removeValue(forKey: claim) ?? []
+    mutating func removeSubscribers(of claim: ClaimID) -> [Requester] {
+        subscribers.isEmpty ? [] : subscribers.removeValue(forKey: claim) ?? []
     }
 
     // MARK: Requests

@@ -32,7 +32,7 @@ package struct ChildProcess: Hashable, Sendable {
         /// The terminal whose foreground group becomes the child's own group.
         package var foregroundTerminal: Int32?
         /// Joins the child's own group before the program starts. Needs ``hasOwnGroup`` and ``diesWithParent``.
-        package var witness: SignalWitness?
+        package var signalProbe: SignalProbe?
 
         /// Creates options that inherit everything.
         package init(arguments: [String]) { self.arguments = arguments }
@@ -69,7 +69,7 @@ package struct ChildProcess: Hashable, Sendable {
             unsafe raw.inherits_blocked_signals = options.inheritsBlockedSignals ? 1 : 0
             unsafe raw.inherited_descriptor = options.inheritedDescriptor ?? -1
             unsafe raw.terminal = options.foregroundTerminal ?? -1
-            unsafe raw.witness = options.witness?.process.id ?? 0
+            unsafe raw.signal_probe = options.signalProbe?.process.id ?? 0
             return unsafe leasehold_spawn(&raw)
         }
         return ChildProcess(id: id)

@@ -25,7 +25,7 @@ package enum ResponseKind: UInt8, Hashable, Sendable, CaseIterable {
     case transferred = 10
     /// The members of the cluster, after the requested change if there was one. Contains a ``MemberList``.
     case members = 11
-    /// A snapshot's reference or a piece of it: ``SnapshotResponse``.
+    /// A snapshot's reference or a chunk of it: ``SnapshotResponse``.
     case snapshot = 12
     /// The validity of a fencing token: ``TokenResponse``.
     case token = 13

@@ -18,11 +18,11 @@ package struct SnapshotReference: Hashable, Sendable {
     }
 }
 
-/// Downloads a snapshot from a node's disk. The client first requests its reference, and then each piece of the file.
+/// Downloads a snapshot from a node's disk. The client first requests its reference, and then each chunk of the file.
 /// The node keeps no state for a download.
 ///
 ///     begin   | 1 u8 | at least u64 | timeout u64 |
-///     piece   | 2 u8 | index u64 | term u64 | bytes u64 | checksum u32 | offset u64 | count u32 |
+///     chunk   | 2 u8 | index u64 | term u64 | bytes u64 | checksum u32 | offset u64 | count u32 |
 ///
 /// The response is a ``SnapshotResponse``, or a refusal with ``RefusalCode/snapshotInProgress`` or
 /// ``RefusalCode/snapshotGone``.
@@ -31,7 +31,7 @@ package enum SnapshotRequest: Hashable, Sendable {
     /// If that makes no progress for `timeout`, it refuses with ``RefusalCode/snapshotGone``.
     case begin(atLeast: LogIndex, timeout: Nanoseconds = .seconds(10))
     /// Requests up to `count` bytes of the snapshot from an offset on.
-    case piece(SnapshotReference, offset: Int, count: Int)
+    case chunk(SnapshotReference, offset: Int, count: Int)
 
     package func encode(into bytes: inout [UInt8]) {
         switch self {
@@ -39,8 +39,8 @@ package enum SnapshotRequest: Hashable, Sendable {
             bytes.append(SnapshotStep.begin.rawValue)
             bytes.append(uint64: index.rawValue)
             bytes.append(nanoseconds: timeout)
-        case .piece(let reference, let offset, let count):
-            bytes.append(SnapshotStep.piece.rawValue)
+        case .chunk(let reference, let offset, let count):
+            bytes.append(SnapshotStep.chunk.rawValue)
             reference.encode(into: &bytes)
             bytes.append(uint64: UInt64(offset))
             bytes.append(uint32: UInt32(clamping: count))
@@ -53,11 +53,11 @@ package enum SnapshotRequest: Hashable, Sendable {
         var reader = ByteReader(body)
         switch try SnapshotStep(decoding: &reader) {
         case .begin: self = .begin(atLeast: LogIndex(try reader.uint64()), timeout: try reader.nanoseconds())
-        case .piece:
+        case .chunk:
             let reference = try SnapshotReference(decoding: &reader)
             let (offset, count) = (try reader.uint64(), try reader.uint32())
             guard offset < UInt64(reference.byteCount), count > 0 else { throw .invalid }
-            self = .piece(reference, offset: Int(offset), count: Int(count))
+            self = .chunk(reference, offset: Int(offset), count: Int(count))
         }
         try reader.skipOptionalFields()
         try reader.expectEnd()
@@ -67,12 +67,12 @@ package enum SnapshotRequest: Hashable, Sendable {
 /// The response to a ``SnapshotRequest``.
 ///
 ///     begun   | 1 u8 | index u64 | term u64 | bytes u64 | checksum u32 |
-///     piece   | 2 u8 | index u64 | term u64 | bytes u64 | checksum u32 | offset u64 | bytes to the end of the frame
+///     chunk   | 2 u8 | index u64 | term u64 | bytes u64 | checksum u32 | offset u64 | bytes to the end of the frame
 package enum SnapshotResponse: Hashable, Sendable {
     /// The newest snapshot.
     case begun(SnapshotReference)
     /// Bytes of the snapshot.
-    indirect case piece(SnapshotPiece)
+    indirect case chunk(SnapshotChunk)
 
     /// Appends a response with a reference as a complete frame. Sets the header's kind.
     package static func encodeFrame(
@@ -83,18 +83,18 @@ package enum SnapshotResponse: Hashable, Sendable {
         FrameWriter.finish(at: start, in: &bytes)
     }
 
-    /// Appends a response with a piece as a complete frame. Sets the header's kind. The piece has between 1 and
-    /// ``WireLimits/snapshotPieceBytes`` bytes.
+    /// Appends a response with a chunk as a complete frame. Sets the header's kind. The chunk has between 1 and
+    /// ``WireLimits/snapshotChunkBytes`` bytes.
     package static func encodeFrame(
-        piece: RawSpan, at offset: Int, of reference: SnapshotReference, _ header: ResponseHeader,
+        chunk: RawSpan, at offset: Int, of reference: SnapshotReference, _ header: ResponseHeader,
         into bytes: inout [UInt8]
     ) {
         precondition(
-            (1...WireLimits.snapshotPieceBytes).contains(piece.byteCount),
-            "a piece must have between one byte and its limit")
-        let start = begin(.piece, reference, header, in: &bytes)
+            (1...WireLimits.snapshotChunkBytes).contains(chunk.byteCount),
+            "a chunk must have between one byte and its limit")
+        let start = begin(.chunk, reference, header, in: &bytes)
         bytes.append(uint64: UInt64(offset))
-        bytes.append(bytes: piece)
+        bytes.append(bytes: chunk)
         FrameWriter.finish(at: start, in: &bytes)
     }
 
@@ -109,7 +109,7 @@ package enum SnapshotResponse: Hashable, Sendable {
         return start
     }
 
-    /// Decodes a response's body. Rejects a piece outside the file.
+    /// Decodes a response's body. Rejects a chunk outside the file.
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         let step = try SnapshotStep(decoding: &reader)
@@ -118,21 +118,21 @@ package enum SnapshotResponse: Hashable, Sendable {
         case .begin:
             try reader.skipOptionalFields()
             self = .begun(reference)
-        case .piece:
+        case .chunk:
             let offset = try reader.uint64()
             let count = reader.remaining
-            guard (1...WireLimits.snapshotPieceBytes).contains(count), offset < UInt64(reference.byteCount),
+            guard (1...WireLimits.snapshotChunkBytes).contains(count), offset < UInt64(reference.byteCount),
                 UInt64(count) <= UInt64(reference.byteCount) - offset
             else { throw .invalid }
             var bytes: [UInt8] = []
             bytes.append(bytes: try reader.slice(count))
-            self = .piece(SnapshotPiece(reference: reference, offset: Int(offset), bytes: bytes))
+            self = .chunk(SnapshotChunk(reference: reference, offset: Int(offset), bytes: bytes))
         }
         try reader.expectEnd()
     }
 }
 
-package struct SnapshotPiece: Hashable, Sendable {
+package struct SnapshotChunk: Hashable, Sendable {
     package var reference: SnapshotReference
     package var offset: Int
     /// The bytes. At least one.
@@ -147,7 +147,7 @@ package struct SnapshotPiece: Hashable, Sendable {
 
 private enum SnapshotStep: UInt8 {
     case begin = 1
-    case piece = 2
+    case chunk = 2
 
     init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
         guard let step = SnapshotStep(rawValue: try reader.byte()) else { throw .unsupported }

@@ -14,7 +14,7 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     case raftAppendEntries = 5
     /// A message for the bootstrap of a cluster: see `BootstrapMessageCodec`.
     case bootstrap = 6
-    /// A piece of a snapshot, or the reply to one: see `SnapshotMessageCodec`.
+    /// A chunk of a snapshot, or the reply to one: see `SnapshotMessageCodec`.
     case snapshot = 7
     /// What a declared node says about itself, as a request and as its response: `NodeReport`. It needs no
     /// ``peerHello``, because the node may have no ID yet.

@@ -8,8 +8,8 @@ package enum WireLimits {
     package static let bodyBytes = frameBytes - FrameHeader.byteCount
     /// The maximum size of all entries in one append, in bytes.
     package static let appendBytes = bodyBytes - 256
-    /// The maximum size of a piece of a snapshot in bytes (``ConnectionErrorCode/malformed``).
-    package static let snapshotPieceBytes = 256 << 10
+    /// The maximum size of a chunk of a snapshot in bytes (``ConnectionErrorCode/malformed``).
+    package static let snapshotChunkBytes = 256 << 10
     /// The maximum length of an address in bytes: `host:port`, `[v6]:port` or `unix:path`
     /// (``ConnectionErrorCode/malformed``).
     package static let addressBytes = 255

@@ -48,25 +48,25 @@ def restore(cluster, node, source, *flags):
 
 
 def test_rolled_back_node_stays_out_of_consensus_and_joins_a_majority_as_a_learner(cluster):
-    node, witness, absent = cluster.declared
+    node, peer, absent = cluster.declared
     copy_directory(node)
     grant_without(cluster, absent)
-    earlier_log = witness.said()
+    earlier_log = peer.said()
     roll_back(node)
-    # A witness that still leads would add the node as a learner, and wait 30 s for that process after the restarts.
-    wait_for(lambda: " leader_lost " in witness.said().removeprefix(earlier_log), 30, "a witness without a leader")
+    # A peer that still leads would add the node as a learner, and wait 30 s for that process after the restarts.
+    wait_for(lambda: " leader_lost " in peer.said().removeprefix(earlier_log), 30, "a peer without a leader")
     node.start()
     node.await_log("was rolled back, and the others have no leader")
     assert " disk_rolled_back " in node.said()
     assert "leasehold backup restore" in str(await_problem(node, "disk_rolled_back")["problems"])
     # These two lack the grants, and have no evidence against each other.
-    witness.kill()
+    peer.kill()
     node.kill()
     absent.start()
     node.start()
     node.await_log("restore a backup")
     assert " leads in term " not in absent.said() and not os.path.exists(f"{node.data}/previous")
-    witness.start()
+    peer.start()
     node.await_log("has added this node as learner 4")
     wait_for(lambda: os.path.exists(f"{node.data}/previous/identity"), 30, "the old data in the folder previous")
     assert cluster.line.value(None, "get", "db/4")["holders"]

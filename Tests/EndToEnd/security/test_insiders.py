@@ -60,7 +60,7 @@ def usurping_frames(sender, receiver):
         wire.frame(wire.RAFT, header + struct.pack("<BQQB", 3, last + 1, term, 1)),
         wire.frame(wire.RAFT, header + struct.pack("<BB", 4, 1)),
         wire.frame(wire.RAFT, header + struct.pack("<BQQ", 6, last, 1)),
-        # An order to start an election, a notice that the receiver was removed, and a piece of a snapshot.
+        # An order to start an election, a notice that the receiver was removed, and a chunk of a snapshot.
         wire.frame(wire.RAFT, header + b"\x08"),
         wire.frame(wire.RAFT, header + struct.pack("<BQQ", 9, last + 1, term)),
         wire.frame(wire.SNAPSHOT, header + struct.pack("<QQQIBQ", last + 100, term, 4096, 1, 1, 0) + bytes(64)),

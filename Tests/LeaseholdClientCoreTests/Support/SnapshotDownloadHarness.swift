@@ -34,12 +34,12 @@ struct SnapshotDownloadHarness {
     var bytes: [UInt8] = []
     var events: [SnapshotDownload.Event] = []
     var servers: [NodeID] = []
-    /// Called before each piece is sent.
-    var beforePiece: (inout SnapshotDownloadHarness) -> Void = { _ in }
+    /// Called before each chunk is sent.
+    var beforeChunk: (inout SnapshotDownloadHarness) -> Void = { _ in }
     private var connections: [(connection: ConnectionID, node: Int)] = []
     private var seen = 0
 
-    init(_ plan: SnapshotDownloadOptions = SnapshotDownloadOptions(pieceBytes: 100), nodes: Int = 3) {
+    init(_ plan: SnapshotDownloadOptions = SnapshotDownloadOptions(chunkBytes: 100), nodes: Int = 3) {
         client = ClientHarness()
         download = SnapshotDownload(plan, now: client.now)
         self.nodes = [Node](repeating: Node(), count: nodes)
@@ -144,8 +144,8 @@ struct SnapshotDownloadHarness {
             }
             nodes[node].requestCount += 1
             guard !nodes[node].isSilent else { return }
-            if case .piece = requestCount {
-                beforePiece(&self)
+            if case .chunk = requestCount {
+                beforeChunk(&self)
                 guard nodes[node].isUp else { return }
             }
             answer(requestCount, request, by: node, into: &frame)
@@ -172,12 +172,12 @@ struct SnapshotDownloadHarness {
             nodes[node].requestsUntilSnapshot -= 1
             if nodes[node].requestsUntilSnapshot == 0 { nodes[node].snapshot = Self.snapshot(nodes[node].applied) }
             refuse(.snapshotInProgress)
-        case .piece(let reference, let offset, let count):
+        case .chunk(let reference, let offset, let count):
             guard let snapshot = nodes[node].snapshot, snapshot.reference == reference else {
                 return refuse(.snapshotGone)
             }
-            let piece = Array(snapshot.bytes[offset..<min(offset + count, snapshot.bytes.count)])
-            SnapshotResponse.encodeFrame(piece: piece.span.bytes, at: offset, of: reference, header, into: &frame)
+            let chunk = Array(snapshot.bytes[offset..<min(offset + count, snapshot.bytes.count)])
+            SnapshotResponse.encodeFrame(chunk: chunk.span.bytes, at: offset, of: reference, header, into: &frame)
         }
     }
 

@@ -123,15 +123,15 @@ struct BackupDownloadTests {
         return (output, code)
     }
 
-    @Test func streamWritesItsLastPieceOnlyAfterAllChecks() throws {
+    @Test func streamWritesItsLastChunkOnlyAfterAllChecks() throws {
         let first = Array(bytes.prefix(500))
-        let pieces: [SnapshotDownload.Event] = [.bytes(first), .bytes(Array(bytes.dropFirst(500)))]
-        #expect(try stream([began(1)] + pieces + [.complete]) == (bytes, nil))
-        #expect(try stream([began(1)] + pieces) == (first, nil))
+        let chunks: [SnapshotDownload.Event] = [.bytes(first), .bytes(Array(bytes.dropFirst(500)))]
+        #expect(try stream([began(1)] + chunks + [.complete]) == (bytes, nil))
+        #expect(try stream([began(1)] + chunks) == (first, nil))
         let other = SnapshotReference(
             position: LogPosition(index: reference.index, term: Term(1)), byteCount: reference.byteCount,
             checksum: ~reference.checksum)
-        #expect(try stream([.began(other, from: NodeID(1))] + pieces + [.complete]) == (first, .corrupt))
+        #expect(try stream([.began(other, from: NodeID(1))] + chunks + [.complete]) == (first, .corrupt))
         var damaged = Array(bytes.dropFirst(500))
         damaged[0] ^= 1
         #expect(try stream([began(1), .bytes(first), .bytes(damaged), .complete]) == (first, .corrupt))

@@ -56,14 +56,14 @@ extension JournalHarness {
         flush()
     }
 
-    /// Offers pieces of a snapshot until it is complete.
+    /// Offers chunks of a snapshot until it is complete.
     @discardableResult mutating func receive(
-        _ index: LogIndex, _ term: Term, count: Int? = nil, piece: Int = 200
+        _ index: LogIndex, _ term: Term, count: Int? = nil, chunk: Int = 200
     ) -> SnapshotReceipt {
         let (bytes, id) = Self.file(index, term, count: count)
         var offset = 0
         for _ in 0..<100_000 {
-            let end = min(bytes.count, offset + piece)
+            let end = min(bytes.count, offset + chunk)
             let receipt = journal.receiveSnapshot(
                 id, from: offset, bytes: bytes.span.bytes.extracting(offset..<end), now: now, into: &effects)
             switch receipt {

@@ -38,10 +38,10 @@ struct SnapshotTransfersTests {
         #expect(!snapshots.violations(isLeader: false).isEmpty, "a follower sends no snapshots")
     }
 
-    @Test func onePieceIsReadAtATimeWithinTheRateLimit() {
+    @Test func oneChunkIsReadAtATimeWithinTheRateLimit() {
         var downloads = SnapshotDownloads()
         for slot in 1...2 {
-            let request = SnapshotDownloads.PieceRequest(requester: requester(slot), id: id, offset: 0, count: 10)
+            let request = SnapshotDownloads.ChunkRequest(requester: requester(slot), id: id, offset: 0, count: 10)
             let isQueued = downloads.enqueue(request)
             #expect(isQueued)
         }

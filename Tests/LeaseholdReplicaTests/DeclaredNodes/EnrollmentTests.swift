@@ -29,7 +29,7 @@ struct EnrollmentTests {
         (scene.own.fault, scene.own.hasLeader) = (.diverged, false)
         #expect(waits(decide(scene), for: "backup restore"))
         scene.own.fault = .rolledBack
-        #expect(decide(scene) == .apply(to: DeclaredScene.cluster))
+        #expect(decide(scene) == .requestJoin(cluster: DeclaredScene.cluster))
         for name in ["b", "c"] { scene[name]?.hasLeader = false }
         #expect(waits(decide(scene), for: "restore a backup"))
     }
@@ -60,13 +60,13 @@ struct EnrollmentTests {
     @Test func bootstrapNeedsEveryNodeEmptyWithTheSameList() {
         let scene = DeclaredScene(list: "abc")
         #expect(decide(scene) == .awaitInitialization)
-        var (silent, different, witness) = (scene, scene, scene)
+        var (silent, different, seen) = (scene, scene, scene)
         silent["c"] = nil
         different["c"]?.declared = ["a", "c", "d"]
-        witness["c"]?.seenCluster = DeclaredScene.cluster
+        seen["c"]?.seenCluster = DeclaredScene.cluster
         #expect(waits(decide(silent), for: "c does not answer"))
         #expect(waits(decide(different), for: "c has another list"))
-        #expect(waits(decide(witness), for: "which c has seen"))
+        #expect(waits(decide(seen), for: "which c has seen"))
         #expect(waits(decide(DeclaredScene(list: "bcd")), for: "not in this node's list"))
     }
 
@@ -92,7 +92,8 @@ struct EnrollmentTests {
     @Test func emptyNodeStartsOverOnceItsAdditionIsCommitted() {
         var scene = DeclaredScene(list: "abc", voters: "abc", learners: "a")
         scene["a"] = DeclaredScene.empty("a", in: scene.list)
-        #expect(decide(scene) == .apply(to: DeclaredScene.cluster), "the learner is that of an earlier process")
+        #expect(
+            decide(scene) == .requestJoin(cluster: DeclaredScene.cluster), "the learner is that of an earlier process")
         scene.own.progress.process = Incarnation(103)
         let identity = NodeIdentity(node: NodeID(4), incarnation: Incarnation(103))
         let next = NextDirectory(identity: identity, cluster: DeclaredScene.cluster, keepsCurrent: false)
@@ -107,7 +108,7 @@ struct EnrollmentTests {
         #expect(decide(scene, leaderless: .seconds(5)) == .stay, "that membership is older than this node's addition")
         scene["b"]?.membership = Membership(
             clusterID: lagging.clusterID, members: lagging.members, voters: lagging.voters, highestID: NodeID(4))
-        #expect(decide(scene, leaderless: .seconds(5)) == .apply(to: DeclaredScene.cluster))
+        #expect(decide(scene, leaderless: .seconds(5)) == .requestJoin(cluster: DeclaredScene.cluster))
         #expect(decide(scene, leaderless: .seconds(1)) == .stay)
     }
 
@@ -118,7 +119,7 @@ struct EnrollmentTests {
         #expect(decide(scene, leaderless: .seconds(30)) == .stay, "c has a leader")
         scene["c"] = nil
         #expect(decide(scene, leaderless: .seconds(29)) == .stay)
-        #expect(decide(scene, leaderless: .seconds(30)) == .apply(to: Self.restored))
+        #expect(decide(scene, leaderless: .seconds(30)) == .requestJoin(cluster: Self.restored))
         scene["b"]?.membership?.predecessor = nil
         #expect(decide(scene, leaderless: .seconds(30)) == .stay, "an unrelated cluster")
     }
@@ -127,7 +128,7 @@ struct EnrollmentTests {
         var scene = DeclaredScene(list: "abcde", voters: "abcde")
         scene["a"] = DeclaredScene.empty("a", in: scene.list)
         restore(on: "b", &scene)
-        #expect(decide(scene) == .apply(to: DeclaredScene.cluster))
+        #expect(decide(scene) == .requestJoin(cluster: DeclaredScene.cluster))
         scene["b"]?.membership?.predecessor = nil
         #expect(waits(decide(scene), for: "belong to clusters"))
     }

@@ -51,13 +51,13 @@ struct InitializationTests {
     }
 
     @Test func ticketOverridesNoCondition() {
-        var (silent, witness, member) = (scene, scene, scene)
+        var (silent, seen, member) = (scene, scene, scene)
         silent["c"] = nil
-        witness["c"]?.seenCluster = DeclaredScene.cluster
+        seen["c"]?.seenCluster = DeclaredScene.cluster
         member["c"] = DeclaredScene(list: "abc", voters: "abc")["c"]
         #expect(
             respond(silent, ticket()) == .wait("leasehold init needs all nodes running and empty: c does not answer"))
-        #expect(respond(witness, ticket()) == .seen(DeclaredScene.cluster, by: "c"))
+        #expect(respond(seen, ticket()) == .seen(DeclaredScene.cluster, by: "c"))
         #expect(respond(member, ticket()) == .exists(DeclaredScene.cluster, isReady: true))
         #expect(respond(DeclaredScene(list: "0ab"), ticket()) == .redirect(clientAddress: "client-0"))
     }

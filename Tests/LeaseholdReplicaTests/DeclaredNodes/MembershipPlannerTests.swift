@@ -34,11 +34,11 @@ struct MembershipPlannerTests {
         #expect(changes(scene, after: 600, silent: [5]) == [])
     }
 
-    @Test func onlyDeclaredApplicantsAreAdded() throws {
+    @Test func onlyJoinRequestsOfDeclaredNodesAreAccepted() throws {
         var scene = DeclaredScene(list: "abcd", voters: "abc")
         #expect(changes(scene, after: 0) == [])
         scene["e"] = DeclaredScene.empty("e", in: scene.list)
-        for name in ["d", "e"] { scene[name]?.application = DeclaredScene.cluster }
+        for name in ["d", "e"] { scene[name]?.joinRequest = DeclaredScene.cluster }
         let process = try #require(scene["d"]).process
         let member = Member(id: NodeID(4), peerAddress: "d", clientAddress: "client-d", incarnation: process)
         #expect(changes(scene, after: 0) == [.addLearner(member)])

@@ -33,7 +33,7 @@ extension FrameSamples {
         (timer.silent, timer.caughtUp) = (.seconds(4), .seconds(5))
         (report.sequence, report.cluster, report.levels, report.fault) = (6, cluster, levels, .rolledBack)
         (report.committed, report.declared, report.firstEntry) = (snapshot.position, ["c:3"], [7])
-        (report.application, report.seenCluster) = (ClusterID(high: 30, low: 31), ClusterID(high: 32, low: 33))
+        (report.joinRequest, report.seenCluster) = (ClusterID(high: 30, low: 31), ClusterID(high: 32, low: 33))
         (report.hasLeader, report.stopStage, report.newestMembershipIndex) = (true, .exiting, LogIndex(34))
         report.membership = Membership(clusterID: cluster, members: [member], voters: [member.id])
         (report.timers, report.condition) = ([timer], condition)
@@ -97,12 +97,12 @@ extension FrameSamples {
         tag(at: body)
         add("snapshot") {
             SnapshotMessageCodec.encodeFrame(
-                piece: payload.span.bytes, at: 4, of: snapshot, term: term, envelope, into: &$0)
+                chunk: payload.span.bytes, at: 4, of: snapshot, term: term, envelope, into: &$0)
         } matches: {
             let found = try SnapshotMessageCodec.decode($0)
-            let piece = ReceivedSnapshotMessage.Content.piece(
+            let chunk = ReceivedSnapshotMessage.Content.chunk(
                 offset: 4, bytes: $0.byteCount - payload.count..<$0.byteCount)
-            return (found.envelope, found.term, found.reference, found.content) == (envelope, term, snapshot, piece)
+            return (found.envelope, found.term, found.reference, found.content) == (envelope, term, snapshot, chunk)
         }
         for reply in [SnapshotReply.next(offset: 1), .complete, .notNeeded, .busy, .refused] {
             add("snapshot") {

@@ -42,7 +42,7 @@ extension FrameSamples {
         ]
         request(.changeMembers, changes, { $0.encode(into: &$1) }, { try .init(decoding: $0) })
         tag(at: Self.requestBody + 1)
-        let steps: [SnapshotRequest] = [.begin(atLeast: LogIndex(1)), .piece(snapshot, offset: 2, count: 3)]
+        let steps: [SnapshotRequest] = [.begin(atLeast: LogIndex(1)), .chunk(snapshot, offset: 2, count: 3)]
         request(.snapshot, steps, { $0.encode(into: &$1) }, { try .init(decoding: $0) })
         tag(at: Self.requestBody)
         let checks = [

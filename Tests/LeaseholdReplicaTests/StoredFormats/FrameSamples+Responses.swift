@@ -215,13 +215,13 @@ extension FrameSamples {
         func encodeStep(_ step: SnapshotResponse, _ header: ResponseHeader, _ bytes: inout [UInt8]) {
             switch step {
             case .begun(let reference): SnapshotResponse.encodeFrame(begun: reference, header, into: &bytes)
-            case .piece(let piece):
+            case .chunk(let chunk):
                 SnapshotResponse.encodeFrame(
-                    piece: piece.bytes.span.bytes, at: piece.offset, of: piece.reference, header, into: &bytes)
+                    chunk: chunk.bytes.span.bytes, at: chunk.offset, of: chunk.reference, header, into: &bytes)
             }
         }
-        let piece = SnapshotPiece(reference: snapshot, offset: 1, bytes: [2])
-        response(.snapshot, [.begun(snapshot), .piece(piece)], frame: encodeStep) { try .init(decoding: $0) }
+        let chunk = SnapshotChunk(reference: snapshot, offset: 1, bytes: [2])
+        response(.snapshot, [.begun(snapshot), .chunk(chunk)], frame: encodeStep) { try .init(decoding: $0) }
         tag(at: Self.responseBody)
         let started = WatchStartedResponse(topic: 1, position: position)
         response(.watchStarted, [started], frame: { $0.encodeFrame($1, into: &$2) }, { try .init(decoding: $0) })

@@ -5,7 +5,7 @@ import LeaseholdWire
 import Testing
 
 /// Grants whose tokens show that the cluster was rolled back, and grants that only look like that.
-struct WitnessTests {
+struct RollbackDetectorTests {
     private var harness = ClientHarness(endpoints: ["n1:7401"]) { $0.connectsEagerly = true }
     private let connection: ConnectionID
 

@@ -4,12 +4,12 @@ internal import LeaseholdBase
 /// An idle child that shows which signals another process group has received, as from a terminal.
 ///
 /// It blocks all signals, so they stay pending. It ends with the thread that has started it.
-/// See ``ChildProcess/Options/witness``.
-package struct SignalWitness: Sendable {
+/// See ``ChildProcess/Options/signalProbe``.
+package struct SignalProbe: Sendable {
     package let process: ChildProcess
 
     package init() throws(SystemError) {
-        process = ChildProcess(id: try syscall(.spawn) { leasehold_start_witness() })
+        process = ChildProcess(id: try syscall(.spawn) { leasehold_start_signal_probe() })
     }
 
     /// Never waits for the child. False where `/proc` does not show it.

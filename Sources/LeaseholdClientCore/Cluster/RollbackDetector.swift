@@ -22,7 +22,7 @@ package struct Rollback: Hashable, Sendable, CustomStringConvertible {
 ///
 /// Only managed leases count. A gateway has none: its callers repeat requests that other gateways have sent earlier, and
 /// one caller must not be able to stop the others.
-struct TokenWitness: Sendable {
+struct RollbackDetector: Sendable {
     private(set) var highestToken = FencingToken(0)
     /// The first proof. It is final, because the tokens of such a cluster soon pass ``highestToken`` again.
     private(set) var rollback: Rollback?

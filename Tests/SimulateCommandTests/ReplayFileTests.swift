@@ -51,7 +51,7 @@ struct ReplayFileTests {
             change(&plan)
             return complaint(JSONText.line(plan))
         }
-        #expect(refused { $0.nodes = 0 } == "a file is invalid: a cluster must have 1, 3 or 5 founders, not 0")
+        #expect(refused { $0.nodes = 0 } == "a file is invalid: nodes is 0, but must be within 1 to 7")
         #expect(refused { $0.clients = -1 }?.contains("clients") == true)
         #expect(refused { $0.faultDuration = -1 }?.contains("faultDuration is -1") == true)
         #expect(refused { $0.core = [0] }?.contains("not a majority") == true)
@@ -72,7 +72,6 @@ struct ReplayFileTests {
         #expect(refused { $0.work.restAtLeast = -1 }?.contains("work.restAtLeast is -1") == true)
         #expect(refused { $0.process.uncommittedBytes = -1 }?.contains("uncommittedBytes is -1") == true)
         #expect(refused { $0.process.heartbeat = 9_999 }?.contains("heartbeat is 9999") == true)
-        #expect(refused { ($0.founders, $0.nodes) = (3, 9) }?.contains("between 3 and 7") == true)
         #expect(refused { $0.snapshots?.chunkBytes = 0 }?.contains("chunkBytes is 0") == true)
         let promotion = MemberChange(at: 5, client: 0, kind: .promote, node: 12)
         #expect(refused { $0.members = [promotion] }?.contains("members[0]: node is 12, but must be within") == true)

@@ -63,7 +63,8 @@ struct ConnectionTests {
         let before = world.network.dials.totalCount
         world.run(for: .seconds(4))
         let dials = world.network.dials.totalCount - before
-        if losesPower { #expect(dials <= 16, "eight in five seconds from each node") } else { #expect(dials > 10) }
+        // Each of two nodes dials at most eight times for consensus, and eight times for reports.
+        #expect(losesPower ? dials <= 32 : dials > 26, "\(dials) dials")
         #expect(world.violations == [])
     }
 

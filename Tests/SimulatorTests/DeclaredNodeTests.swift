@@ -32,6 +32,16 @@ struct DeclaredNodeTests {
         #expect(world.violations == [])
     }
 
+    /// Both know only the address of the third node, which passes theirs on.
+    @Test func nodesThatMoveTogetherDoNotWaitForDNS() {
+        let world = running(dnsCache: 30_000)
+        world.run(for: .seconds(1))
+        for node in world.nodes.prefix(2) { world.crash(node, losingPower: false) }
+        world.startAll()
+        #expect(world.run(for: .seconds(4)) { world.nodes.allSatisfy { $0.replica?.connectedPeers.count == 2 } })
+        #expect(world.violations == [])
+    }
+
     @Test func twoLostDisksEndInWaiting() {
         let world = running()
         for node in world.nodes.prefix(2) { world.loseDisk(of: node) }
@@ -56,7 +66,7 @@ struct DeclaredNodeTests {
         for node in world.nodes { world.loseDisk(of: node) }
         world.startAll()
         world.run(for: .seconds(20))
-        #expect(world.nodes.allSatisfy { $0.replica?.automationStatus?.message.contains("leasehold init") == true })
+        #expect(world.nodes.allSatisfy { $0.replica?.automationStatus.message.contains("leasehold init") == true })
         #expect(world.violations == [])
         _ = initialize(world)
         world.run(for: .seconds(1))

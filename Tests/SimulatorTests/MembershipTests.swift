@@ -13,7 +13,8 @@ import Testing
 struct MembershipTests {
     private func world(_ nodes: Int, founders: Int, seed: UInt64 = 5) -> (World, SimulatedClient) {
         var plan = Plan(seed: seed)
-        (plan.nodes, plan.founders, plan.core) = (nodes, founders, Array(0..<nodes))
+        (plan.nodes, plan.core) = (nodes, Array(0..<nodes))
+        plan.declared = DeclaredPlan(list: Array(0..<founders), nodes: nodes)
         plan.snapshots?.logBytes = 8 << 10
         plan.disk.segmentBytes = 4 << 10
         let world = World(plan)
@@ -23,40 +24,41 @@ struct MembershipTests {
         return (world, client)
     }
 
-    private func ask(_ change: MembershipChange?, _ client: SimulatedClient, _ world: World) throws {
-        let change = try #require(change)
+    private func ask(_ request: MembershipChangeRequest, _ client: SimulatedClient, _ world: World) {
         let now = client.steadyNow(world)
         client.submit("change", .membershipChange) { core throws(SubmissionError) in
-            let request = MembershipChangeRequest(change, supportedLevel: Settings.knownLevel)
-            return try core.changeMembers(request, timeout: .seconds(10), now: now)
+            try core.changeMembers(request, timeout: .seconds(10), now: now)
         }
         world.scheduleTurn(client)
     }
 
-    @Test func learnerThatMovedBeforeFirstContactJoinsOnceItsAddressIsAnnounced() throws {
-        let (world, client) = world(4, founders: 3)
-        let learner = world.nodes[3]
-        let addition = world.membershipChange(for: MemberChange(at: 0, client: 0, kind: .add, node: 3))
-        world.crash(learner, losingPower: false)
-        world.relocate(learner)
-        try ask(addition, client, world)
-        world.start(learner)
-        world.run(for: .seconds(5))
-        #expect(world.hasMovedBeforeFirstContact(learner))
-        client.announceAddresses(of: learner, world)
-        #expect(world.run(for: .seconds(10)) { learner.replica?.raft.membershipRole == .learner })
+    /// The automation would wait 30 s for the lost directory.
+    @Test func operatorReplacesALostDiskBeforeTheAutomation() throws {
+        let (world, client) = world(3, founders: 3)
+        world.run(for: .seconds(1))
+        let node = try #require(world.nodes.first { $0 !== world.leader })
+        let lost = node.id
+        world.loseDisk(of: node)
+        world.start(node)
+        #expect(world.run(for: .seconds(5)) { node.replica?.raft.membershipRole == .learner })
+        world.run(for: .seconds(1))
+        world.checks.automation.requestedRemovals = [lost]
+        ask(MembershipChangeRequest(promote: [node.id], remove: [lost]), client, world)
+        #expect(world.run(for: .seconds(2)) { world.hasVoters([0, 1, 2]) })
         #expect(world.violations == [])
     }
 
     @Test func newNodeReadsALogThatBeginsAtTheWallClockFromTheLeadersJournal() throws {
         var plan = Plan(seed: 5)
-        (plan.nodes, plan.founders, plan.core, plan.snapshots) = (4, 3, [0, 1, 2, 3], nil)
+        (plan.nodes, plan.core, plan.snapshots) = (4, [0, 1, 2, 3], nil)
+        plan.declared = DeclaredPlan(list: [0, 1, 2], nodes: 4)
         (plan.clocks.wallError, plan.disk.logMemoryBytes, plan.disk.segmentBytes) = (3_600, 256, 4 << 10)
         let world = World(plan)
         world.startAll()
-        let (client, learner) = (world.addClient(), world.nodes[3])
+        world.addClient()
+        let learner = world.nodes[3]
         world.run(for: .seconds(5))
-        try ask(world.membershipChange(for: MemberChange(at: 0, client: 0, kind: .add, node: 3)), client, world)
+        for node in world.nodes { world.declare([0, 1, 2, 3], on: node) }
         let committed = world.checks.committedIndex
         #expect(committed > LogIndex(1 << 50))
         #expect(world.run(for: .seconds(10)) { learner.replica?.appliedIndex ?? .zero > committed })
@@ -84,7 +86,7 @@ struct MembershipTests {
     @Test func removedFollowerIsNotifiedAfterTheCommit() throws {
         let (world, client) = world(4, founders: 4)
         let follower = try #require(world.nodes.first { $0 !== world.leader })
-        try ask(.remove(follower.id), client, world)
+        ask(MembershipChangeRequest(remove: [follower.id]), client, world)
         #expect(world.run(for: .seconds(10)) { follower.replica?.marks.contains(.removalDetected) == true })
         #expect(world.violations == [])
     }
@@ -94,16 +96,16 @@ struct MembershipTests {
         let isReleased = { (world.leader?.replica?.raft.log.compactedPosition.index ?? .zero) > LogIndex(60) }
         #expect(world.run(for: .seconds(60), until: isReleased))
         let joining = world.nodes[3]
-        try ask(world.membershipChange(for: MemberChange(at: 0, client: 0, kind: .add, node: 3)), client, world)
+        for node in world.nodes { world.declare([0, 1, 2, 3], on: node) }
         #expect(world.run(for: .seconds(10)) { joining.replica?.raft.membershipRole == .learner })
         #expect((joining.replica?.counters.snapshotsInstalled ?? 0) == 1)
-        try ask(.promote(NodeID(4)), client, world)
+        ask(MembershipChangeRequest(promote: [NodeID(4)]), client, world)
         #expect(world.run(for: .seconds(10)) { joining.replica?.raft.membershipRole == .voter })
 
         // The other nodes still answer the removed leader, so it transfers leadership immediately.
         let leader = try #require(world.leader)
         let term = try #require(leader.replica?.raft.term)
-        try ask(.remove(leader.id), client, world)
+        ask(MembershipChangeRequest(remove: [leader.id]), client, world)
         let isReplaced = { world.leader != nil && world.leader !== leader }
         #expect(world.run(for: .milliseconds(400), until: isReplaced))
         #expect(world.leader?.replica?.raft.term == term.next && !world.isMember(leader))

@@ -7,9 +7,9 @@ import Testing
 
 /// Nodes whose data directories are deleted or replaced while they run.
 struct ReplacedDirectoryTests {
-    private func working(_ seed: UInt64) -> World {
+    private func working(_ seed: UInt64, faults: [Fault] = []) -> World {
         var plan = Plan(seed: seed)
-        plan.core = [0, 1]
+        (plan.core, plan.faults) = ([0, 1], faults)
         let world = World(plan)
         world.startAll()
         world.addClient()
@@ -31,14 +31,14 @@ struct ReplacedDirectoryTests {
         #expect(world.violations == [])
     }
 
-    @Test func nodeStopsWhenItsDirectoryIsDeletedAndIsRefusedLater() {
-        let world = working(1)
+    @Test func nodeStopsWhenItsDirectoryIsDeletedAndJoinsWithANewID() {
+        let deletion = Fault(number: 1, kind: .deletedDirectory, at: 3_001, lasts: 0, target: .processIndices([2]))
+        let world = working(1, faults: [deletion])
         let node = world.nodes[2]
-        world.deleteDirectory(of: node)
         #expect(world.run(for: .seconds(3)) { !node.isUp })
         #expect(node.exitReason?.contains("directoryReplaced") == true)
         world.run(for: .seconds(10))
-        #expect(!node.isUp && node.exitReason?.contains("wrongIdentity") == true)
+        #expect(node.id == NodeID(4) && node.replica?.raft.membershipRole == .learner)
         #expect(world.violations == [])
     }
 }

@@ -53,7 +53,6 @@ struct StopAndWipeTests {
         world.start(world.nodes[0])
         world.start(world.nodes[1])
         world.run(for: .seconds(1))
-        world.crash(world.nodes[1], losingPower: false)
         world.wipe(world.nodes[1])
         world.start(world.nodes[1])
         world.run(for: .seconds(2))
@@ -68,7 +67,6 @@ struct StopAndWipeTests {
         world.startAll()
         world.run(for: .seconds(5))
         #expect(world.clusterHealth.healthyNodes == 0b111)
-        world.crash(world.nodes[0], losingPower: false)
         world.wipe(world.nodes[0])
         world.start(world.nodes[0])
         #expect(world.nodes[0].isUp && world.clusterHealth.healthyNodes == 0b110)
@@ -81,13 +79,11 @@ struct StopAndWipeTests {
         world.run(for: .seconds(1))
         let wiped = world.nodes.prefix(2)
         for node in wiped {
-            world.crash(node, losingPower: true)
             world.wipe(node)
-            node.mayRefuseToStart = true
         }
         for node in wiped { world.start(node) }
         world.run(for: .seconds(10))
-        #expect(wiped.allSatisfy { !$0.isUp && $0.exitReason != nil })
+        #expect(wiped.allSatisfy { $0.replica?.isInitialized == false })
         #expect(leads(world) == nil && world.nodes[2].isUp)
         #expect(world.violations == [])
     }

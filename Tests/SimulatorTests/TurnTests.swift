@@ -122,7 +122,6 @@ struct TurnTests {
         #expect(world.checks.committedIndex == .zero)
         world.crash(world.nodes[2], losingPower: true)
         world.wipe(world.nodes[2])
-        world.nodes[2].mayRefuseToStart = true
         #expect(!world.atlas.entries.isEmpty && world.checks.committedIndex == .zero)
         var healing = RecoveryPhase(world: world)
         healing.run()

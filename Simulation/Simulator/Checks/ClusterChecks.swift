@@ -65,12 +65,12 @@ final class ClusterChecks {
         nodeCount = plan.nodes
         samplingFactor = plan.samplingFactor
         logTable = LogTable(nodeCount: plan.nodes)
-        nodeHistories = NodeHistoryCheck(nodeCount: plan.nodes, founderCount: plan.founders)
+        nodeHistories = NodeHistoryCheck(nodeCount: plan.nodes)
         snapshots = SnapshotLedger(nodeCount: plan.nodes)
         memberships = MembershipLedger(nodeCount: plan.nodes)
         audit = AuditLedger(nodeCount: plan.nodes)
         readiness = ReadinessCheck(nodeCount: plan.nodes)
-        hasFixedMembership = !plan.hasChangingVoters && plan.founders == nil
+        hasFixedMembership = !plan.hasChangingVoters
         claims = ClaimLedger()
         health = MajorityHealth(nodeCount: plan.nodes)
         clockEvidence = ClockEvidenceCheck(nodeCount: plan.nodes)
@@ -101,7 +101,7 @@ final class ClusterChecks {
     /// An operator requested a change that may replace the leader.
     func recordRequestedLeaderChange() { termGrowth.requestedLeaderChanges += 1 }
 
-    /// True once every founding node has a durable log. Until then, the bootstrap needs every directory.
+    /// True once every node has had a durable log. Until then, the bootstrap needs every directory.
     var areFoundersInitialized: Bool { nodeHistories.areFoundersInitialized }
 
     /// A node was started and has recovered its disk.
@@ -145,9 +145,7 @@ final class ClusterChecks {
         let log = replica.raft.log
         world.findings.countEvaluation(of: 0)
         for broken in replica.violations() { world.violate(0, by: node.label, broken, "") }
-        if world.plan.declared != nil {
-            automation.checkTurn(of: replica, on: node, before: memberships.newestMemberships[node.processIndex], world)
-        }
+        automation.checkTurn(of: replica, on: node, before: memberships.newestMemberships[node.processIndex], world)
         let facts = NodeObservation(of: node, replica)
         if facts.term >= SimulatedNode.forgedTerm {
             world.violate(

@@ -66,7 +66,9 @@ struct DurabilityCheck {
             }
             return
         }
-        if node.mayRefuseToStart { Self.checkWipedNode(received.message.body, in: term, node.label, &world.findings) }
+        if !node.declared.belongsToCluster {
+            Self.checkWipedNode(received.message.body, in: term, node.label, &world.findings)
+        }
         switch received.message.body {
         case .requestVote: checkVote(of: node, term, for: node.id, world)
         case .voteResponse(granted: true): checkVote(of: node, term, for: received.envelope.receiver.node, world)
@@ -88,8 +90,8 @@ struct DurabilityCheck {
         }
     }
 
-    /// A node whose directory was wiped has lost its promises. It must not vote, campaign or acknowledge entries any
-    /// more (property 9).
+    /// A node whose directory was wiped has lost its promises. It must not vote, campaign or acknowledge entries
+    /// until it has joined with a new ID (property 9).
     static func checkWipedNode(
         _ body: RaftMessage.Body, in term: Term, _ label: String, _ findings: inout Findings
     ) {

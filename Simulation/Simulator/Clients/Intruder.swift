@@ -157,7 +157,7 @@ extension World {
         guard let identities = plan.identities else { return .anonymous }
         let name: String
         switch process {
-        case let node as SimulatedNode: return identities.identity(ofNode: node.id, at: node.listing.peerAddress)
+        case let node as SimulatedNode: return identities.identity(ofNodeAt: node.listing.peerAddress)
         case _ where process === probeClient: name = "admin/probe"
         case let client as SimulatedClient: return identities.identity(ofClient: client.number)
         case let gateway as SimulatedGateway: return gateway.node.map { identity(of: $0) } ?? .anonymous

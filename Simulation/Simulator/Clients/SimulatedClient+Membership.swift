@@ -13,41 +13,44 @@ extension SimulatedClient {
         while memberChangesMade < own.count, UInt64(max(0, own[memberChangesMade].at)) * 1_000_000 <= world.now {
             let change = own[memberChangesMade]
             memberChangesMade += 1
-            if change.kind == .transfer || change.kind == .remove || change.kind == .replace {
-                world.checks.recordRequestedLeaderChange()
-            }
+            // After healing, the lists alone decide the members.
+            guard change.kind == .transfer || !world.faultEngine.hasStopped else { continue }
+            if change.kind != .promote { world.checks.recordRequestedLeaderChange() }
             if change.kind == .transfer {
-                transferLeadership(to: change.node, now)
+                transferLeadership(to: change.node < 0 ? nil : world.nodes[change.node].id, now)
                 continue
             }
-            // A node that does not run cannot report its identity.
-            guard let expected = world.membershipChange(for: change) else { continue }
+            guard let request = world.request(for: change) else { continue }
+            world.checks.automation.requestedRemovals += request.removed
             submit("\(change.kind.rawValue) node \(change.node + 1)", .membershipChange) {
                 core throws(SubmissionError) in
-                let request = MembershipChangeRequest(expected, supportedLevel: world.nodes[change.node].knownLevel)
-                return try core.changeMembers(request, timeout: .seconds(15), now: now)
+                try core.changeMembers(request, timeout: .seconds(15), now: now)
             }
-            // A joining node sends the same request to see whether it is a member.
-            submit("members", .membershipChange) { core throws(SubmissionError) in
-                try core.getMembers(timeout: .seconds(5), now: now)
+            // The leader first waits for the voters, so the change is uncommitted at some of these moments.
+            for exponent in 0..<12 {
+                world.schedule(after: .microseconds(250 << exponent)) { [unowned self, unowned world] in
+                    listMembers(world)
+                }
             }
         }
     }
 
-    /// Asks the cluster to record the current addresses of a member.
-    func announceAddresses(of node: SimulatedNode, _ world: World) {
-        let change = MembershipChange.setAddresses(
-            node.id, peer: node.listing.peerAddress, client: node.listing.clientAddress)
+    /// Runs `node list`, which must show only committed members (property 21).
+    private func listMembers(_ world: World) {
+        guard isUp, !isStopping, !world.faultEngine.hasStopped else { return }
         let now = steadyNow(world)
-        submit("record the addresses of \(node.label)", .membershipChange) { core throws(SubmissionError) in
-            try core.changeMembers(
-                MembershipChangeRequest(change, supportedLevel: node.knownLevel), timeout: .seconds(5), now: now)
+        submit("members", .membershipChange) { core throws(SubmissionError) in
+            try core.getMembers(timeout: .seconds(5), now: now)
         }
         world.scheduleTurn(self)
     }
 
-    private func transferLeadership(to position: Int, _ now: MonotonicTime) {
-        let target = position < 0 ? nil : NodeID(UInt64(position + 1))
+    /// Whether a command of this operator is in flight.
+    var isChangingMembers: Bool {
+        isUp && callsInFlight.contains { if case .membershipChange = $0.purpose { true } else { false } }
+    }
+
+    private func transferLeadership(to target: NodeID?, _ now: MonotonicTime) {
         submit("transfer leadership to \(target?.description ?? "any node")", .membershipChange) {
             core throws(SubmissionError) in
             try core.transferLeadership(to: target, timeout: .seconds(5), now: now)
@@ -56,21 +59,20 @@ extension SimulatedClient {
 }
 
 extension World {
-    /// The request for a planned change. Nil if it concerns a node that does not run.
-    func membershipChange(for change: MemberChange) -> MembershipChange? {
-        func id(_ position: Int) -> NodeID { NodeID(UInt64(position + 1)) }
+    /// The request for a planned change, with the IDs that `node list` shows. Nil if a machine has no member.
+    func request(for change: MemberChange) -> MembershipChangeRequest? {
+        let members = checks.memberships.committed?.members ?? []
+        // A voter and its successor share a name.
+        func ids(_ index: Int) -> [NodeID] {
+            members.filter { $0.peerAddress == nodes[index].listing.peerAddress }.map(\.id)
+        }
         switch change.kind {
         case .transfer: return nil
-        case .add:
-            guard change.node < nodes.count, let replica = nodes[change.node].replica else { return nil }
-            let (own, incarnation) = (nodes[change.node].listing, replica.journal.identity.incarnation)
-            return .addLearner(
-                Member(
-                    id: own.id, peerAddress: own.peerAddress, clientAddress: own.clientAddress,
-                    incarnation: incarnation))
-        case .promote: return .promote(id(change.node))
-        case .remove: return .remove(id(change.node))
-        case .replace: return .replace(id(change.node), with: id(change.other))
+        case .promote: return ids(change.node).max().map { MembershipChangeRequest(promote: [$0]) }
+        case .remove: return ids(change.node).min().map { MembershipChangeRequest(remove: [$0]) }
+        case .replace:
+            guard let old = ids(change.node).min(), let new = ids(change.other).max() else { return nil }
+            return MembershipChangeRequest(promote: [new], remove: [old])
         }
     }
 
@@ -87,21 +89,6 @@ extension World {
         return found
     }
 
-    /// True if the node has moved after it was added, and before any member reached it. It then knows no member, and no
-    /// member knows its address.
-    func hasMovedBeforeFirstContact(_ node: SimulatedNode) -> Bool {
-        guard let member = membership.member(node.id), member.peerAddress != node.listing.peerAddress else {
-            return false
-        }
-        return node.running?.inPlace { $0.raft.lastIndex == .zero } ?? false
-    }
-
-    /// True if the node is a member. Until a membership is known, the founding nodes are.
-    func isMember(_ node: SimulatedNode) -> Bool {
-        if plan.declared != nil { return node.declared.belongsToCluster && membership.member(node.id) != nil }
-        guard plan.members != nil || plan.founders != nil else { return true }
-        let membership = membership
-        guard membership != .none else { return node.processIndex < plan.founders ?? plan.nodes }
-        return membership.member(node.id) != nil
-    }
+    /// Whether the present directory of a node is a member.
+    func isMember(_ node: SimulatedNode) -> Bool { node.declared.belongsToCluster && membership.member(node.id) != nil }
 }

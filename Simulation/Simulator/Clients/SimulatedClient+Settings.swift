@@ -21,7 +21,7 @@ extension SimulatedClient {
         let node = random.integer(in: 0...world.plan.nodes)
         let address = node == 0 ? nil : "node\(node):7401"
         let purpose = Purpose.status(
-            of: node == 0 || world.plan.declared?.isFixed == false ? nil : NodeID(UInt64(node)),
+            of: node == 0 || !world.checks.hasFixedMembership ? nil : NodeID(UInt64(node)),
             before: world.checks.lastObservations)
         submit("status of \(address ?? "any node")", purpose) { core throws(SubmissionError) in
             try core.getStatus(of: address, timeout: .seconds(2), now: now)

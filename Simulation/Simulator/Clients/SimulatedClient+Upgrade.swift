@@ -32,7 +32,7 @@ extension World {
 
     /// The higher level that the healed cluster must accept (property 22). Nil unless every node runs and supports one.
     var raisableLevel: UInt64? {
-        guard core.count == nodes.count, plan.founders == nil, let level = nodes.map(\.knownLevel).min() else {
+        guard core.count == nodes.count, let level = nodes.map(\.knownLevel).min() else {
             return nil
         }
         return level > checks.claims.level ? level : nil

@@ -28,7 +28,6 @@ package struct CoverageException: Hashable, Sendable {
             ["raft.snapshotKeptLogSuffix", "raft.snapshotObsolete"], "a node first asks whether it needs the data"
         )
         + rare(5_000, ["replica.frameTimedOut"], "part of a packet must be delayed longer than most faults last")
-        + rare(50_000, ["replica.bootstrapRefused"], "a wiped node must connect before its peer has the first entry")
         + rare(50_000, ["replica.watchRefused"], "the plan must lower the limit on watches, and clients must reach it")
         + rare(50_000, ["replica.readPaused"], "a read must be confirmed while its connection is under backpressure")
         + rare(50_000, ["replica.snapshotDiscarded"], "a snapshot must become unnecessary while it is being synced")

@@ -27,7 +27,6 @@ extension World {
         }
         let image = DurableImage(of: node, plan)
         guard image.failure == nil else { return }
-        node.wipedImages.append(image)
         node.imageAtDeletion = image
         node.isDirectoryReplaced = true
         node.disk.deleteDirectory()
@@ -35,12 +34,9 @@ extension World {
         expectEnd(of: node, startCount: node.startCount, within: Self.detectionTimeout, "its directory was deleted")
     }
 
-    /// Handles the exit of a node whose directory was deleted. The next process starts with an empty directory and must
-    /// be refused.
+    /// Handles the exit of a node whose directory was deleted. The next process starts with an empty directory.
     func finishDirectoryDeletion(of node: SimulatedNode) {
+        if node.disk.isDeleted { forgetDirectory(of: node) }
         node.imageAtDeletion = nil
-        guard node.disk.isDeleted else { return }
-        node.mayRefuseToStart = true
-        checks.recordWipe(of: node)
     }
 }

@@ -116,14 +116,11 @@ extension World {
             node.downHoldCount += 1
             crash(node, losingPower: true)
             // Before the bootstrap, the cluster needs every data directory.
-            guard checks.areFoundersInitialized else { return }
-            wipe(node)
-            node.mayRefuseToStart = true
+            if checks.areFoundersInitialized { wipe(node) }
         case .relocation:
             node.downHoldCount += 1
             crash(node, losingPower: false)
-            // Before the bootstrap, nobody could announce the new address.
-            if checks.areFoundersInitialized { relocate(node) }
+            node.declared.isRelocated = true
         case .slowDisk: node.disk.faults.slowFactor = max(1, fault.strength)
         case .stalledDisk:
             let end = now + UInt64(max(0, fault.lasts)) * 1_000_000

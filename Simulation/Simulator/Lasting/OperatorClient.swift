@@ -44,10 +44,10 @@ final class OperatorClient: CoreProcess {
     private func submit(_ command: LastingPlan.Command, _ now: MonotonicTime, _ world: World) throws(SubmissionError) {
         let target = world.nodes[command.nodes.first ?? 0].id
         switch command.kind {
-        case .remove: request = try core.changeMembers(MembershipChangeRequest(.remove(target)), now: now)
+        case .remove: request = try core.changeMembers(MembershipChangeRequest(remove: [target]), now: now)
         case .replace:
-            let change = MembershipChange.replace(target, with: world.nodes[world.nodes.count - 1].id)
-            request = try core.changeMembers(MembershipChangeRequest(change), now: now)
+            let change = MembershipChangeRequest(promote: [world.nodes[world.nodes.count - 1].id], remove: [target])
+            request = try core.changeMembers(change, now: now)
         case .transfer: request = try core.transferLeadership(to: target, now: now)
         case .shortenList:
             let list = world.nodes.indices.filter { !command.nodes.contains($0) }

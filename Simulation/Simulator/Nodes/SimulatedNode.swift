@@ -8,9 +8,9 @@ import Raft
 
 /// A node's process: the production replica with a simulated disk, driven in turns like the server's event loop.
 package final class SimulatedNode: SimulatedProcess {
-    /// The node ID. That of a declared node changes with its directory.
+    /// The node ID. It changes with the directory.
     package private(set) var id: NodeID
-    /// What only a node that is declared by name has.
+    /// Its list, its address and what is known about its directory.
     var declared = DeclaredProcess()
     /// The data directory.
     package internal(set) var disk: SimulatedDisk {
@@ -33,25 +33,18 @@ package final class SimulatedNode: SimulatedProcess {
     package var isExiting: Bool {
         isStopRequested || disk.failsNextSync || running?.inPlace { $0.journal.failure != nil } ?? false
     }
-    /// Whether the node may refuse to run, because its directory was removed or damaged.
-    package var mayRefuseToStart = false
     /// The highest command level that the program understands after its next start.
     package var knownLevel = Settings.knownLevel
-    /// The disk contents at each wipe.
-    var wipedImages: [DurableImage] = []
     /// The disk contents when the directory was deleted under the running process.
     var imageAtDeletion: DurableImage?
     /// Whether the directory, or an open file, was deleted or replaced since the process started.
     var isDirectoryReplaced = false
-    /// The node's own address, and the list of founders. A node that will join later lists only itself.
-    var listing: ListedNode
-    var clusterList: [ListedNode]
+    /// The node's name and client address.
+    var listing: DeclaredNode
     /// Whether its data belongs to ``World/formerCluster``, or is a copy. The checks of members ignore it then.
     var isOutsideCluster = false
     /// Whether a ``NodeIsolation`` is in effect.
     var isIsolated = false
-    /// Number of address changes.
-    var relocationCount = 0
     /// Received bytes that are not consumed, by connection.
     private var unread = ConnectionMap<[UInt8]>()
     /// The input of the current turn. It takes turns with `inbox`, so that both keep their memory.
@@ -72,13 +65,11 @@ package final class SimulatedNode: SimulatedProcess {
     /// Dialed connections whose certificates are renewed in time.
     private var lifetimes: [(connection: ConnectionID, lifetime: ConnectionLifetime)] = []
 
-    init(processIndex: Int, listing: ListedNode, clusterList: [ListedNode], clock: SimulatedClock, disk: SimulatedDisk)
-    {
+    init(processIndex: Int, listing: DeclaredNode, clock: SimulatedClock, disk: SimulatedDisk) {
         self.disk = disk
-        self.clusterList = clusterList
         self.listing = listing
-        id = listing.id
-        super.init(processIndex: processIndex, label: "node \(listing.id)", clock: clock)
+        id = NodeID(UInt64(processIndex + 1))
+        super.init(processIndex: processIndex, label: "node \(processIndex + 1)", clock: clock)
     }
 
     /// The newest connection of the flooder.
@@ -113,10 +104,7 @@ package final class SimulatedNode: SimulatedProcess {
         isDirectoryReplaced = false
         isInTurn = false
         syncedAt = .never
-        if relocationCount > 0 { clusterList = world.nodes.map(\.listing) }
-        var configuration =
-            world.declaration(of: self).map(ReplicaConfiguration.init)
-            ?? ReplicaConfiguration(id: id, listed: clusterList)
+        var configuration = ReplicaConfiguration(world.declaration(of: self))
         configuration.journalBytesMax = UInt64(world.plan.disk.journalBytes)
         configuration.segmentBytes = world.plan.disk.segmentBytes
         configuration.logMemoryBytes = world.plan.disk.logMemoryBytes
@@ -125,8 +113,6 @@ package final class SimulatedNode: SimulatedProcess {
         configuration.knownLevel = knownLevel
         configuration.hasSmallTokens = world.plan.clocks.wallError == nil
         configuration.auditPosition = world.checks.audit.end(ofFile: processIndex)
-        configuration.joinsExistingCluster =
-            processIndex >= world.plan.founders ?? world.plan.nodes
         world.plan.snapshots?.apply(to: &configuration)
         if let watching = world.plan.watching {
             configuration.eventLogBytes = watching.eventBytes
@@ -153,7 +139,7 @@ package final class SimulatedNode: SimulatedProcess {
                 NodeProcessor($0, of: self, appliedIndex: replica.appliedIndex, world)
             }
             id = replica.configuration.id
-            if world.plan.declared != nil { world.recordDeclaredStart(of: self, replica) }
+            world.recordDeclaredStart(of: self, replica)
             updateCluster(world)
             world.checks.recordStart(of: self, world)
             if let damage {
@@ -178,7 +164,6 @@ package final class SimulatedNode: SimulatedProcess {
             } else if world.atlas.explains(error, of: processIndex) {
                 world.statistics.detectedDamage += 1
             } else {
-                // A wiped directory looks like a new one. The other nodes must refuse it.
                 world.violate(9, by: label, "does not start: \(error.description)", "its disk is not damaged")
             }
         }
@@ -309,7 +294,7 @@ package final class SimulatedNode: SimulatedProcess {
             credentials.removeAll { $0.connection == connection }
             running?.replica.closed(connection, now: now)
         case .listChanged:
-            if let list = world.declaration(of: self)?.list { running?.replica.declare(list, now: now) }
+            running?.replica.declare(world.declaration(of: self).list, now: now)
         case .stopRequested:
             running?.replica.stop(now: now)
         case .diskCompleted: break
@@ -445,7 +430,6 @@ package final class SimulatedNode: SimulatedProcess {
         case .startOver(let next): declared.nextDirectory = next
         case .withdraw(let fault, let incarnation): world.withdraw(self, for: fault, of: incarnation)
         case .directoryReplaced where isDirectoryReplaced: scheduleRestart(world)
-        case .wrongIdentity where mayRefuseToStart: break
         case .programTooOld where isTooOld(world): break
         case .journalCorrupt(let message) where world.atlas.explains(message, of: processIndex):
             world.statistics.detectedDamage += 1

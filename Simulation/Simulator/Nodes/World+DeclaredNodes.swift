@@ -5,7 +5,7 @@ import LeaseholdReplica
 import LeaseholdWire
 import Raft
 
-/// The state of a simulated machine whose node is declared by name.
+/// The state of a simulated machine that outlasts the directories of its node.
 struct DeclaredProcess {
     /// The list in its configuration file.
     var list: [Int] = []
@@ -27,6 +27,8 @@ struct DeclaredProcess {
     /// Its IP address, if DNS is simulated.
     var host: String?
     var nameIsStaleUntil: UInt64 = 0
+    /// Whether it gets another IP address at its next start.
+    var isRelocated = false
     /// Where it had seen the others when its process ended.
     var hints: [AddressHint] = []
     /// The IP addresses of connections that it has not seen yet. Never iterated.
@@ -99,14 +101,12 @@ extension World {
         if !hasVoters(list) { schedule(after: .seconds(5)) { [unowned self] in declareEverywhere(list) } }
     }
 
-    func declaration(of node: SimulatedNode) -> Declaration? {
-        func declared(_ node: SimulatedNode) -> DeclaredNode {
-            DeclaredNode(peerAddress: node.listing.peerAddress, clientAddress: node.listing.clientAddress)
+    func declaration(of node: SimulatedNode) -> Declaration {
+        guard let list = NodeList(node.declared.list.map { nodes[$0].listing }) else {
+            preconditionFailure("the lists of a plan are validated")
         }
-        guard let plan = plan.declared, let list = NodeList(node.declared.list.map { declared(nodes[$0]) }) else {
-            return nil
-        }
-        var declaration = Declaration(own: declared(node), list: list)
+        let plan = plan.nodeLists
+        var declaration = Declaration(own: node.listing, list: list)
         declaration.stopWait = .milliseconds(Int64(plan.stopWait))
         // Short runs would spend much of their time without a cluster.
         if !plan.repeatsInit { declaration.foundingDelay = .zero }
@@ -127,9 +127,12 @@ extension World {
     /// that it has just heard from, so two losses at once can end any cluster.
     private func mayLoseDisk(_ victim: SimulatedNode) -> Bool {
         guard let committed = checks.memberships.committed else { return false }
-        // A cluster that was founded with a list of one name tolerates no loss until it has grown.
-        guard committed.voters.count >= 3, !committed.isJoint || committed.outgoing.count >= 3 else { return false }
         let memberships = [committed] + checks.memberships.newestMemberships
+        // Fewer than three voters tolerate no loss. An operator's command in flight may lead to that.
+        let current = [committed, membership]
+        guard current.allSatisfy({ $0.voters.count >= 3 && (!$0.isJoint || $0.outgoing.count >= 3) }),
+            !clients.contains(where: \.isChangingMembers)
+        else { return false }
         return memberships.flatMap(\.members).allSatisfy { member in
             let wasRemoved = member.id <= committed.highestID && committed.member(member.id) == nil
             return wasRemoved || member.peerAddress == victim.listing.peerAddress || isIntact(member.id)
@@ -140,8 +143,13 @@ extension World {
     package func loseDisk(of node: SimulatedNode) {
         record(.log, node.processIndex) { "\(node.label) loses its disk" }
         crash(node, losingPower: true)
-        retireDirectory(of: node)
+        forgetDirectory(of: node)
         node.disk.wipe()
+    }
+
+    /// Records that a node's directory is lost, before its contents are removed.
+    func forgetDirectory(of node: SimulatedNode) {
+        retireDirectory(of: node)
         (node.declared.hints, node.declared.knowsClusterSince) = ([], nil)
         checks.recordDisturbance(of: [node.processIndex], at: now)
     }
@@ -166,7 +174,7 @@ extension World {
         if fault != .rolledBack || !node.declared.runsOnCopy && !atlas.isDamaged(node.processIndex) {
             violate(52, by: node.label, "withdraws as \(fault)", "its disk has lost no synced write")
         }
-        // Damage to the last batch is a rollback too. The members of such a plan are fixed, so the node stays down.
+        // Damage to the last batch is a rollback too. Such a node is outside the core, so it stays down.
         guard node.declared.runsOnCopy else { return statistics.detectedDamage += 1 }
         node.declared.hasWithdrawn = (try? fault.record(for: incarnation, on: &node.disk)) != nil
         node.scheduleRestart(self)
@@ -192,7 +200,11 @@ extension World {
         node.declared.incarnation = incarnation
         node.declared.belongsToCluster = replica.isInitialized
         (node.declared.sourceHosts, node.declared.nextDirectory) = ([:], nil)
-        guard let cache = plan.declared?.dnsCache, cache > 0 else { return }
+        let isRelocated = exchange(&node.declared.isRelocated, with: false)
+        let cache = max(plan.declared?.dnsCache ?? 0, isRelocated ? 10_000 : 0)
+        guard cache > 0 || node.declared.host == nil && plan.faults.contains(where: { $0.kind == .relocation }) else {
+            return
+        }
         let host = "10.\(node.processIndex).0.\(node.startCount)"
         if let old = node.declared.host {
             network.listeners.removeAll { $0.address == "\(old):7501" }
@@ -203,11 +215,15 @@ extension World {
     }
 
     /// Whether the committed voters are these nodes with their present directories, and there is no other member.
+    ///
+    /// A machine outside the core stays broken, so it may lack a voter or have a learner.
     package func hasVoters(_ list: [Int]) -> Bool {
         guard let committed = checks.memberships.committed, !committed.isJoint, committed == membership else {
             return false
         }
-        return committed.members.count == list.count
-            && committed.voters.compactMap { node($0)?.processIndex }.sorted() == list.sorted()
+        let broken = nodes.filter { !core.contains($0.processIndex) }.map(\.listing.peerAddress)
+        let members = committed.members.filter { !broken.contains($0.peerAddress) }
+        return members.allSatisfy { committed.isVoter($0.id) }
+            && members.map { node($0.id)?.processIndex ?? -1 }.sorted() == list.filter(core.contains).sorted()
     }
 }

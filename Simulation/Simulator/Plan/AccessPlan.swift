@@ -21,7 +21,7 @@ extension Plan {
     /// not change.
     mutating func drawAccess() {
         var random = choices.randomSource(.plan, 6)
-        guard random.chance(1, in: 3), members == nil, founders == nil, clients > 1 else { return }
+        guard random.chance(1, in: 3), members == nil, clients > 1 else { return }
         var access = AccessPlan()
         access.balanced = random.integer(in: 1...max(1, clients / 2))
         access.reachesNodes = random.chance(1, in: 4)

@@ -57,15 +57,16 @@ package struct DeclaredPlan: Codable, Hashable, Sendable {
 }
 
 extension Plan {
-    /// Gives all nodes the same list, unless the plan needs explicit IDs. These test Raft without the automation:
-    /// operators change the members, or a node returns under its ID with an empty directory or another address.
+    /// Gives all nodes the same list, unless the profile has drawn lists.
+    ///
+    /// Only one such plan in three keeps its lost directories and new addresses. The checks are stricter without them.
     mutating func declareAllNodes() {
-        guard declared == nil, members == nil, founders == nil else { return }
-        let explicitKinds: [FaultKind] = [.wipe, .deletedDirectory, .relocation]
-        if faults.contains(where: { explicitKinds.contains($0.kind) }), choices.below(3, .plan, 134) == 0 { return }
-        rules.removeAll { explicitKinds.contains($0.kind) }
-        faults.removeAll { explicitKinds.contains($0.kind) }
-        declared = DeclaredPlan(list: Array(0..<nodes), nodes: nodes)
+        guard declared == nil else { return }
+        declared = nodeLists
+        guard choices.below(3, .plan, 134) != 0 else { return }
+        let kinds: [FaultKind] = [.wipe, .deletedDirectory, .relocation]
+        rules.removeAll { kinds.contains($0.kind) }
+        faults.removeAll { kinds.contains($0.kind) }
     }
 
     /// Five machines, of which three to five are declared at a time.

@@ -102,8 +102,7 @@ package enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
     /// Kills the process before, during or after the `strength`th disk operation from now that changes something, or
     /// when the fault ends. The machine keeps what was done.
     case crashAtWrite
-    /// Restarts nodes with new peer addresses when the fault ends. They learn the addresses of all nodes, but the other
-    /// nodes do not learn theirs.
+    /// Restarts nodes with new IP addresses when the fault ends. Their names resolve to the old ones for ten more seconds.
     case relocation
 
     // MARK: Data directories
@@ -111,7 +110,7 @@ package enum FaultKind: String, Codable, CaseIterable, Hashable, Sendable {
     /// Starts a second process on the locked directory of a running node. It recovers the journal and exits. The node
     /// must notice this and stop.
     case secondProcess
-    /// Deletes the directory of a running node. The node must notice this and stop, and its next start must be refused.
+    /// Deletes the directory of a running node. The node must notice this and stop. It then returns empty.
     case deletedDirectory
 
     /// The strength with its unit, or an empty string if the kind has none.

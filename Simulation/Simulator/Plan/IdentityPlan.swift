@@ -14,8 +14,8 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
     /// Mean time between two changes of credentials in milliseconds. Some clients then identify themselves with them.
     /// Only if the rights change. Nil for no credentials.
     package var credentialInterval: Int?
-    /// What the certificates of nodes name. Nil: their IDs.
-    package var nodeCertificates: NodeCertificates?
+    /// What the certificates of nodes name.
+    package var nodeCertificates = NodeCertificates.names
 
     package enum NodeCertificates: String, Codable, Sendable {
         case names, any
@@ -37,11 +37,10 @@ package struct IdentityPlan: Codable, Hashable, Sendable {
     }
 
     /// The identity of a node.
-    func identity(ofNode id: NodeID, at peerAddress: String) -> Identity {
+    func identity(ofNodeAt peerAddress: String) -> Identity {
         switch nodeCertificates {
         case .names: Identity(nodeAt: peerAddress) ?? .anonymous
         case .any: Identity("node") ?? .anonymous
-        case nil: Identity("node/\(id)") ?? .anonymous
         }
     }
 
@@ -72,14 +71,9 @@ extension Plan {
         self.identities = identities
     }
 
-    /// Chooses the certificates of nodes. With a certificate for its name, a node can neither move nor join unlisted.
+    /// Chooses the certificates of nodes. With a certificate for its name, a node cannot join unlisted.
     mutating func drawNodeCertificates() {
-        let keepsNames = founders == nil && !faults.contains { $0.kind == .relocation }
-        let kinds: [IdentityPlan.NodeCertificates?] = [nil, .any, keepsNames ? .names : nil]
-        let kind = kinds[Int(choices.below(3, .plan, 351))]
-        // Declared nodes have no certificates for IDs.
-        let fallback: IdentityPlan.NodeCertificates? = declared == nil ? nil : .names
-        identities?.nodeCertificates = kind ?? fallback
+        if choices.below(3, .plan, 351) == 1 { identities?.nodeCertificates = .any }
     }
 
     /// The only rule of a run whose rights do not change otherwise. Without it, attacks would not reach the log.

@@ -5,8 +5,6 @@ import LeaseholdBase
 package struct MemberChange: Codable, Hashable, Sendable {
     /// The kind of change.
     package enum Kind: String, Codable, Hashable, Sendable {
-        /// Adds a waiting node as a learner.
-        case add
         /// Makes a learner a voter.
         case promote
         /// Removes a member.
@@ -25,7 +23,7 @@ package struct MemberChange: Codable, Hashable, Sendable {
     package var kind: Kind
     /// Index of the node. For a replacement, the node that leaves. For a leadership transfer, −1 means any node.
     package var node: Int
-    /// For a replacement, the index of the new node.
+    /// For a replacement, the index of the new node. It equals ``node`` for the successor of a lost disk.
     package var other: Int
 
     /// Creates a change.
@@ -39,30 +37,40 @@ package struct MemberChange: Codable, Hashable, Sendable {
 }
 
 extension Plan {
-    /// Starts the cluster with some of the nodes. Operators add the others and remove some.
+    /// Starts the cluster with some of the machines. Operators declare the others, and run `node promote`, `replace` and
+    /// `remove` while the automation works. They do not always change the lists accordingly.
     mutating func drawMembers() {
         var random = choices.randomSource(.plan, 3)
         let founderCount = random.chance(1, in: 8) ? 1 : random.chance(1, in: 4) ? 5 : 3
-        founders = founderCount
         nodes = founderCount + random.integer(in: 1...(founderCount == 5 ? 2 : 3))
         // The voters depend on the changes, so all nodes are healed at the end.
         core = Array(0..<nodes)
-        guard clients > 0 else { return }
+        var lists = DeclaredPlan(list: Array(0..<founderCount), nodes: nodes)
         var changes: [MemberChange] = []
+        var edits: [(at: Int, node: Int, isListed: Bool)] = []
         func note(_ at: Int, _ kind: MemberChange.Kind, _ node: Int, _ other: Int = 0) {
             let client = random.integer(in: 0...clients - 1)
             changes.append(
                 MemberChange(at: min(at, faultDuration), client: client, kind: kind, node: node, other: other))
+            if kind == .remove || kind == .replace && node != other, random.chance(1, in: 2) {
+                edits.append((max(0, at + random.integer(in: -2_000...2_000)), node, false))
+            }
         }
         for spare in founderCount..<nodes {
-            let at = random.integer(in: 0...faultDuration * 2 / 3)
-            note(at, .add, spare)
-            let later = at + random.integer(in: 50...faultDuration / 4)
+            let at = random.integer(in: faultDuration / 20...faultDuration * 2 / 3)
+            edits.append((at, spare, true))
+            // The automation promotes a learner after ten seconds.
+            let later = at + random.integer(in: 500...12_000)
             switch random.below(4) {
             case 0: break
             case 1: note(later, .replace, random.integer(in: 0...founderCount - 1), spare)
             default: note(later, .promote, spare)
             }
+        }
+        if random.chance(1, in: 2) {
+            let (at, node) = (random.integer(in: faultDuration / 8...faultDuration), random.integer(in: 0...nodes - 1))
+            lists.diskLosses.append(.init(at: at, node: node, lasts: random.integer(in: 1...3_000)))
+            note(at + random.integer(in: 2_000...15_000), random.chance(1, in: 3) ? .remove : .replace, node, node)
         }
         for _ in 0..<random.integer(in: 0...6) {
             let at = random.integer(in: faultDuration / 8...faultDuration)
@@ -75,6 +83,16 @@ extension Plan {
             default: note(at, .remove, node)
             }
         }
+        var list = lists.finalList
+        for edit in edits.sorted(by: { ($0.at, $0.node) < ($1.at, $1.node) }) {
+            let next = (list.filter { $0 != edit.node } + (edit.isListed ? [edit.node] : [])).sorted()
+            guard !next.isEmpty, next != list else { continue }
+            list = next
+            lists.changes += (0..<nodes).map { .init(at: edit.at + random.integer(in: 0...200), node: $0, list: next) }
+        }
+        // The automation never reduces a cluster to fewer than three voters.
+        lists.finalList = list.count >= 3 ? list : core
+        declared = lists
         members = changes.sorted { ($0.at, $0.node) < ($1.at, $1.node) }
     }
 }

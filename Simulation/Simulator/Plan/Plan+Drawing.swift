@@ -75,7 +75,7 @@ extension Plan {
         drawIdentities()
         drawRecords()
         drawPartitionGroup()
-        if founders == nil, members == nil, choices.below(4, .plan, 90) == 0 {
+        if members == nil, choices.below(4, .plan, 90) == 0 {
             upgrade = 2 + Int(choices.below(3, .plan, 93))
         }
         // Settings and timeouts use separate random sources.
@@ -168,6 +168,7 @@ extension Plan {
         }
         switch profile {
         case .clocks: return kind.category != "disks" || kind == .stalledDisk
+        // This profile moves nodes with `dnsCache`.
         case .declared: return kind != .relocation
         case .disks: return ["disks", "crashes", "clients"].contains(kind.category)
         default: return true

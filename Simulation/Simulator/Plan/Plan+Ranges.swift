@@ -10,9 +10,7 @@ extension Plan {
 
     /// Why the plan cannot be run, or nil if it can.
     package var validationError: String? {
-        let founders = founders ?? nodes
-        guard [1, 3, 5].contains(founders) else { return "a cluster must have 1, 3 or 5 founders, not \(founders)" }
-        guard founders...7 ~= nodes else { return "nodes must be between \(founders) and 7, not \(nodes)" }
+        if let message = RangeCheck("nodes", nodes, 1...7).message { return message }
         if let message = rangeChecks.firstError ?? intervalChecks.lazy.compactMap(\.message).first {
             return message
         }
@@ -26,8 +24,8 @@ extension Plan {
             if let message = validationError(of: change) { return "members[\(index)]: \(message)" }
         }
         if let message = declared?.validationError(nodes: nodes) { return "declared: \(message)" }
-        if restores == true || copiesDisks == true, declared == nil || core.count < nodes {
-            return "restores and copiesDisks need declared nodes that are all in the core"
+        if restores == true || copiesDisks == true, core.count < nodes {
+            return "restores and copiesDisks need all nodes in the core"
         }
         if let message = slowdown?.rangeChecks.firstError { return message }
         if let message = lasting?.rangeChecks(nodes: nodes).firstError { return message }

@@ -13,11 +13,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var seed: UInt64
     /// The kinds of faults that the run is about.
     package var profile = Profile.quiet
-    /// Number of nodes: one, three or five.
+    /// Number of machines that run a node.
     package var nodes = 3
-    /// Number of nodes that bootstrap the cluster, starting with the first. Nil means all. The others wait until they
-    /// are added.
-    package var founders: Int?
     /// Number of clients.
     package var clients = 4
     /// Duration of the fault phase in milliseconds of true time.
@@ -53,7 +50,7 @@ package struct Plan: Codable, Hashable, Sendable {
     package var http: HTTPPlan?
     /// Commands under `leasehold run`. Nil means none.
     package var runners: RunnerPlan?
-    /// Whether the run ends with a restore from a backup. Needs declared nodes that are all healed.
+    /// Whether the run ends with a restore from a backup. All nodes must be healed.
     package var restores: Bool?
     /// Whether it ends with a cloned and a rolled-back disk instead. Needs the same.
     package var copiesDisks: Bool?
@@ -67,9 +64,9 @@ package struct Plan: Codable, Hashable, Sendable {
     package var lasting: LastingPlan?
     /// The processor time of nodes. Nil means that their work takes no time.
     package var processor: ProcessorPlan?
-    /// Membership changes in order of time.
+    /// The commands of operators that change members or the leader, in order of time.
     package var members: [MemberChange]?
-    /// The lists of nodes that are declared by name. Nil means that nodes have fixed IDs.
+    /// The lists in `--nodes`, and what happens to them. Nil means that every node always lists all nodes.
     package var declared: DeclaredPlan?
     /// Indices of the nodes that are healed at the end: a majority. The others stay broken.
     package var core: [Int] = []
@@ -84,8 +81,14 @@ package struct Plan: Codable, Hashable, Sendable {
         core = Array(0..<nodes)
     }
 
-    /// Whether the voters change during the run.
-    var hasChangingVoters: Bool { members != nil || declared?.isFixed == false }
+    /// The value of ``declared``, or its default.
+    var nodeLists: DeclaredPlan { declared ?? DeclaredPlan(list: Array(0..<nodes), nodes: nodes) }
+
+    /// Whether a machine may get another node ID during the run, or none.
+    var hasChangingVoters: Bool {
+        declared?.isFixed == false || members?.contains { $0.kind != .transfer } == true
+            || faults.contains { $0.kind == .wipe || $0.kind == .deletedDirectory }
+    }
 
     /// Whether clients need TLS handshakes.
     var usesTLS: Bool { processor?.usesTLS == true }

@@ -9,7 +9,7 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case clocks
     /// Slow, stalled, full, failing and damaged disks.
     case disks
-    /// Membership changes.
+    /// Operators promote, replace and remove nodes while the automation works.
     case membership
     /// Nodes that manage their membership, with changing lists and lost disks.
     case declared

@@ -15,8 +15,8 @@ struct DiskCopyPhase {
 
     /// Returns nil if the plan copies no disks.
     init?(_ world: World) {
-        guard world.plan.copiesDisks == true, let declared = world.plan.declared, !world.isDiskLow() else { return nil }
-        (self.world, list, recovery) = (world, declared.finalList, RecoveryPhase(world: world))
+        guard world.plan.copiesDisks == true, !world.isDiskLow() else { return nil }
+        (self.world, list, recovery) = (world, world.plan.nodeLists.finalList, RecoveryPhase(world: world))
         random = world.choices.randomSource(.plan, 412)
     }
 

@@ -44,7 +44,7 @@ struct RecoveryPhase {
         }
         for node in healed { world.start(node) }
         for client in world.clients { world.start(client) }
-        if let declared = world.plan.declared { settle(declared) }
+        settle(world.plan.nodeLists)
         awaitProbes(of: [probeClient]) { false }
         guard !hasFailed, let recoveredAt = probeClient.probe?.succeededAt else { return }
         world.statistics.recoveryTimes = [(recoveredAt - healedAt) / 1_000_000]
@@ -99,7 +99,6 @@ struct RecoveryPhase {
             operating.restoreRights(world)
             expect("the rights are not restored") { [world] in world.checks.claims.rights.areRestored }
         }
-        announceMovedLearners()
         // The journal asks again for space that it could not allocate, and the repaired disks have it.
         expect("a journal has no space", within: Self.spaceTimeLimit) { [healed] in
             healed.allSatisfy { $0.running?.inPlace { !$0.journal.isOutOfSpace } ?? true }
@@ -162,23 +161,11 @@ struct RecoveryPhase {
         if !world.isBootstrapped, world.nodes.contains(where: \.declared.belongsToCluster) {
             world.run(for: Self.timeLimit) { [world] in world.areFoundersInitialized }
         }
+        expect("the command of an operator has no result") { [world] in
+            !world.clients.contains(where: \.isChangingMembers)
+        }
         world.declareEverywhere(declared.finalList)
         expect("the declared nodes are not the voters") { [world] in world.hasVoters(declared.finalList) }
-    }
-
-    /// Reports the addresses of new members that no other member can find.
-    private mutating func announceMovedLearners() {
-        guard let client = world.clients.first else { return }
-        for node in core {
-            let isReachable = { [world] in !world.hasMovedBeforeFirstContact(node) }
-            // A request can fail while the leader changes.
-            let end = world.now + Self.timeLimit.rawValue.magnitude
-            while !isReachable(), !hasFailed, world.now < end {
-                client.announceAddresses(of: node, world)
-                _ = world.run(for: .seconds(6), until: isReachable)
-            }
-            expect("the new address of \(node.label) is not recorded", isReachable)
-        }
     }
 
     /// The clients perform one operation of each kind, all at the same time.

@@ -18,8 +18,8 @@ struct RestorePhase {
 
     /// Returns nil if the plan has no restore.
     init?(_ world: World) {
-        guard world.plan.restores == true, let declared = world.plan.declared, !world.isDiskLow() else { return nil }
-        (self.world, list, recovery) = (world, declared.finalList, RecoveryPhase(world: world))
+        guard world.plan.restores == true, !world.isDiskLow() else { return nil }
+        (self.world, list, recovery) = (world, world.plan.nodeLists.finalList, RecoveryPhase(world: world))
         random = world.choices.randomSource(.plan, 402)
     }
 

@@ -115,7 +115,7 @@ package struct Shrinker {
 
     private mutating func reduceNodes() {
         // If nodes join later, the members depend on what the operators do.
-        guard smallest.founders == nil, smallest.declared?.isFixed != false, smallest.lasting == nil else { return }
+        guard smallest.members == nil, smallest.declared?.isFixed != false, smallest.lasting == nil else { return }
         for nodes in [1, 3] where nodes < smallest.nodes { if step("fewer nodes", { $0.keepNodes(nodes) }) { return } }
     }
 

@@ -35,7 +35,7 @@ package final class World {
     var eventQueue = EventQueue<SimulationEvent>()
     var processes: [SimulatedProcess] = []
     var network = SimulatedNetwork()
-    /// The nodes. Unless they are declared by name, the node with ID n has index n − 1.
+    /// The nodes, in the order of their names.
     package internal(set) var nodes: [SimulatedNode] = []
     /// The clients in the order in which they were added.
     package internal(set) var clients: [SimulatedClient] = []
@@ -49,7 +49,7 @@ package final class World {
     var flooder: Flooder?
     /// The machines with `leasehold run`, while they run.
     var runners: [SimulatedRunner] = []
-    /// Founds the cluster, if the nodes are declared by name.
+    /// Founds the cluster.
     var clusterOperator: SimulatedOperator?
     /// The many clients of a plan with failovers.
     let failover: FailoverScene?
@@ -108,14 +108,10 @@ package final class World {
         keepsPacketsForReplay = plan.faults.contains { $0.kind == .replay }
         exclusion.clockTrust = ClockReliability(nodeCount: plan.nodes, clientCount: plan.clients)
         network.reserve(processes: plan.nodes + plan.clients)
-        let all = (1...plan.nodes).map {
-            ListedNode(id: NodeID(UInt64($0)), peerAddress: "node\($0):7501", clientAddress: "node\($0):7401")
-        }
-        let founders = Array(all.prefix(plan.founders ?? plan.nodes))
+        let all = (1...plan.nodes).map { DeclaredNode(peerAddress: "node\($0):7501", clientAddress: "node\($0):7401") }
         for position in 0..<plan.nodes {
             let node = SimulatedNode(
                 processIndex: position, listing: all[position],
-                clusterList: position < founders.count ? founders : [all[position]],
                 clock: clock(of: position),
                 disk: SimulatedDisk(choices: choices, nodeIndex: position))
             node.disk.faults.syncTime = plan.disk.timeRange
@@ -130,7 +126,7 @@ package final class World {
         for (position, fault) in plan.faults.enumerated() {
             eventQueue.schedule(.faultBegins(position), at: UInt64(max(0, fault.at)) * 1_000_000)
         }
-        if let declared = plan.declared { schedule(declared) }
+        schedule(plan.nodeLists)
     }
 
     package internal(set) var upgrade = UpgradeProgress()
@@ -139,10 +135,7 @@ package final class World {
     var knownLevel: UInt64 { nodes.map(\.knownLevel).max() ?? 1 }
 
     /// The node with an ID.
-    func node(_ id: NodeID) -> SimulatedNode? {
-        guard plan.declared == nil else { return nodes.first { $0.id == id && $0.declared.belongsToCluster } }
-        return id > NodeID(0) && id.rawValue <= UInt64(nodes.count) ? nodes[Int(id.rawValue) - 1] : nil
-    }
+    func node(_ id: NodeID) -> SimulatedNode? { nodes.first { $0.id == id && $0.declared.belongsToCluster } }
 
     /// Adds a process that does not run yet.
     func add(_ process: SimulatedProcess, beside host: SimulatedProcess? = nil) {
@@ -308,24 +301,10 @@ package final class World {
         }
     }
 
-    /// Empties the directory of a stopped node, as a careless operator might.
+    /// Stops a node and empties its directory, as a careless operator might.
     package func wipe(_ node: SimulatedNode) {
-        precondition(!node.isUp, "the directory of a running node must not be wiped")
-        let image = DurableImage(of: node, plan)
-        if image.failure == nil { node.wipedImages.append(image) }
-        if !node.disk.damage(.wipe, isVisible: true, &atlas, at: now) { node.disk.wipe() }
-        checks.recordWipe(of: node)
-    }
-
-    /// Gives a stopped node a new peer address. At its next start it learns the current addresses of all nodes.
-    package func relocate(_ node: SimulatedNode) {
-        precondition(!node.isUp, "a running node cannot change its address")
-        node.relocationCount += 1
-        node.listing.peerAddress = "node\(node.id)-\(node.relocationCount):7501"
-        for position in network.listeners.indices
-        where network.listeners[position].process == node.processIndex && network.listeners[position].kind == .peer {
-            network.listeners[position].address = node.listing.peerAddress
-        }
+        loseDisk(of: node)
+        if atlas.mayDamage(node.processIndex) { atlas.recordWipe(of: node.processIndex, at: now) }
     }
 
     /// Reports a violation: the observed fact, and the fact that it contradicts.

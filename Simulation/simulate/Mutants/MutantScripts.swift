@@ -7,7 +7,6 @@ extension PlantedBug {
     /// Changes the plan of a seed so that it triggers this bug. Returns nil if random plans trigger it often enough.
     func script(_ plan: Plan) -> Plan? {
         switch self {
-        case .wipedQuorumBootstrapsAgain: Self.wipedQuorum(plan)
         case .readIDReused: Self.delayedResponses(plan)
         case .tiesByInsertion: Self.equalDeadlines(plan)
         case .transferNeverEnds: Self.lostTransfer(plan)
@@ -40,8 +39,6 @@ extension PlantedBug {
     /// Properties of progress that the program does not promise under the plan of this bug.
     var unpromisedProperties: [Int] {
         switch self {
-        // The cluster has lost its quorum.
-        case .wipedQuorumBootstrapsAgain: [16, 22]
         // The second leader is killed while the nodes are overloaded.
         case .dialTimeoutFixed: [47]
         default: []
@@ -129,19 +126,6 @@ extension PlantedBug {
     private static func noRoomForReads(_ plan: Plan) -> Plan {
         var plan = plan
         plan.http?.pendingReads = 0
-        return plan
-    }
-
-    /// No random plan wipes a quorum, because no cluster promises to survive that. Here one node is down while all
-    /// others are wiped. They must not form a second cluster.
-    private static func wipedQuorum(_ plan: Plan) -> Plan {
-        var plan = plan
-        plan.declared = nil
-        plan.faults = plan.faults.filter { $0.at < 10_000 }
-        for index in 0..<plan.nodes - 1 {
-            plan.faults.append(fault(plan, .wipe, at: 11_000, lasts: 500, .processIndices([index])))
-        }
-        plan.faults.append(fault(plan, .crash, at: 10_000, lasts: 40_000, .processIndices([plan.nodes - 1])))
         return plan
     }
 
@@ -289,7 +273,6 @@ extension PlantedBug {
         var plan = plan
         var identities = IdentityPlan()
         identities.rightsInterval = 500
-        if plan.declared != nil { identities.nodeCertificates = .names }
         plan.identities = identities
         plan.upgrade = nil
         return plan

@@ -75,9 +75,6 @@ extension PlantedBug {
             Trial([22], "swarm", seeds: 200, "a node ignores a request to stop")
         case .readyWithoutRoundTrip:
             Trial([37], "swarm", seeds: 100, "a follower that only hears the leader is ready")
-        case .wipedQuorumBootstrapsAgain:
-            Trial(
-                [4, 6, 10], "swarm", seeds: 500, "wiped nodes bootstrap a new cluster although other nodes have data")
         case .bootstrapReusesTokens:
             Trial([13], "smoke", seeds: 20, "a reinstalled cluster begins at index 1")
         case .appendBeforeSync:

@@ -27,7 +27,7 @@ struct BackupCheck {
         guard world.isBootstrapped, !world.nodes.isEmpty else { return nil }
         let node = world.nodes[Int(world.plan.seed % UInt64(world.nodes.count))]
         // The directory may be in the middle of its replacement.
-        guard world.plan.declared == nil || node.declared.belongsToCluster else { return nil }
+        guard node.declared.belongsToCluster else { return nil }
         label = node.label
         var disk = node.disk.durableCopy(repaired: true)
         let stopped: StoppedNode
@@ -149,7 +149,9 @@ struct BackupCheck {
             var configuration = JournalConfiguration(budgetBytes: world.plan.disk.journalBytes)
             configuration.segmentBytes = world.plan.disk.segmentBytes
             try mutableRestoration.make(on: &disk, configuration: configuration)
-            var running = ReplicaConfiguration(id: Self.restoredNode.id, listed: [Self.restoredNode])
+            let own = DeclaredNode(
+                peerAddress: Self.restoredNode.peerAddress, clientAddress: Self.restoredNode.clientAddress)
+            var running = ReplicaConfiguration(Declaration(alone: own))
             running.segmentBytes = configuration.segmentBytes
             running.knownLevel = world.knownLevel
             let replica = try Replica.open(

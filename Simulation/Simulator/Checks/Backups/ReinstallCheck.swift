@@ -10,13 +10,11 @@ enum ReinstallCheck {
         var now = node.reading(at: world.now)
         // Healing corrects the clocks during a bootstrap. The guarantee does not cover a clock that was set back.
         now.wall = max(now.wall, world.clock(of: node.processIndex).reading(at: world.now).wall)
-        let member = Member(id: node.id, peerAddress: "new:7501", clientAddress: "new:7401", incarnation: .unknown)
-        var bootstrap = Bootstrap(
-            configuration: BootstrapConfiguration(id: node.id, incarnation: Incarnation(1), listed: [member]),
-            seed: world.plan.seed, now: now)
-        var effects: [BootstrapEffect] = []
-        for event in [BootstrapEvent.tick, .stored] { bootstrap?.step(event, now: now, into: &effects) }
-        let first = bootstrap?.entry?.header.index ?? .zero
+        let member = Member(
+            id: node.id, peerAddress: "new:7501", clientAddress: "new:7401", incarnation: Incarnation(1))
+        let entry = Membership(clusterID: ClusterID(high: 1, low: 1), members: [member], voters: [member.id])
+            .flatMap { try? BootstrapEntry(founding: $0, at: now.wall) }
+        let first = entry?.header.index ?? .zero
         world.findings.countEvaluation(of: .tokensAfterReinstall)
         guard first <= world.checks.committedIndex else { return }
         world.violate(

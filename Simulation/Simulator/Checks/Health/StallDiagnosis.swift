@@ -24,7 +24,7 @@ enum StallDiagnosis {
                 line += "; \(raft.currentRole) of term \(raft.term) leader \(raft.leader?.description ?? "none") "
                 line += "last \(raft.lastIndex) durable \(raft.durableIndex) commit \(raft.commitIndex) "
                 line += "applied \(replica.appliedIndex) links \(replica.connectedPeers.map(\.description))"
-                if let status = replica.automationStatus { line += " as node \(node.id): \(status.message)" }
+                line += " as node \(node.id): \(replica.automationStatus.message)"
                 if !replica.isInitialized { line += " not bootstrapped" }
             }
             lines.append(line)

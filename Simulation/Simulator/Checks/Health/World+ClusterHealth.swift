@@ -58,7 +58,7 @@ extension World {
         // Times are promised only while all clocks are right. Any node may lead.
         if nodes.contains(where: \.clock.hasFaultRate) { health.healthyNodes = 0 }
         // Only empty and removed nodes are running.
-        if plan.declared != nil, health.voterGroups.isEmpty { health.healthyNodes = 0 }
+        if health.voterGroups.isEmpty { health.healthyNodes = 0 }
         for node in nodes
         where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == health.newestTerm }) == true {
             if !node.isOutsideCluster { health.leader = node.processIndex }
@@ -67,7 +67,7 @@ extension World {
     }
 
     private func isHealthy(_ node: SimulatedNode, as member: Member?) -> Bool {
-        // A node with an emptied data directory has the ID of a member, but the others refuse it.
+        // The provisional ID of an empty data directory may be that of a member.
         if let member, member.incarnation != node.running?.inPlace({ $0.journal.identity.incarnation }) { return false }
         guard slowdown == nil, node.declared.nameIsStaleUntil <= now else { return false }
         // A node that ran out of disk space retries only after a while, even if space is available again.

@@ -9,7 +9,7 @@ import Raft
 enum QuorumDurability {
     /// The current contents of a node's disk, and those of each directory that was wiped or set aside.
     private static func images(of id: NodeID, _ world: World) -> [DurableImage] {
-        let current = world.node(id).map { [$0.durableImage(world.plan)] + $0.wipedImages } ?? []
+        let current = world.node(id).map { [$0.durableImage(world.plan)] } ?? []
         return current + [world.retiredImages[id]].compactMap(\.self)
     }
 

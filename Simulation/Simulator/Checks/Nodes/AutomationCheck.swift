@@ -16,6 +16,9 @@ struct AutomationCheck {
     /// How many learners leaders have proposed for each name.
     private(set) var additions: [String: Int] = [:]
 
+    /// The voters that an operator has asked to remove or replace. Such a request does not wait for their silence.
+    var requestedRemovals: [NodeID] = []
+
     /// For this long after its end, a leader may rightly take a node for alive.
     private static let detectionTime: UInt64 = 5_000_000_000
     /// A voter that was ready this recently has not been silent for 30 s.
@@ -63,8 +66,8 @@ struct AutomationCheck {
         }
         for member in after.members where !after.outgoing.contains(member.id) && after.voters.contains(member.id) {
             if before.voter(sharingAddressWith: member) != nil { world.findings.countEvaluation(of: 45) }
-            guard let old = before.voter(sharingAddressWith: member), let ready = readyAt[old],
-                world.now < ready + Self.minSilence
+            guard let old = before.voter(sharingAddressWith: member), !requestedRemovals.contains(old),
+                let ready = readyAt[old], world.now < ready + Self.minSilence
             else { continue }
             world.violate(45, by: node.label, "replaces node \(old)", "that node was ready at \(seconds(ready))")
         }

@@ -17,18 +17,15 @@ struct NodeHistoryCheck {
     }
 
     private var records: [Record]
-    private let founderCount: Int
     /// Number of restarts that were checked.
     private(set) var comparedStarts = 0
 
-    /// - Parameter founders: Number of nodes in the bootstrap list. Nil means all.
-    init(nodeCount: Int, founderCount: Int? = nil) {
+    init(nodeCount: Int) {
         records = (0..<nodeCount).map { Record(lastObservation: NodeObservation(nodeIndex: $0, startCount: 0)) }
-        self.founderCount = founderCount ?? nodeCount
     }
 
-    /// True once every founding node has had a durable entry.
-    var areFoundersInitialized: Bool { records.prefix(founderCount).allSatisfy { $0.wasInitialized } }
+    /// True once every node has had a durable entry.
+    var areFoundersInitialized: Bool { records.allSatisfy { $0.wasInitialized } }
 
     func lastObservation(of node: Int) -> NodeObservation { records[node].lastObservation }
 

@@ -8,8 +8,6 @@ struct StatusCheck {
     var requestedNode: NodeID?
     var nodeCount: Int
     var hasFixedMembership = true
-    /// Whether the cluster assigns IDs, which may then exceed the number of nodes.
-    var assignsIDs = false
     /// State of the responding node when the request was sent and when the response arrived.
     var before: NodeObservation
     var after: NodeObservation
@@ -45,10 +43,7 @@ struct StatusCheck {
             violate("its state at \(status.applied) is \(status.digest)", "the log produces another state")
         }
         let members = status.members.map(\.node.rawValue)
-        let isRight =
-            hasFixedMembership
-            ? members == Array(1...UInt64(nodeCount)) : members.allSatisfy { (1...UInt64(nodeCount)).contains($0) }
-        if !members.isEmpty, !isRight, hasFixedMembership || !assignsIDs {
+        if hasFixedMembership, !members.isEmpty, members != Array(1...UInt64(nodeCount)) {
             violate("the members are \(members)", "the cluster has \(nodeCount) nodes")
         }
         guard before.startCount == after.startCount, before.startCount > 0 else { return }
@@ -80,16 +75,14 @@ extension ClusterChecks {
         _ findings: inout Findings
     ) {
         // The name of a declared node is `nodeN:7501`.
-        let assignsIDs = status.automation != nil
-        let number = assignsIDs ? UInt64(status.peerAddress.prefix(before: ":").removingPrefix("node") ?? "") : nil
-        let nodeIndex = Int(truncatingIfNeeded: number ?? status.identity.node.rawValue) - 1
+        let number = UInt64(status.peerAddress.prefix(before: ":").removingPrefix("node") ?? "")
+        let nodeIndex = Int(truncatingIfNeeded: number ?? 0) - 1
         guard before.indices.contains(nodeIndex) else {
             return findings.add(
                 18, by: label, "read the status of node \(status.identity.node)", "there is no such node")
         }
         StatusCheck(
             requestedNode: requestedNode, nodeCount: before.count, hasFixedMembership: hasFixedMembership,
-            assignsIDs: assignsIDs,
             before: before[nodeIndex],
             after: nodeHistories.lastObservation(of: nodeIndex),
             committed: committedIndex, leader: leaders.leader(of: status.term),

@@ -52,8 +52,10 @@ struct InMemoryClusterState: @unchecked Sendable {
     private static let heartbeat: Nanoseconds = .seconds(1)
 
     init() throws(JournalError) {
-        let node = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:2", clientAddress: Self.address)
-        var configuration = ReplicaConfiguration(id: node.id, listed: [node])
+        var declaration = Declaration(alone: DeclaredNode(peerAddress: "127.0.0.1:2", clientAddress: Self.address))
+        // The list never changes, so the automation has nothing to do.
+        declaration.checkInterval = .seconds(3_600)
+        var configuration = ReplicaConfiguration(declaration)
         configuration.hasSmallTokens = true
         configuration.heartbeat = Self.heartbeat
         // This is also the shortest TTL that the cluster allows.
@@ -65,6 +67,7 @@ struct InMemoryClusterState: @unchecked Sendable {
         configuration.eventLogBytes = 1 << 20
         replica = try Replica.open(
             configuration, disk: &disk, seed: 1, now: TimeReading(monotonic: now, wall: WallTime(now.rawValue)))
+        replica.initializeAlone(now: reading)
         while !(replica.isLeader && replica.appliedIndex >= LogIndex(2)) { advance(to: replica.deadline) }
     }
 

@@ -79,6 +79,7 @@ extension MessageKind {
             peerAddress: "a:7501", clientAddress: "a:7401", process: Incarnation(9), identity: identity)
         (report.cluster, report.declared, report.firstEntry) = (cluster, ["a:7501", "b:7501"], [1, 2, 3])
         report.membership = Membership(clusterID: cluster, members: [member], voters: [member.id], predecessor: cluster)
+        report.hints = [AddressHint(name: "b:7501", address: "10.0.0.2:7501")]
         report.condition = NodeCondition(node: member.id, role: .leader)
         report.condition?.links = [NodeCondition.Link(to: NodeID(1), error: .noAnswer, isOutage: true)]
         report.condition?.problems = [Problem(.diskLow, "full", next: "free some space")]
@@ -113,8 +114,7 @@ extension MessageKind {
         MessageKind([
             PeerHello(
                 cluster: cluster, sender: envelope.sender, receiver: envelope.receiver,
-                peerAddress: "[::1]:7501", clientAddress: "unix:/run/ü", levels: CommandLevels(supported: 3, active: 2),
-                dialedAddress: "a:1")
+                peerAddress: "[::1]:7501", clientAddress: "unix:/run/ü", levels: CommandLevels(supported: 3, active: 2))
         ]) { hello in
             body { hello.encodeFrame(isResponse: false, into: &$0) }
         } decode: {
@@ -148,9 +148,7 @@ extension MessageKind {
             _ = try WatchRequest(decoding: $0.span.bytes)
         },
         MessageKind([
-            MembershipChangeRequest(.addLearner(member), isForced: true),
-            MembershipChangeRequest(.reconfigure(promote: [NodeID(2)], remove: [NodeID(3)]), supportedLevel: 3),
-            MembershipChangeRequest(.setAddresses(NodeID(2), peer: "a:1", client: "b:2")),
+            MembershipChangeRequest(promote: [NodeID(2)], remove: [NodeID(3)], isForced: true)
         ]) { request in
             bytes { request.encode(into: &$0) }
         } decode: {
@@ -421,16 +419,6 @@ extension MessageKind {
             let payloads = batch.headers.indices.map { index in bytes { $0.append(bytes: batch.payload(at: index)) } }
             return RaftFrame(received: received, headers: batch.headers, payloads: payloads)
         },
-        MessageKind(
-            [
-                .announcement(listed: [NodeID(1), NodeID(2)], incarnation: Incarnation(5), heard: Incarnation(6)),
-                .initialized(payload: [1, 2, 3]), .refused(.unknownMember),
-            ].map { ReceivedBootstrapMessage(envelope: envelope, message: $0) }
-        ) { received in
-            body { BootstrapMessageCodec.encodeFrame(received.message, received.envelope, into: &$0) }
-        } decode: {
-            try BootstrapMessageCodec.decode($0.span.bytes)
-        },
         MessageKind([
             body {
                 let chunk: [UInt8] = [1, 2, 3]
@@ -464,11 +452,6 @@ extension MessageKind {
             body { report.encodeFrame(into: &$0) }
         } decode: {
             try NodeReport(decoding: $0.span.bytes)
-        },
-        MessageKind([AddressNotice(members: [member])]) { notice in
-            body { notice.encodeFrame(into: &$0) }
-        } decode: {
-            try AddressNotice(decoding: $0.span.bytes)
         },
         MessageKind([
             PeerPing(correlation: CorrelationID(7), requestsDiskSpace: true),

@@ -11,6 +11,7 @@ struct NodeInMemory {
     /// The learner.
     static let other = NodeIdentity(node: MessageKind.member.id, incarnation: MessageKind.member.incarnation)
     static let slots = 6
+    private static let own = DeclaredNode(peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")
 
     private(set) var replica: Replica
     private(set) var disk = InMemoryDisk()
@@ -26,12 +27,11 @@ struct NodeInMemory {
     /// The state does not depend on anything from outside, so that every run of an input is the same.
     static let prepared: NodeInMemory = {
         var node = NodeInMemory(on: InMemoryDisk())
+        node.replica.initializeAlone(now: node.now)
         while !(node.replica.isLeader && node.replica.appliedIndex >= LogIndex(5)) { node.wait(milliseconds: 10) }
         node.connect(0, on: .client, as: .anonymous)
         node.greet(0, isClient: true)
-        let addition = MembershipChangeRequest(
-            .addLearner(MessageKind.member), supportedLevel: Settings.knownLevel)
-        node.request(0, .changeMembers, bytes { addition.encode(into: &$0) })
+        node.addLearner()
         for command in commands { node.request(0, .command, command.bytes) }
         node.request(0, .snapshot, bytes { SnapshotRequest.begin(atLeast: LogIndex(1)).encode(into: &$0) })
         node.close(0)
@@ -53,8 +53,7 @@ struct NodeInMemory {
     }()
 
     static var configuration: ReplicaConfiguration {
-        let listed = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")
-        var configuration = ReplicaConfiguration(id: listed.id, listed: [listed])
+        var configuration = ReplicaConfiguration(Declaration(alone: own))
         configuration.hasSmallTokens = true
         // Small files and buffers are copied quickly.
         configuration.journalBytesMax = 4 << 20
@@ -82,6 +81,31 @@ struct NodeInMemory {
     private var now: TimeReading { Self.reading(time) }
     private func id(_ slot: Int) -> ConnectionID { ConnectionID(slot: slot, generation: generations[slot]) }
 
+    /// Declares the learner, and delivers its join request.
+    private mutating func addLearner() {
+        let learner = DeclaredNode(
+            peerAddress: MessageKind.member.peerAddress, clientAddress: MessageKind.member.clientAddress)
+        guard let list = NodeList([Self.own, learner]) else { fatalError("the list is invalid") }
+        connect(1, on: .peer, as: .anonymous)
+        replica.declare(list, now: now)
+        var report = learnerReport
+        (report.cluster, report.joinRequest, report.membership) = (.uninitialized, report.cluster, nil)
+        (report.identity.incarnation, report.sequence) = (Incarnation(1), 0)
+        receive(1, bytes { report.encodeFrame(into: &$0) })
+        close(1)
+    }
+
+    /// What the learner says about itself.
+    var learnerReport: NodeReport {
+        var report = NodeReport(
+            peerAddress: MessageKind.member.peerAddress, clientAddress: MessageKind.member.clientAddress,
+            process: Self.other.incarnation, identity: Self.other)
+        (report.cluster, report.membership) = (replica.raft.membership.clusterID, replica.raft.membership)
+        (report.sequence, report.declared) = (1, [Self.own.peerAddress, report.peerAddress])
+        report.levels = CommandLevels(supported: Settings.knownLevel, active: Settings.knownLevel)
+        return report
+    }
+
     // MARK: Events
 
     mutating func wait(milliseconds: Int) {
@@ -96,12 +120,14 @@ struct NodeInMemory {
         runTurn()
     }
 
-    /// Completes the oldest dial of the node.
-    mutating func acceptDial(_ slot: Int) {
-        guard !dials.isEmpty else { return }
+    /// Completes the oldest dial of the node for consensus, or for reports.
+    mutating func acceptDial(_ slot: Int, isForReports: Bool) {
+        let index = dials.firstIndex { if case .declared = $0 { isForReports } else { !isForReports } }
+        guard let index else { return }
+        let target = dials.remove(at: index)
         close(slot)
         isConnected[slot] = true
-        replica.dialed(dials.removeFirst(), id(slot), now: now)
+        replica.dialed(target, id(slot), now: now)
         runTurn()
     }
 
@@ -167,6 +193,8 @@ struct NodeInMemory {
                 $0.append(uint64: identity.node.rawValue)
                 $0.append(uint64: identity.incarnation.rawValue)
             }
+            // The progress of the sender's directory.
+            $0 += [UInt8](repeating: 0, count: PeerEnvelope.byteCount - $0.count)
         }
     }
 

@@ -12,7 +12,7 @@ extension FuzzTarget {
     private enum Step: UInt8, CaseIterable {
         case connect, greet, request, frame, bytes, pause, close, backpressure
         // Only other nodes can do these.
-        case connectNode, greetAsNode, consensus, snapshot, forward, acceptDial, greetAsDialed
+        case connectNode, greetAsNode, consensus, snapshot, forward, acceptDial, greetAsDialed, acceptReportDial, report
     }
 
     private static let identities = ["", "client/a", "admin/a", "node/2", "spiffe://a/b"].compactMap { Identity($0) }
@@ -42,7 +42,8 @@ extension FuzzTarget {
                 node.receive(slot, kind, node.envelope + steps.field())
             case .snapshot: node.receive(slot, .snapshot, node.envelope + steps.field())
             case .forward: node.receive(slot, .forwardedRequest, steps.field())
-            case .acceptDial: node.acceptDial(slot)
+            case .acceptDial, .acceptReportDial: node.acceptDial(slot, isForReports: kind == .acceptReportDial)
+            case .report: node.receive(slot, .nodeReport, steps.field())
             case .greetAsDialed: node.greet(slot, isClient: false, isResponse: true)
             }
         }
@@ -94,13 +95,25 @@ extension FuzzTarget {
                 (.watch, bytes { WatchRequest.encode(.prefix("jobs/"), after: nil, into: &$0) }),
                 (.cancelWatch, bytes { CancelWatchRequest(watch: CorrelationID(7)).encode(into: &$0) }),
                 (.snapshot, bytes { SnapshotRequest.begin(atLeast: LogIndex(1)).encode(into: &$0) }),
-                (.changeMembers, bytes { MembershipChangeRequest(.addLearner(MessageKind.member)).encode(into: &$0) }),
+                (.changeMembers, bytes { MembershipChangeRequest(remove: [MessageKind.member.id]).encode(into: &$0) }),
             ]
         let encoded = requests.map { request($0, $1) }
         let greeting = step(.connect, 0, [0]) + step(.greet)
         return encoded.map { greeting + $0 + step(.pause, 0, [9, 0]) } + [
             greeting + encoded.flatMap(\.self), changingRights,
         ]
+    }
+
+    /// Reports of the learner, as requests and as responses. Some ask the node to give up its directory.
+    private static var reportSeeds: [[UInt8]] {
+        let plain = NodeInMemory.prepared.learnerReport
+        var (rollback, joining, diverged) = (plain, plain, plain)
+        (rollback.isReceiverRolledBack, joining.joinRequest, diverged.fault) = (true, plain.cluster, .diverged)
+        return [plain, rollback, joining, diverged].flatMap { report -> [[UInt8]] in
+            let rest =
+                step(.report, 3, Scenario.field(body { report.encodeFrame(into: &$0) })) + step(.pause, 0, [200, 0])
+            return [step(.connectNode, 3, [0]) + rest, step(.acceptReportDial, 3) + rest]
+        }
     }
 
     /// Clients can make a node refuse and forget them, but never stop it.
@@ -128,13 +141,13 @@ extension FuzzTarget {
             }
             return messages.map { greeting + link + $0 + step(.pause, 0, [200, 0]) } + [
                 greeting + link + messages.flatMap(\.self)
-            ] + clientSeeds.suffix(2)
+            ] + reportSeeds.map { greeting + link + $0 } + clientSeeds.suffix(2)
         },
         run: { input in
             switch run(input, Step.allCases).stopReason {
             case .diskFailed(let reason)?, .directoryReplaced(let reason)?, .journalCorrupt(let reason)?:
                 require(false, "no message damages the data: \(reason)")
-            case .requested?, .wrongIdentity?, .programTooOld?, .startOver?, .withdraw?, nil: break
+            case .requested?, .programTooOld?, .startOver?, .withdraw?, nil: break
             }
         })
 }

@@ -7,9 +7,7 @@ import Testing
 /// File sizes on small volumes.
 struct DiskSizeTests {
     private func configuration(fitting bytes: Int) -> ReplicaConfiguration {
-        var configuration = ReplicaConfiguration(
-            id: NodeID(1),
-            listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
+        var configuration = ReplicaConfiguration(Declaration(alone: SingleNode.own))
         configuration.fitDisk(bytes: bytes)
         return configuration
     }

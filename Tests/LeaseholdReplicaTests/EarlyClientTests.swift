@@ -11,8 +11,7 @@ struct EarlyClientTests {
     private func begin(watching look: (borrowing Replica, TimeReading) throws -> Void) throws {
         var disk = SimulatedDisk()
         var time: UInt64 = 1_000_000_000
-        let listed = ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")
-        var configuration = ReplicaConfiguration(id: NodeID(1), listed: [listed])
+        var configuration = ReplicaConfiguration(Declaration(alone: SingleNode.own))
         configuration.hasSmallTokens = true
         var replica = try Replica.open(
             configuration, disk: &disk, seed: 7,
@@ -28,6 +27,7 @@ struct EarlyClientTests {
             let now = TimeReading(monotonic: MonotonicTime(time), wall: WallTime(1))
             replica.endTurn(now: now)
             try look(replica, now)
+            replica.initializeAlone(now: now)
             var completions: [DiskCompletion] = []
             for effect in replica.effects {
                 guard case .disk(let effect) = effect else { continue }

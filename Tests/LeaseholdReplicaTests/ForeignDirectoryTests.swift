@@ -36,47 +36,12 @@ struct ForeignDirectoryTests {
         return nil
     }
 
-    @Test func nodeStopsWhenItsQuorumIsInAnotherCluster() throws {
+    /// Other directories may answer at the names of a node's peers, for example after a restore.
+    @Test(arguments: [ConnectionErrorCode.wrongNode, .wrongCluster])
+    func refusalsDoNotStopAHealthyNode(code: ConnectionErrorCode) throws {
         var replica = try starting()
-        #expect(refuse(2, .wrongCluster, &replica) == nil, "a single misconfigured node stops nothing")
-        guard case .wrongIdentity = refuse(3, .wrongCluster, &replica) else {
-            Issue.record("the node continues in another cluster")
-            return
-        }
-    }
-
-    @Test func emptiedPeersDoNotStopAHealthyNode() throws {
-        var replica = try starting()
-        #expect(refuse(2, .wrongNode, &replica) == nil)
-        #expect(refuse(3, .wrongNode, &replica) == nil)
-    }
-
-    /// It was started to join a cluster, and is now started to bootstrap another one.
-    @Test func joiningDirectoryDoesNotBootstrap() throws {
-        var node = try SingleNode { configuration in configuration.joinsExistingCluster = true }
-        let incarnation = node.replica.journal.identity.incarnation
-        let hello = PeerHello(
-            cluster: ClusterID(high: 1, low: 2), sender: NodeIdentity(node: NodeID(2), incarnation: Incarnation(77)),
-            receiver: NodeIdentity(node: NodeID(1), incarnation: incarnation),
-            peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4")
-        var frame: [UInt8] = []
-        hello.encodeFrame(isResponse: false, into: &frame)
-        let connection = ConnectionID(slot: 5, generation: 1)
-        node.replica.accepted(connection, on: .peer, as: .anonymous, now: node.now)
-        _ = node.replica.received(connection, frame.span.bytes, now: node.now)
-        node.replica.stop(now: node.now)
-        for _ in 0..<200 where node.stopReason == nil {
-            node.time += 10_000_000
-            node.runTurn()
-        }
-        var configuration = node.replica.configuration
-        _ = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
-        configuration.joinsExistingCluster = false
-        #expect {
-            _ = try Replica.open(configuration, disk: &node.disk, seed: 9, now: node.now)
-        } throws: { error in
-            (error as? JournalError)?.code == "wrong_cluster"
-        }
+        #expect(refuse(2, code, &replica) == nil)
+        #expect(refuse(3, code, &replica) == nil)
     }
 
     @Test func directoryIsRefusedUnderAnotherName() throws {

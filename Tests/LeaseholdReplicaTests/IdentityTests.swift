@@ -126,13 +126,13 @@ struct IdentityTests {
         }
     }
 
-    /// Asks for a change of members on a new connection. Returns whether it was accepted.
-    private func change(_ change: MembershipChange, as name: String, _ node: inout SingleNode) throws -> Bool {
+    /// Asks for the removal of a member on a new connection. Returns whether it was accepted.
+    private func remove(_ id: UInt64, as name: String, _ node: inout SingleNode) throws -> Bool {
         node.client = ConnectionID(slot: node.client.slot + 20, generation: 1)
         node.received.removeAll()
         node.connectClient(as: try #require(Identity(name)))
         var body: [UInt8] = []
-        MembershipChangeRequest(change).encode(into: &body)
+        MembershipChangeRequest(remove: [NodeID(id)]).encode(into: &body)
         return try node.request(.changeMembers, body)?.header.kind == .members
     }
 
@@ -144,30 +144,30 @@ struct IdentityTests {
 
     @Test func nodesCannotChangeTheMembers() throws {
         var node = try SingleNode()
-        #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
+        node.addLearner(member(2, at: "b"))
         for name in ["node", "node/b", "node/2", "node/3"] {
-            #expect(try !change(.addLearner(member(3, at: "b")), as: name, &node))
-            #expect(try !change(.setAddresses(NodeID(2), peer: "b:91", client: "b:92"), as: name, &node))
+            #expect(try !remove(2, as: name, &node))
         }
-        #expect(try change(.addLearner(member(3, at: "b")), as: "admin/ana", &node))
-        #expect(node.replica.member(identifiedBy: try #require(Identity("node/b"))) == NodeID(3))
+        #expect(node.replica.member(identifiedBy: try #require(Identity("node/b"))) == NodeID(2))
+        #expect(try remove(2, as: "admin/ana", &node))
     }
 
     @Test func removalEndsTheConnectionOfANameWithAnUnknownID() throws {
         var node = try SingleNode()
-        #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
+        node.addLearner(member(2, at: "b"))
         let (connection, name) = (ConnectionID(slot: 7, generation: 1), try #require(Identity("node/b")))
         node.connectPeer(
             NodeIdentity(node: NodeID(9), incarnation: Incarnation(5)), over: connection, at: ("b:1", "b:2"), as: name)
         node.runTurn()
         #expect(node.replica.identity(of: connection) == name)
-        #expect(try change(.reconfigure(promote: [], remove: [NodeID(2)]), as: "admin/ana", &node))
+        node.declare([])
+        #expect(try remove(2, as: "admin/ana", &node))
         #expect(node.replica.identity(of: connection) == nil)
     }
 
     @Test func dialExpectsTheNameInTheMembership() throws {
         var node = try SingleNode()
-        #expect(try change(.addLearner(member(2, at: "b")), as: "admin/ana", &node))
+        node.addLearner(member(2, at: "b"))
         let link = try #require(node.replica.peers.index(of: NodeID(2)))
         _ = node.replica.peers.learnAddress("10.0.0.2:4", of: link, now: node.now.monotonic)
         #expect(node.replica.peers[NodeID(2)]?.addresses.all == ["b:4", "10.0.0.2:4"])
@@ -196,9 +196,8 @@ struct IdentityTests {
         var leader = try SingleNode()
         let member = Member(
             id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(5))
-        var change: [UInt8] = []
-        MembershipChangeRequest(.addLearner(member)).encode(into: &change)
-        #expect(try leader.request(.changeMembers, change)?.header.kind == .members)
+        let isAdded = leader.addLearner(member)
+        #expect(isAdded)
         let connection = ConnectionID(slot: 7, generation: 1)
         leader.connectPeer(
             NodeIdentity(node: NodeID(node), incarnation: Incarnation(5)), over: connection, as: peer)

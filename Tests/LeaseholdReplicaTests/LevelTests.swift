@@ -9,8 +9,6 @@ import Raft
 import Testing
 
 struct LevelTests {
-    private let second = Member(
-        id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 
     /// A cluster of one node that was founded at level 2.
     private func raised(_ configure: (inout ReplicaConfiguration) -> Void = { _ in }) throws -> SingleNode {
@@ -41,12 +39,6 @@ struct LevelTests {
         node.receiveFromClient(node.frame(Command(header, .settings([SettingChange(.level, level)])), correlation: 5))
         node.runTurn()
         return try node.takeResponses().first
-    }
-
-    private func change(_ change: MembershipChange, of node: inout SingleNode) throws -> SingleNode.Response? {
-        var body: [UInt8] = []
-        MembershipChangeRequest(change).encode(into: &body)
-        return try node.request(.changeMembers, body)
     }
 
     private func refusal(_ response: SingleNode.Response?) throws -> Refusal {
@@ -90,7 +82,8 @@ struct LevelTests {
     @Test func silentLearnerPreventsALevelRaise() throws {
         var node = try SingleNode()
         try restart(&node, knowing: 2)
-        #expect(try change(.addLearner(second), of: &node)?.header.kind == .members)
+        let isAdded = node.addLearner()
+        #expect(isAdded)
         let silent = try refusal(try raise(&node, to: 2))
         #expect(silent.code == .levelUnsupported && silent.message.hasPrefix("node 2 is not connected"))
         #expect(node.replica.machine.settings.level == 1)
@@ -100,23 +93,17 @@ struct LevelTests {
         var node = try SingleNode()
         try restart(&node, knowing: 2)
         node.isDiskWorking = false
-        #expect(try change(.addLearner(second), of: &node) == nil)
+        let isAppended = node.addLearner()
+        #expect(isAppended)
         #expect(try refusal(try raise(&node, to: 2)).code == .changeInProgress)
     }
 
-    @Test func olderProgramCannotJoin() throws {
+    @Test(arguments: [1, 2] as [UInt64]) func olderProgramCannotJoin(level: UInt64) throws {
         var node = try raised()
-        func ask(_ known: UInt64) throws -> SingleNode.Response? {
-            var body: [UInt8] = []
-            MembershipChangeRequest(.addLearner(second), supportedLevel: known).encode(into: &body)
-            return try node.request(.changeMembers, body)
-        }
-        let response = try #require(try ask(1))
-        #expect(response.header.kind == .refused)
-        let refusal = try Refusal(decoding: response.body.span.bytes)
-        #expect(refusal.code == .levelUnsupported && !refusal.isTransient)
-        #expect(refusal.message.contains("level 2") && refusal.message.contains("levels up to 1"))
-        #expect(try ask(2)?.header.kind == .members)
+        let isAdded = node.addLearner(supporting: level)
+        #expect(isAdded == (level == 2))
+        let message = node.replica.automationStatus.message
+        #expect(isAdded || message.contains("level 2") && message.contains("levels up to 1"))
     }
 
     @Test func noMemberIsAddedDuringALevelRaise() throws {
@@ -124,9 +111,8 @@ struct LevelTests {
         try restart(&node, knowing: 2)
         node.isDiskWorking = false
         #expect(try raise(&node, to: 2) == nil)
-        let refusal = try refusal(try change(.addLearner(second), of: &node))
-        #expect(refusal.code == .changeInProgress && refusal.isTransient && refusal.retryAfter > .zero)
-        #expect(node.replica.raft.membership.member(second.id) == nil)
+        let isAdded = node.addLearner()
+        #expect(!isAdded)
     }
 
     @Test func olderProgramRefusesANewerLog() throws {
@@ -184,7 +170,7 @@ struct LevelTests {
             #expect(error?.code == "not_supported" && error?.description.contains("levels up to 1") == true)
 
             let (_, directory) = try RestorationTests.restored(try read(file, knowing: 2))
-            var configuration = ReplicaConfiguration(id: RestorationTests.node.id, listed: [RestorationTests.node])
+            var configuration = ReplicaConfiguration(RestorationTests.declaration)
             func open(knowing level: UInt64) throws -> Replica {
                 var disk = directory
                 configuration.knownLevel = level

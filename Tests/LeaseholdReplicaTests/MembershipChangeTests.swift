@@ -5,12 +5,10 @@ import Raft
 import Testing
 
 struct MembershipChangeTests {
-    private let second = Member(
-        id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 
-    private func ask(_ node: inout SingleNode, _ change: MembershipChange) throws -> SingleNode.Response? {
+    private func ask(_ node: inout SingleNode, _ change: MembershipChangeRequest) throws -> SingleNode.Response? {
         var body: [UInt8] = []
-        MembershipChangeRequest(change).encode(into: &body)
+        change.encode(into: &body)
         return try node.request(.changeMembers, body)
     }
 
@@ -26,15 +24,17 @@ struct MembershipChangeTests {
         return try Refusal(decoding: response.body.span.bytes).code
     }
 
-    @Test func addingALearnerIsIdempotent() throws {
+    @Test func removingALearnerIsIdempotent() throws {
         var node = try SingleNode()
         #expect(try members(node.request(.members, [])).map(\.member.id) == [NodeID(1)])
-        let list = try members(ask(&node, .addLearner(second)))
-        #expect(list.map(\.member) == [list[0].member, second] && list.map(\.isVoter) == [true, false])
+        node.addLearner()
+        let list = try members(node.request(.members, []))
+        #expect(list.map(\.member) == [list[0].member, SingleNode.second] && list.map(\.isVoter) == [true, false])
         #expect(node.replica.linkCount == 1)
+        node.declare([])
+        #expect(try members(ask(&node, .init(remove: [NodeID(2)]))).count == 1)
         let last = node.replica.raft.lastIndex
-        #expect(try members(ask(&node, .addLearner(second))) == list && node.replica.raft.lastIndex == last)
-        #expect(try members(ask(&node, .remove(NodeID(2)))).count == 1)
+        #expect(try members(ask(&node, .init(remove: [NodeID(2)]))).count == 1 && node.replica.raft.lastIndex == last)
         // The leader keeps the link until the removed node has had time to learn of it.
         for _ in 0..<700 {
             node.time += 10_000_000
@@ -47,29 +47,18 @@ struct MembershipChangeTests {
     @Test func uncommittedMembersAreNotListed() throws {
         var node = try SingleNode()
         node.isDiskWorking = false
-        #expect(try ask(&node, .addLearner(second)) == nil)
-        #expect(node.replica.raft.membership.member(second.id) == second)
+        let isAppended = node.addLearner()
+        #expect(isAppended)
         #expect(try members(node.request(.members, [])).map(\.member.id) == [NodeID(1)])
     }
 
     @Test func impossibleChangesAreRefused() throws {
         var node = try SingleNode()
-        _ = try members(ask(&node, .addLearner(second)))
-        #expect(try refusal(ask(&node, .promote(NodeID(2)))) == .notCaughtUp)
-        #expect(try refusal(ask(&node, .promote(NodeID(9)))) == .memberUnknown)
-        #expect(try refusal(ask(&node, .remove(NodeID(1)))) == .losesQuorum)
-        var other = second
-        other.incarnation = Incarnation(78)
-        #expect(try refusal(ask(&node, .addLearner(other))) == .memberRefused)
+        node.addLearner()
+        #expect(try refusal(ask(&node, .init(promote: [NodeID(2)]))) == .notCaughtUp)
+        #expect(try refusal(ask(&node, .init(promote: [NodeID(9)]))) == .memberUnknown)
+        #expect(try refusal(ask(&node, .init(remove: [NodeID(1)]))) == .losesQuorum)
         #expect(try refusal(node.request(.changeMembers, [9, 9])) == .malformed)
         #expect(node.replica.isLeader && node.replica.raft.membership.voters == [NodeID(1)])
-    }
-
-    @Test func addressChangeIsRecorded() throws {
-        var node = try SingleNode()
-        _ = try members(ask(&node, .addLearner(second)))
-        let list = try members(
-            ask(&node, .setAddresses(NodeID(2), peer: "127.0.0.1:5", client: "127.0.0.1:6")))
-        #expect(list.last?.member.peerAddress == "127.0.0.1:5")
     }
 }

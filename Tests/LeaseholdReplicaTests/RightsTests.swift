@@ -67,7 +67,7 @@ struct RightsTests {
         let expected = LeaseError.denied(identity: "client/worker", .administer, name: "")
         var (transfer, removal): ([UInt8], [UInt8]) = ([], [])
         TransferRequest(target: nil).encode(into: &transfer)
-        MembershipChangeRequest(.remove(NodeID(1))).encode(into: &removal)
+        MembershipChangeRequest(remove: [NodeID(1)]).encode(into: &removal)
         #expect(try denial(node.request(.transfer, transfer)) == expected)
         #expect(try denial(node.request(.changeMembers, removal)) == expected)
         #expect(try denial(node.request(.rights, [])) == expected)
@@ -76,10 +76,7 @@ struct RightsTests {
 
     @Test func followersLeaveDenialsToTheLeader() throws {
         var node = try node()
-        var configuration = ReplicaConfiguration(
-            id: NodeID(1),
-            listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
-        configuration.hasSmallTokens = true
+        let configuration = node.replica.configuration
         node.replica = try Replica.open(configuration, disk: &node.disk, seed: 8, now: node.now)
         node.connectClient(as: try #require(Identity("client/worker")))
         #expect(!node.replica.isLeader)

@@ -23,12 +23,9 @@ struct ScriptedFollower {
 
     init() throws {
         node = try SingleNode()
-        let member = Member(
-            id: leader.node, peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4",
-            incarnation: leader.incarnation)
-        var body: [UInt8] = []
-        MembershipChangeRequest(.addLearner(member), supportedLevel: Settings.knownLevel).encode(into: &body)
-        #expect(try node.request(.changeMembers, body)?.header.kind == .members)
+        let isAdded = node.addLearner()
+        #expect(isAdded)
+        node.verify(SingleNode.second)
         ahead = node
         for number in 1...40 as ClosedRange<UInt64> {
             _ = try ahead.acquire("jobs/\(number)", ttl: .seconds(600), sequence: number)

@@ -36,22 +36,27 @@ struct SingleNode {
 
     var now: TimeReading { TimeReading(monotonic: MonotonicTime(time), wall: WallTime(time + wallOffset)) }
 
-    /// Starts a node, waits until it leads, and connects a client.
+    static let own = DeclaredNode(peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")
+    /// The member that most tests add.
+    static let second = Member(
+        id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
+
+    /// Starts a node, runs `leasehold init` unless `founds` is false, waits until it leads, and connects a client.
     init(
-        journalBytesMax: UInt64 = 4 << 20, on disk: SimulatedDisk = SimulatedDisk(), wallOffset: UInt64 = 0,
+        founds: Bool = true, journalBytesMax: UInt64 = 4 << 20, on disk: SimulatedDisk = SimulatedDisk(),
+        wallOffset: UInt64 = 0,
         _ configure: (inout ReplicaConfiguration) -> Void = { _ in }
     ) throws {
         self.disk = disk
         self.wallOffset = wallOffset
-        var configuration = ReplicaConfiguration(
-            id: NodeID(1),
-            listed: [ListedNode(id: NodeID(1), peerAddress: "127.0.0.1:1", clientAddress: "127.0.0.1:2")])
+        var configuration = ReplicaConfiguration(Declaration(alone: Self.own))
         configuration.hasSmallTokens = true
         configuration.journalBytesMax = journalBytesMax
         configure(&configuration)
         replica = try Replica.open(
             configuration, disk: &self.disk, seed: 7,
             now: TimeReading(monotonic: MonotonicTime(1_000_000_000), wall: WallTime(1)))
+        if founds { replica.initializeAlone(now: now) }
         for _ in 0..<400 where !(replica.isLeader && replica.appliedIndex >= LogIndex(2)) {
             time += 10_000_000
             runTurn()
@@ -72,6 +77,54 @@ struct SingleNode {
     /// Lets clients hold all leases, by a rule that takes no entry and no version.
     mutating func allowAllClients() {
         _ = replica.machine.rights.setRules([RightsRule(identity: "client/*", right: .hold, prefix: "")], version: 0)
+    }
+
+    /// Declares this node and these others.
+    mutating func declare(_ others: [Member]) {
+        let nodes = others.map { DeclaredNode(peerAddress: $0.peerAddress, clientAddress: $0.clientAddress) }
+        guard let list = NodeList([replica.configuration.declaration.own] + nodes) else { return }
+        replica.declare(list, now: now)
+    }
+
+    /// Declares an empty node, and delivers its join request. Returns whether the automation has added it.
+    @discardableResult
+    mutating func addLearner(_ member: Member = Self.second, supporting level: UInt64? = nil) -> Bool {
+        // A changed list makes the automation decide in the next turn.
+        declare([])
+        declare([member])
+        var report = NodeReport(
+            peerAddress: member.peerAddress, clientAddress: member.clientAddress, process: member.incarnation,
+            identity: NodeIdentity(node: NodeID(1), incarnation: Incarnation(1)))
+        report.sequence = UInt64(logged.count + 1)
+        report.joinRequest = replica.cluster
+        report.levels.supported = level ?? replica.configuration.knownLevel
+        var frame: [UInt8] = []
+        report.encodeFrame(into: &frame)
+        let connection = ConnectionID(slot: 6, generation: 9)
+        replica.accepted(connection, on: .peer, as: .anonymous, now: now)
+        _ = replica.received(connection, frame.span.bytes, now: now)
+        replica.closed(connection, now: now)
+        runTurn()
+        return replica.raft.membership.member(member.id) == member
+    }
+
+    /// Completes a dial of this node, and closes its connection. The node admits a member's messages only after that.
+    mutating func verify(_ member: Member) {
+        let connection = ConnectionID(slot: 6, generation: 10)
+        let hello = PeerHello(
+            cluster: replica.cluster, sender: NodeIdentity(node: member.id, incarnation: member.incarnation),
+            receiver: replica.identity, peerAddress: member.peerAddress, clientAddress: member.clientAddress,
+            levels: replica.levels)
+        var frame: [UInt8] = []
+        hello.encodeFrame(isResponse: true, into: &frame)
+        replica.dialed(.member(member.id), connection, now: now)
+        _ = replica.received(connection, frame.span.bytes, now: now)
+        replica.closed(connection, now: now)
+        // The next dial begins at once, so that a test can complete it.
+        if let link = replica.peers.index(of: member.id) {
+            replica.peers[link].prioritizeAddress(member.peerAddress, now: now.monotonic)
+        }
+        runTurn()
     }
 
     /// Connects another node.

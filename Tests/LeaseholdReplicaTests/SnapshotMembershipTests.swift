@@ -59,12 +59,7 @@ struct SnapshotMembershipTests {
     @Test(arguments: [Incarnation(5), .unknown]) func trap36_emptyDirectoryGrantsNoVote(
         meant: Incarnation
     ) throws {
-        var node = try SingleNode {
-            $0.listed = (1...3).map { number in
-                ListedNode(
-                    id: NodeID(number), peerAddress: "127.0.0.1:\(number)", clientAddress: "127.0.0.1:\(10 + number)")
-            }
-        }
+        var node = try SingleNode(founds: false)
         #expect(!node.replica.isInitialized)
         let peer = ConnectionID(slot: 7, generation: 1)
         node.replica.accepted(peer, on: .peer, as: .anonymous, now: node.now)
@@ -89,10 +84,9 @@ struct SnapshotMembershipTests {
         node.receiveFromClient(frames)
         node.runTurn()
         _ = try node.takeResponses()
-        // A handshake for another incarnation is refused. One for an unknown incarnation is accepted.
-        #expect(meant == .unknown || node.otherFrames.contains { $0.0 == .connectionError })
+        #expect(!node.otherFrames.contains { $0.0 == .peerHelloResponse })
         #expect(!node.otherFrames.contains { $0.0 == .raftMessage } && node.replica.raft.term == .zero)
-        let after = try SingleNode(on: node.disk) { $0.listed = node.replica.configuration.listed }
+        let after = try SingleNode(founds: false, on: node.disk)
         #expect(after.replica.raft.term == .zero && !after.replica.isLeader)
     }
 }

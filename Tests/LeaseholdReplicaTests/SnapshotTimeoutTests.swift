@@ -8,14 +8,11 @@ import Testing
 
 /// A snapshot for a node that is gone. It must time out, because it may postpone other snapshots.
 struct SnapshotTimeoutTests {
-    private let second = Member(
-        id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
 
     @Test func sendingTimesOutWithoutProgress() throws {
         var node = try SingleNode()
-        var body: [UInt8] = []
-        MembershipChangeRequest(.addLearner(second)).encode(into: &body)
-        #expect(try node.request(.changeMembers, body)?.header.kind == .members)
+        let isAdded = node.addLearner()
+        #expect(isAdded)
         _ = try node.acquire("jobs/a", ttl: .seconds(600), sequence: 1)
         _ = try node.beginDownload(atLeast: node.replica.appliedIndex)
         _ = try node.acquire("jobs/b", ttl: .seconds(600), sequence: 2)

@@ -117,10 +117,9 @@ struct AuditTests {
         try send(&node, as: "admin/ana", 4) { Command($0, .changeRights(.block("client/b"))) }
         // A retry changes nothing.
         try send(&node, as: "admin/ana", 4) { Command($0, .changeRights(.block("client/b"))) }
-        let second = Member(
-            id: NodeID(2), peerAddress: "127.0.0.1:3", clientAddress: "127.0.0.1:4", incarnation: Incarnation(77))
+        node.addLearner()
         var body: [UInt8] = []
-        MembershipChangeRequest(.addLearner(second), supportedLevel: Settings.knownLevel).encode(into: &body)
+        MembershipChangeRequest(remove: [SingleNode.second.id]).encode(into: &body)
         #expect(try node.request(.changeMembers, body)?.header.kind == .members)
         let start = #"{"identity":"admin/ana","action":"#
         #expect(
@@ -130,7 +129,8 @@ struct AuditTests {
                 start + #""remove_rule","subject":"client/a","name":"jobs/","note":"hold"}"#,
                 start + #""add_rule","subject":"client/b","name":"jobs/","note":"hold"}"#,
                 start + #""block","subject":"client/b"}"#,
-                start + #""add_node","subject":"2","note":"127.0.0.1:3","outcome":"learner"}"#,
+                #"{"identity":"automation","action":"add_node","subject":"2","note":"127.0.0.1:3","outcome":"learner"}"#,
+                start + #""remove_node","subject":"2"}"#,
             ])
     }
 

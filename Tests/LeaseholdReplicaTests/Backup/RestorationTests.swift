@@ -9,6 +9,8 @@ import Testing
 
 struct RestorationTests {
     static let node = ListedNode(id: NodeID(1), peerAddress: "10.0.0.9:7501", clientAddress: "10.0.0.9:7401")
+    static let declaration = Declaration(
+        alone: DeclaredNode(peerAddress: node.peerAddress, clientAddress: node.clientAddress))
 
     /// A wall clock this many seconds after 2025-06-15, when the backup was made.
     static func clock(_ seconds: UInt64) -> WallTime { WallTime((1_750_000_000 + seconds) * 1_000_000_000) }
@@ -226,7 +228,7 @@ struct RestorationTests {
     /// A directory that looked empty would bootstrap a cluster that begins at index 1 and has no quarantine.
     @Test func trap45_interruptedRestoreCannotBootstrap() throws {
         let backup = try backup()
-        var configuration = ReplicaConfiguration(id: Self.node.id, listed: [Self.node])
+        var configuration = ReplicaConfiguration(Self.declaration)
         configuration.segmentBytes = ScriptedDirectory.configuration.segmentBytes
         let now = TimeReading(monotonic: MonotonicTime(1), wall: Self.clock(70))
         var (refused, opened, isMade) = (0, 0, false)

@@ -11,9 +11,8 @@ import Testing
 /// A node that runs on a restored directory.
 struct RestoredNodeTests {
     private static func node(_ listed: ListedNode, on disk: SimulatedDisk) throws -> SingleNode {
-        try SingleNode(on: disk) { configuration in
-            (configuration.id, configuration.listed) = (listed.id, [listed])
-        }
+        let own = DeclaredNode(peerAddress: listed.peerAddress, clientAddress: listed.clientAddress)
+        return try SingleNode(on: disk) { $0.declaration = Declaration(alone: own) }
     }
 
     @Test func restoredNodeGrantsHigherTokensAfterTheQuarantine() throws {
@@ -65,7 +64,7 @@ struct RestoredNodeTests {
     @Test func restoredDirectoryFitsOnlyItsNode() throws {
         let backup = try ScriptedDirectory.threeLeases().readStoppedNode().backup
         let (_, disk) = try RestorationTests.restored(backup)
-        let other = ListedNode(id: NodeID(2), peerAddress: "10.0.0.9:7501", clientAddress: "10.0.0.9:7401")
+        let other = ListedNode(id: NodeID(1), peerAddress: "10.0.0.8:7501", clientAddress: "10.0.0.9:7401")
         #expect(throws: JournalError.self) { try Self.node(other, on: disk) }
     }
 }

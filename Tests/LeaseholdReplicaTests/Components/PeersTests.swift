@@ -12,8 +12,8 @@ struct PeersTests {
             incarnation: Incarnation(id * 10))
     }
 
-    private func peers(listed: [ListedNode] = []) -> Peers {
-        Peers(configuration: ReplicaConfiguration(id: NodeID(1), listed: listed), incarnation: Incarnation(1))
+    private func peers() -> Peers {
+        Peers(configuration: ReplicaConfiguration(Declaration(alone: SingleNode.own)), incarnation: Incarnation(1))
     }
 
     private func connection(_ slot: Int) -> ConnectionID { ConnectionID(slot: slot, generation: 1) }

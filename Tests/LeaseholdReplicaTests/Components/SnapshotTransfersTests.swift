@@ -27,7 +27,7 @@ struct SnapshotTransfersTests {
 
     @Test func receiversShareTheRate() {
         var snapshots = SnapshotTransfers(
-            configuration: ReplicaConfiguration(id: NodeID(1), listed: []), startedAt: .zero)
+            configuration: ReplicaConfiguration(Declaration(alone: SingleNode.own)), startedAt: .zero)
         #expect(snapshots.bytesPerSecondEach(ofTotal: 90, now: .zero) == 90 && !snapshots.isSending(now: .zero))
         for node in 2...3 as ClosedRange<UInt64> {
             snapshots.outgoing[NodeID(node)] = OutgoingSnapshot(to: NodeID(node), id, now: .zero)

@@ -70,7 +70,7 @@ struct InitializationTests {
         let nodes = ["a", "b"].map { DeclaredNode(peerAddress: "\($0).example:7501", clientAddress: $0) }
         let declaration = Declaration(own: nodes[0], list: try #require(NodeList(nodes)))
         let automation = Automation(
-            declaration, ReplicaConfiguration(declaration), process: Incarnation(1), fault: nil, now: .zero)
+            ReplicaConfiguration(declaration), process: Incarnation(1), fault: nil, now: .zero)
         #expect(automation.allowsInitialization(by: Identity(name) ?? .anonymous, usesTLS: true) == isAllowed)
     }
 
@@ -83,35 +83,23 @@ struct InitializationTests {
 
     @Test func interruptedFoundingIsNotReportedAndCanBeRepeated() throws {
         let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
-        var node = try SingleNode { $0.declaration = declaration }
+        var node = try SingleNode(founds: false) { $0.declaration = declaration }
         node.isDiskWorking = false
         let response = confirm(at: &node)
         #expect(response == .founding(node.replica.cluster))
-        let report = try #require(node.replica.automation).value.ownReport(node.replica.automationContext(at: node.now))
+        let report = node.replica.automation.value.ownReport(node.replica.automationContext(at: node.now))
         #expect(report.cluster == .uninitialized && !report.mayBootstrap)
 
-        node = try SingleNode(on: node.disk) { $0.declaration = declaration }
+        node = try SingleNode(founds: false, on: node.disk) { $0.declaration = declaration }
         #expect(!node.replica.isInitialized)
         let responses = [confirm(at: &node), confirm(at: &node)]
         let isReady = node.now.monotonic < node.replica.readyUntil
         #expect(responses == [.founding(node.replica.cluster), .exists(node.replica.cluster, isReady: isReady)])
     }
 
-    @Test func operatorsCannotRenameADeclaredNode() throws {
-        let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
-        var node = try SingleNode { $0.declaration = declaration }
-        _ = confirm(at: &node)
-        node = try SingleNode(on: node.disk) { $0.declaration = declaration }
-        try #require(node.replica.isLeader)
-        var body: [UInt8] = []
-        MembershipChangeRequest(.setAddresses(NodeID(1), peer: "b:1", client: "b:2")).encode(into: &body)
-        let response = try #require(try node.request(.changeMembers, body))
-        #expect(response.header.kind != .members)
-    }
-
     @Test func unsetClockFoundsNoCluster() throws {
         let declaration = Declaration(own: Self.own, list: DeclaredScene(list: "a").list)
-        var node = try SingleNode { ($0.declaration, $0.hasSmallTokens) = (declaration, false) }
+        var node = try SingleNode(founds: false) { ($0.declaration, $0.hasSmallTokens) = (declaration, false) }
         let response = confirm(at: &node)
         #expect("\(response)".contains("has never been set") && !node.replica.isInitialized)
     }

@@ -15,7 +15,7 @@ extension FrameSamples {
         let hello = PeerHello(
             protocols: protocols, cluster: cluster, sender: node, receiver: envelope.receiver,
             progress: envelope.progress,
-            peerAddress: "a:1", clientAddress: "b:2", levels: levels, dialedAddress: "c:3")
+            peerAddress: "a:1", clientAddress: "b:2", levels: levels)
         for isResponse in [false, true] {
             add(
                 "peer-hello", [hello], { $0.encodeFrame(isResponse: isResponse, into: &$1) },
@@ -27,7 +27,6 @@ extension FrameSamples {
                 correlation: correlation, report: .init(clock: MonotonicTime(1), applied: LogIndex(2), isDiskLow: true)),
         ]
         add("peer-ping", pings, { $0.encodeFrame(into: &$1) }, { try .init(decoding: $0) })
-        add("addresses", [AddressNotice(members: [member])], { $0.encodeFrame(into: &$1) }, { try .init(decoding: $0) })
         let empty = NodeReport(peerAddress: "a:1", clientAddress: "b:2", process: Incarnation(3), identity: node)
         var (report, timer) = (empty, MemberTimer(id: member.id))
         (timer.silent, timer.caughtUp) = (.seconds(4), .seconds(5))
@@ -37,6 +36,7 @@ extension FrameSamples {
         (report.hasLeader, report.stopStage, report.newestMembershipIndex) = (true, .exiting, LogIndex(34))
         report.membership = Membership(clusterID: cluster, members: [member], voters: [member.id])
         (report.timers, report.condition) = ([timer], condition)
+        report.hints = [AddressHint(name: "c:3", address: "10.0.0.3:3")]
         var other = empty
         (other.mayBootstrap, other.stopStage, other.fault) = (true, .waiting, .diverged)
         add("node-report", [empty, report, other], { $0.encodeFrame(into: &$1) }, { try .init(decoding: $0) })
@@ -86,15 +86,6 @@ extension FrameSamples {
             }
         }
         tag(at: body + 8)
-        let messages: [BootstrapMessage] = [
-            .announcement(listed: [member.id], incarnation: Incarnation(1), heard: Incarnation(2)),
-            .initialized(payload: payload),
-            .refused(.unknownMember), .refused(.otherIncarnation), .refused(.listsDiffer), .refused(.joinedLater),
-        ]
-        add(
-            "bootstrap", messages, { BootstrapMessageCodec.encodeFrame($0, envelope, into: &$1) },
-            { try BootstrapMessageCodec.decode($0).message })
-        tag(at: body)
         add("snapshot") {
             SnapshotMessageCodec.encodeFrame(
                 chunk: payload.span.bytes, at: 4, of: snapshot, term: term, envelope, into: &$0)

@@ -35,13 +35,8 @@ extension FrameSamples {
         var transfer = TransferRequest(target: member.id)
         transfer.source = node.node
         request(.transfer, [transfer], { $0.encode(into: &$1) }, { try .init(decoding: $0) })
-        let changes = [
-            MembershipChangeRequest(.addLearner(member), isForced: true, supportedLevel: 2),
-            MembershipChangeRequest(.reconfigure(promote: [member.id], remove: [node.node])),
-            MembershipChangeRequest(.setAddresses(member.id, peer: "a:1", client: "b:2")),
-        ]
+        let changes = [MembershipChangeRequest(promote: [member.id], remove: [node.node], isForced: true)]
         request(.changeMembers, changes, { $0.encode(into: &$1) }, { try .init(decoding: $0) })
-        tag(at: Self.requestBody + 1)
         let steps: [SnapshotRequest] = [.begin(atLeast: LogIndex(1)), .chunk(snapshot, offset: 2, count: 3)]
         request(.snapshot, steps, { $0.encode(into: &$1) }, { try .init(decoding: $0) })
         tag(at: Self.requestBody)

@@ -54,10 +54,9 @@ struct StoredFormatTests {
 
     @Test(arguments: try StoredFormats.versions())
     func nodeLeadsWithTheStoredDirectory(version: String) throws {
-        let listed = ListedNode(
-            id: ScriptedDirectory.node, peerAddress: "10.0.0.2:7501", clientAddress: "10.0.0.2:7401")
+        let own = DeclaredNode(peerAddress: "10.0.0.2:7501", clientAddress: "10.0.0.2:7401")
         let node = try SingleNode(on: try StoredFormats(version).disk("data")) {
-            ($0.id, $0.listed) = (listed.id, [listed])
+            $0.declaration = Declaration(alone: own)
         }
         let (isLeader, lock) = (node.replica.isLeader, node.replica.machine.lease(named: "lock"))
         #expect(isLeader && lock.waiterCount == 2)

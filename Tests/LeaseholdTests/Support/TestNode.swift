@@ -44,9 +44,8 @@ final class TestNode: Sendable {
         self.control = control
         let wakeUp = try WakeUp()
         self.wakeUp = wakeUp
-        let peer = "127.0.0.1:1"
-        let listed = [ListedNode(id: NodeID(1), peerAddress: peer, clientAddress: endpoint)]
-        var configuration = ReplicaConfiguration(id: NodeID(1), listed: listed)
+        let own = DeclaredNode(peerAddress: "127.0.0.1:1", clientAddress: endpoint)
+        var configuration = ReplicaConfiguration(Declaration(alone: own))
         configuration.hasSmallTokens = true
         configuration.journalBytesMax = 4 << 20
         let nodeConfiguration = configuration
@@ -140,8 +139,9 @@ private struct RunningNode: ~Copyable {
         guard let address = Endpoint(endpoint) else { throw SystemError(call: .bind, code: .invalidArgument) }
         var loop = try ConnectionLoop(maxConnections: 1_000)
         var disk = SimulatedDisk()
-        let replica = try Replica.open(
+        var replica = try Replica.open(
             configuration, disk: &disk, seed: try SystemRandom.next(), now: SystemClocks.now)
+        replica.initializeAlone(now: SystemClocks.now)
         try loop.listen(try Listener(at: address), tag: 0)
         try loop.watch(wakeUp, tag: 1)
         return RunningNode(loop: loop, replica: replica, disk: disk, wakeUp: wakeUp)

@@ -2,6 +2,7 @@ import LeaseholdBase
 import LeaseholdJournal
 import LeaseholdReplica
 import LeaseholdTesting
+import LeaseholdWire
 
 /// Runs a step whose instructions callgrind counts. `Tools/benchmarks/instructions/count` finds the function by its name.
 @inline(never) @_optimize(none)
@@ -17,6 +18,7 @@ struct LockstepCluster {
     }
 
     private(set) var replicas: [Replica] = []
+    private let names: [String]
     /// The node whose replica runs inside ``runCounted(_:)``.
     var countedNode: Int?
     private var completions = [[DiskCompletion]](repeating: [], count: 3)
@@ -32,13 +34,22 @@ struct LockstepCluster {
     }
 
     init() throws {
-        let nodes = (1...3).map {
-            ListedNode(id: NodeID(.init($0)), peerAddress: "127.0.0.1:750\($0)", clientAddress: "127.0.0.1:740\($0)")
-        }
+        let nodes = (1...3).map { DeclaredNode(peerAddress: "127.0.0.1:750\($0)", clientAddress: "127.0.0.1:740\($0)") }
+        guard let list = NodeList(nodes) else { preconditionFailure("the list is invalid") }
+        names = list.names
         for (index, node) in nodes.enumerated() {
-            var disk = InMemoryDisk()
-            let (configuration, now) = (ReplicaConfiguration(id: node.id, listed: nodes), now)
-            replicas.append(try Replica.open(configuration, disk: &disk, seed: UInt64(index + 1), now: now))
+            var (disk, declaration) = (InMemoryDisk(), Declaration(own: node, list: list))
+            declaration.foundingDelay = .zero
+            replicas.append(
+                try Replica.open(ReplicaConfiguration(declaration), disk: &disk, seed: UInt64(index + 1), now: now))
+        }
+        var request = InitializeRequest()
+        while !replicas.allSatisfy(\.isInitialized) {
+            let now = now
+            if case .confirm(let ticket) = replicas[0].initialize(request, now: now) {
+                request = InitializeRequest(ticket: ticket)
+            }
+            advance(by: .milliseconds(50))
         }
     }
 
@@ -94,10 +105,19 @@ struct LockstepCluster {
         switch effect {
         case .send(let connection, let range): send(replicas[node].outgoing[range], from: connection.slot)
         case .disk(let effect): completions[node].append(DiskCompletion(number: effect.number, result: .success))
-        case .dial(.member(let peer), _):
-            let socket = connect(from: node, to: Int(peer.rawValue) - 1, on: .peer)
-            replicas[node].dialed(.member(peer), Self.connection(socket), now: now)
-        case .log: break
+        case .dial(let target, let address):
+            guard let peer = names.firstIndex(where: { $0 == address }) else {
+                preconditionFailure("unknown address \(address)")
+            }
+            let (socket, now) = (connect(from: node, to: peer, on: .peer), now)
+            replicas[node].dialed(target, Self.connection(socket), now: now)
+        // A founder refuses handshakes until it has the first entry.
+        case .close(let connection):
+            let now = now
+            if let peer = sockets[connection.slot ^ 1].node {
+                replicas[peer].closed(Self.connection(connection.slot ^ 1), now: now)
+            }
+        case .log, .recordSeenCluster: break
         default: preconditionFailure("the benchmark does not expect \(effect)")
         }
     }

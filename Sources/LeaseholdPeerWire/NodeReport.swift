@@ -17,7 +17,8 @@ package struct MemberTimer: Hashable, Sendable {
 ///     | fault u8 | receiver is rolled back u8 | committed index u64 | its term u64 |
 ///     | count u8 | declared addresses | join request | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
-///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition | optional fields |
+///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition |
+///     | count u8 | hints: name, address | optional fields |
 package struct NodeReport: Hashable, Sendable {
     /// How far a node is in stopping.
     package enum StopStage: UInt8, Sendable {
@@ -75,6 +76,8 @@ package struct NodeReport: Hashable, Sendable {
     package var timers: [MemberTimer] = []
     /// For operators. No decision depends on it. Nil in the first frame of a connection.
     package var condition: NodeCondition?
+    /// The IP addresses of the other declared nodes that the sender hears. Empty in the first frame of a connection.
+    package var hints: [AddressHint] = []
 
     package init(peerAddress: String, clientAddress: String, process: Incarnation, identity: NodeIdentity) {
         self.peerAddress = peerAddress
@@ -117,6 +120,12 @@ package struct NodeReport: Hashable, Sendable {
         }
         bytes.append(flag: condition != nil)
         condition?.encode(into: &bytes)
+        let sentHints = hints.prefix(Self.maxDeclaredNodes)
+        bytes.append(UInt8(sentHints.count))
+        for hint in sentHints {
+            bytes.append(shortText: hint.name)
+            bytes.append(shortText: hint.address)
+        }
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -156,6 +165,12 @@ package struct NodeReport: Hashable, Sendable {
             timers.append(timer)
         }
         if try reader.flag() { condition = try NodeCondition(decoding: &reader) }
+        let hintCount = Int(try reader.byte())
+        guard hintCount <= Self.maxDeclaredNodes else { throw .invalid }
+        for _ in 0..<hintCount {
+            let name = try reader.shortText(upTo: WireLimits.addressBytes)
+            hints.append(AddressHint(name: name, address: try reader.shortText(upTo: WireLimits.addressBytes)))
+        }
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -17,15 +17,12 @@ package struct PeerHello: Hashable, Sendable {
     package var clientAddress: String
     /// The command levels that the sender's program supports and that its cluster uses.
     package var levels: CommandLevels
-    /// The address that the sender connected to. It proves to the receiver that other nodes reach it there. Empty in a
-    /// response.
-    package var dialedAddress: String
 
     package init(
         protocols: ProtocolRange = .current, cluster: ClusterID,
         sender: NodeIdentity, receiver: NodeIdentity, progress: DirectoryProgress = DirectoryProgress(),
         peerAddress: String,
-        clientAddress: String, levels: CommandLevels = .first, dialedAddress: String = ""
+        clientAddress: String, levels: CommandLevels = .first
     ) {
         self.protocols = protocols
         self.cluster = cluster
@@ -35,7 +32,6 @@ package struct PeerHello: Hashable, Sendable {
         self.peerAddress = peerAddress
         self.clientAddress = clientAddress
         self.levels = levels
-        self.dialedAddress = dialedAddress
     }
 
     /// Appends the handshake as a complete frame.
@@ -49,7 +45,6 @@ package struct PeerHello: Hashable, Sendable {
         bytes.append(shortText: peerAddress)
         bytes.append(shortText: clientAddress)
         levels.encode(into: &bytes)
-        bytes.append(shortText: dialedAddress)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -65,7 +60,6 @@ package struct PeerHello: Hashable, Sendable {
         peerAddress = try reader.shortText(upTo: WireLimits.addressBytes)
         clientAddress = try reader.shortText(upTo: WireLimits.addressBytes)
         levels = try CommandLevels(decoding: &reader)
-        dialedAddress = try reader.shortText(upTo: WireLimits.addressBytes)
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -131,7 +131,7 @@ extension Replica {
         switch session.role {
         case .newClient, .client: output.channels.remove(connection)
         case .newPeer, .discovery: break
-        case .discoveryLink: automation?.value.handleLoss(of: connection)
+        case .discoveryLink: automation.value.handleLoss(of: connection)
         case .peer(let identity):
             // The node may have opened another connection since.
             if !sessions.isConnected(from: identity) { reportLostConnection(to: identity.node, now: now) }
@@ -167,11 +167,8 @@ extension Replica {
             case (.newPeer, .peerHello): try handlePeerHello(body, session, now: now)
             case (.peer(let sender), .raftMessage), (.peer(let sender), .raftAppendEntries):
                 try handleRaftMessage(body, from: sender, now: now)
-            case (.peer(let sender), .bootstrap): try handleBootstrapMessage(body, from: sender, now: now)
             case (.peer(let sender), .snapshot): try handleSnapshotMessage(body, from: sender, now: now)
             case (.peer(let sender), .ping): try handlePeerPing(body, from: sender.node, session, now: now)
-            case (.peer(let sender), .addressNotice):
-                if !raft.isRemoved(sender.node) { try handleAddressNotice(body, now: now) }
             case (.peer, .forwardedRequest): try handleForwardedRequest(body, session, now: now)
             case (.link, .response): try handleForwardedResponse(body, session, now: now)
             case (.link(let node), .ping): try handlePingResponse(body, from: node, session.connection, now: now)
@@ -185,7 +182,7 @@ extension Replica {
                 try handleNodeReport(body, session, now: now)
             case (.discoveryLink, .connectionError):
                 let refusal = try ConnectionErrorMessage(decoding: body)
-                automation?.value.handleLoss(
+                automation.value.handleLoss(
                     of: session.connection, refusal: "refuses this node: \(refusal.message)")
                 closeConnection(session.connection)
             case (_, .connectionError): closeConnection(session.connection)
@@ -214,7 +211,7 @@ extension Replica {
         output.append(.close(connection))
         // The driver does not report the end of a connection that was closed here.
         if case .peer = session?.role { forgetPeers(on: connection) }
-        if case .discoveryLink = session?.role { automation?.value.handleLoss(of: connection) }
+        if case .discoveryLink = session?.role { automation.value.handleLoss(of: connection) }
     }
 
     /// Closes the connections whose handshake, frame or responses have taken too long, or whose credential has expired.

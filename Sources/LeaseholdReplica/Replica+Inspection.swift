@@ -41,8 +41,8 @@ extension Replica {
     package func peerConnection(to node: NodeID) -> ConnectionID? { peers.connection(to: node) }
     /// The nodes to which messages can be sent.
     package var connectedPeers: [NodeID] { peers.connected }
-    /// What a declared node does or waits for.
-    package var automationStatus: AutomationStatus? { automation?.value.status }
+    /// What the automation does or waits for.
+    package var automationStatus: AutomationStatus { automation.value.status }
     /// The number of nodes that are being sent a snapshot.
     package var outgoingSnapshotCount: Int { snapshots.outgoing.count }
     /// The number of snapshot chunks that clients wait for.

@@ -24,19 +24,9 @@ package struct ListedNode: Hashable, Sendable {
 ///
 /// Limits that affect the outcome of commands are not here. They are replicated settings of the state machine.
 package struct ReplicaConfiguration: Sendable {
-    /// This node's ID.
-    package var id: NodeID
-    /// The nodes of the cluster to bootstrap, this one included.
-    ///
-    /// Once the data directory has a membership, that membership counts. The list then serves two purposes: it detects
-    /// the data directory of another cluster (see ``Replica/open(_:disk:seed:now:)``), and it says where this node is
-    /// reached. The node advertises that address until its next start, and the leader records it in the membership.
-    package var listed: [ListedNode]
-    /// Whether an empty data directory joins an existing cluster instead of bootstrapping a new one. Then ``listed``
-    /// has only this node.
-    package var joinsExistingCluster = false
-    /// The names from `--nodes`. If set, ``id`` and ``listed`` follow from the data directory when the node opens it.
-    package var declaration: Declaration?
+    /// This node's ID. It is provisional until ``Replica/open(_:disk:seed:now:)`` has read it from the data directory.
+    package internal(set) var id: NodeID
+    package var declaration: Declaration
     /// Whether a new cluster begins at index 1, and not at an index from the wall clock. It then reuses the tokens of
     /// earlier clusters, so this is for development and tests.
     package var hasSmallTokens = false
@@ -94,14 +84,8 @@ package struct ReplicaConfiguration: Sendable {
     static let validityMargin: Nanoseconds = .milliseconds(10)
 
     /// Creates a configuration with the default values.
-    package init(id: NodeID, listed: [ListedNode]) {
-        self.id = id
-        self.listed = listed
-    }
-
-    /// Creates the configuration of a node whose ID the cluster assigns.
     package init(_ declaration: Declaration) {
-        self.init(id: declaration.provisionalID, listed: [declaration.own.listed(as: declaration.provisionalID)])
+        id = declaration.provisionalID
         self.declaration = declaration
     }
 

@@ -76,8 +76,6 @@ package enum StopReason: Error, Hashable, Sendable {
     case startOver(NextDirectory)
     /// A declared node leaves consensus. The driver calls `DirectoryFault.record(for:on:)`, and starts the node again.
     case withdraw(DirectoryFault, Incarnation)
-    /// The cluster knows this node by another data directory, or the directory belongs to another cluster.
-    case wrongIdentity(String)
     /// A write or a sync failed. Nothing from this process can be trusted to be durable any more (trap 42).
     case diskFailed(String)
     /// The data directory was deleted, replaced, or taken over by another process.

@@ -196,6 +196,4 @@ package enum ReplicaLimits {
     static let diskTransferInterval: Nanoseconds = .seconds(10)
     /// The shortest time between two log lines about disk space.
     static let diskLowLogInterval: Nanoseconds = .seconds(60)
-    /// How often a leader looks for members with new addresses.
-    package static let addressCheckInterval: Nanoseconds = .seconds(1)
 }

@@ -95,12 +95,6 @@ struct TurnOutput: Sendable {
         return .programTooOld(message)
     }
 
-    /// Logs that the data directory does not belong in the cluster.
-    mutating func logWrongIdentity(_ message: String) -> StopReason {
-        log(.error, "wrong_cluster", message)
-        return .wrongIdentity(message)
-    }
-
     /// Records that a branch was taken.
     mutating func hit(_ mark: ReplicaMark) { marks.hit(mark) }
 

@@ -24,24 +24,6 @@ extension RaftNode {
         }
     }
 
-    /// Records new addresses of members, if this node leads and no other change is in progress.
-    ///
-    /// All addresses change in one entry, because nodes may have swapped them. The voters stay the same. Members with an
-    /// unknown incarnation or an invalid address are ignored.
-    public mutating func proposeAddressChanges(_ moved: [Member], now: TimeReading) -> MembershipResult {
-        advanceClock(to: now)
-        do throws(MembershipRefusal) {
-            try checkCanStartChange()
-            let next = try membership.updatingAddresses(of: moved)
-            marks.hit(.membersChanged)
-            appendMembership(next, wallTime: now.wall)
-            return .appended(log.lastIndex, term)
-        } catch {
-            marks.hit(.membershipChangeRefused)
-            return .refused(error)
-        }
-    }
-
     /// Removes ``Membership/predecessor``, if this node leads and no other change is in progress.
     public mutating func proposeForgettingPredecessor(now: TimeReading) -> MembershipResult {
         advanceClock(to: now)

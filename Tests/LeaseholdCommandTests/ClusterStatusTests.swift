@@ -29,6 +29,7 @@ struct ClusterStatusTests {
                     node: NodeID($0), isVoter: true, peerAddress: "127.0.0.1:750\($0)",
                     clientAddress: "127.0.0.1:740\($0)")
             })
+        status.automation = AutomationStatus(declared: status.members.map(\.peerAddress), state: .idle, message: "done")
         status.conditions = [NodeCondition(node: NodeID(id), role: role)]
         status.conditions[0].isUpToDate = status.isUpToDate
         return status
@@ -49,7 +50,8 @@ struct ClusterStatusTests {
         #expect(
             cluster.json.text == """
                 {"cluster": "00000000000000010000000000000002", "quorum": true, "leader": 2, "voters": 3, \
-                "failures_tolerated": 0, "declared": null, "automation": null, "level_available": null, "nodes": [\
+                "failures_tolerated": 0, "declared": 3, "automation": {"state": "idle", "message": "done"}, \
+                "level_available": null, "nodes": [\
                 {"id": 1, "role": "follower", "term": 7, "leader": 2, "last": 42, "commit": 39, "applied": 39, \
                 "pid": 4711, "client_address": "127.0.0.1:7401", "peer_address": "127.0.0.1:7501", \
                 "digest": "00000000000000ab00000000000000cd", "clock": "normal", \

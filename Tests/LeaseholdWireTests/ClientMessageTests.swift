@@ -147,8 +147,8 @@ struct ClientMessageTests {
         bytes.replaceSubrange((bytes.count - 2)..., with: [2, 0, 7, 7])
         let later = try NodeStatus(decoding: bytes.span.bytes)
         #expect(later == Self.status)
-        // The status of the clock is followed by 56 bytes of known fields.
-        bytes[bytes.count - 4 - 56 - 1] = 200
+        // The status of the clock is followed by 59 bytes of known fields.
+        bytes[bytes.count - 4 - 59 - 1] = 200
         let strange = try NodeStatus(decoding: bytes.span.bytes)
         #expect(strange.clock == .unknown)
     }

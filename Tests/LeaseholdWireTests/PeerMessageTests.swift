@@ -21,13 +21,6 @@ struct PeerMessageTests {
         .timeoutNow, .removalNotice(index: LogIndex(.max), indexTerm: Term(3)),
     ]
 
-    static let births: [BootstrapMessage] = [
-        .announcement(
-            listed: [NodeID(1), NodeID(2), NodeID(3)], incarnation: Incarnation(5), heard: Incarnation(.max)),
-        .announcement(listed: [], incarnation: Incarnation(5), heard: .unknown), .initialized(payload: [1, 2, 3]),
-        .initialized(payload: []), .refused(.unknownMember), .refused(.otherIncarnation), .refused(.listsDiffer),
-    ]
-
     static func header(_ index: UInt64, _ term: UInt64, _ payload: [UInt8]) -> EntryHeader {
         EntryHeader(
             index: LogIndex(index), term: Term(term), logTime: LogTime(index * 10), wallTime: WallTime(5),
@@ -110,15 +103,6 @@ struct PeerMessageTests {
         #expect(WireLimits.appendBytes + RaftMessageCodec.appendOverheadBytes <= WireLimits.frameBytes)
     }
 
-    @Test(arguments: births)
-    func bootstrapMessagesRoundTrip(message: BootstrapMessage) throws {
-        var frame: [UInt8] = []
-        BootstrapMessageCodec.encodeFrame(message, Self.envelope, into: &frame)
-        let body = try body(of: frame, .bootstrap)
-        let decoded = try BootstrapMessageCodec.decode(body.span.bytes)
-        #expect(decoded.message == message && decoded.envelope == Self.envelope)
-    }
-
     @Test func mutatedPeerMessagesNeverTrap() {
         var raft: [[UInt8]] = Self.bodies.map { body in
             var frame: [UInt8] = []
@@ -126,23 +110,15 @@ struct PeerMessageTests {
             return Array(frame.dropFirst(FrameHeader.byteCount))
         }
         raft.append(Self.append([(10, 2, [1, 2, 3]), (11, 2, []), (12, 4, [9])], behind: (9, 1)))
-        let births: [[UInt8]] = Self.births.map { message in
-            var frame: [UInt8] = []
-            BootstrapMessageCodec.encodeFrame(message, Self.envelope, into: &frame)
-            return Array(frame.dropFirst(FrameHeader.byteCount))
-        }
         var batch = EntryBatch()
         var unsound = 0
-        let tallies = [
-            Mutation.run(seed: 20, corpus: raft) { input in
-                let decoded = try RaftMessageCodec.decode(input, into: &batch)
-                if case .appendEntries(_, _, _, _, let count) = decoded.message.body, count != batch.count {
-                    unsound += 1
-                }
-            },
-            Mutation.run(seed: 21, corpus: births) { _ = try BootstrapMessageCodec.decode($0) },
-        ]
-        for tally in tallies { #expect(tally.refused > 0 && tally.accepted > 0) }
+        let tally = Mutation.run(seed: 20, corpus: raft) { input in
+            let decoded = try RaftMessageCodec.decode(input, into: &batch)
+            if case .appendEntries(_, _, _, _, let count) = decoded.message.body, count != batch.count {
+                unsound += 1
+            }
+        }
+        #expect(tally.refused > 0 && tally.accepted > 0)
         #expect(unsound == 0)
         #expect(Mutation.everyTruncationIsRefused(raft) { _ = try RaftMessageCodec.decode($0, into: &batch) })
     }

@@ -68,20 +68,16 @@ struct MemberMessageTests {
     private let member = Member(
         id: NodeID(4), peerAddress: "10.0.0.4:7501", clientAddress: "[::1]:7401", incarnation: Incarnation(.max))
 
-    private var changes: [MembershipChange] {
-        [
-            .addLearner(member), .promote(NodeID(4)), .remove(NodeID(2)), .replace(NodeID(2), with: NodeID(4)),
-            .setAddresses(NodeID(1), peer: "a:1", client: "b:2"),
-        ]
-    }
+    private let changes = [
+        MembershipChangeRequest(promote: [NodeID(4)]), MembershipChangeRequest(remove: [NodeID(2)], isForced: true),
+        MembershipChangeRequest(promote: [NodeID(4)], remove: [NodeID(2)]),
+    ]
 
-    @Test(arguments: [true, false]) func requestsRoundTrip(isForced: Bool) throws {
+    @Test func requestsRoundTrip() throws {
         for change in changes {
             var bytes: [UInt8] = []
-            MembershipChangeRequest(change, isForced: isForced).encode(into: &bytes)
-            #expect(
-                try MembershipChangeRequest(decoding: bytes.span.bytes)
-                    == MembershipChangeRequest(change, isForced: isForced))
+            change.encode(into: &bytes)
+            #expect(try MembershipChangeRequest(decoding: bytes.span.bytes) == change)
         }
     }
 
@@ -110,7 +106,7 @@ struct MemberMessageTests {
     @Test func damagedRequestsNeverTrap() {
         let corpus = changes.map { change in
             var bytes: [UInt8] = []
-            MembershipChangeRequest(change).encode(into: &bytes)
+            change.encode(into: &bytes)
             return bytes
         }
         let tally = Mutation.run(seed: 12, corpus: corpus) { _ = try MembershipChangeRequest(decoding: $0) }

@@ -10,7 +10,7 @@ extension SimulatedCluster {
         let learner = randomElement(of: membership.learners)
         let voter = randomElement(of: membership.voters)
         let change: MembershipChange
-        switch randomNumber(below: 12) {
+        switch randomNumber(below: 11) {
         case 0, 1, 2:
             var fresh = ids.first { $0 > membership.highestID }
             if fresh == nil, ids.count < 12 { fresh = try addNode() }
@@ -25,13 +25,9 @@ extension SimulatedCluster {
         case 8, 9:
             guard let learner, let voter else { return nil }
             change = .replace(randomNumber(below: 3) == 0 ? leader : voter, with: learner)
-        case 10:
+        default:
             guard let learner else { return nil }
             change = .remove(learner)
-        default:
-            guard let voter else { return nil }
-            change = .setAddresses(
-                voter, peer: "a:\(randomNumber(below: 1 << 40))", client: "b:\(randomNumber(below: 1 << 40))")
         }
         let result = nodes[leader]?.raft?.proposeMembershipChange(
             change, now: now)

@@ -22,7 +22,6 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case deviatingClockKeepsLeading = "deviating-clock-keeps-leading"
     case stopIgnored = "stop-ignored"
     case readyWithoutRoundTrip = "ready-without-round-trip"
-    case wipedQuorumBootstrapsAgain = "wiped-quorum-bootstraps-again"
     case bootstrapReusesTokens = "bootstrap-reuses-tokens"
 
     // MARK: Replication

@@ -10,10 +10,8 @@ package struct AutomationNotice {
     /// The peer addresses of the nodes before the change.
     private let before: [String]
 
-    /// Nil if the node has no automation.
-    package init?(_ status: NodeStatus) {
-        guard let automation = status.automation else { return nil }
-        (self.automation, before) = (automation, status.members.map(\.peerAddress))
+    package init(_ status: NodeStatus) {
+        (automation, before) = (status.automation, status.members.map(\.peerAddress))
     }
 
     /// Asks any node. A failure is left for the change itself to report.

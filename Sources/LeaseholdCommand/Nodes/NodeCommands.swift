@@ -29,7 +29,7 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs, and node 4 is a learner",
         example: "leasehold node promote 4"
     ) { (arguments) throws(CommandError) -> Int32 in
-        try change(.promote(try parseNodeID(arguments.positionals[0])), arguments)
+        try change(promote: [try parseNodeID(arguments.positionals[0])], arguments)
     }
 
     static let nodeRemove = Subcommand(
@@ -46,7 +46,7 @@ extension Subcommand {
         prerequisite: "while leasehold dev runs",
         example: "leasehold node remove 3"
     ) { (arguments) throws(CommandError) -> Int32 in
-        try change(.remove(try parseNodeID(arguments.positionals[0])), arguments)
+        try change(remove: [try parseNodeID(arguments.positionals[0])], arguments)
     }
 
     static let nodeReplace = Subcommand(
@@ -64,7 +64,7 @@ extension Subcommand {
             throw CommandError(
                 .usage, "node \(node) cannot replace itself: name the voter to remove, then the learner")
         }
-        return try change(.replace(node, with: other), arguments)
+        return try change(promote: [other], remove: [node], arguments)
     }
 
     private static func members(in answer: RequestAnswer) throws(CommandError) -> MemberList {
@@ -72,16 +72,18 @@ extension Subcommand {
         return list
     }
 
-    private static func change(_ change: MembershipChange, _ arguments: Arguments) throws(CommandError) -> Int32 {
+    private static func change(
+        promote: [NodeID] = [], remove: [NodeID] = [], _ arguments: Arguments
+    ) throws(CommandError) -> Int32 {
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold node list"
-        let request = MembershipChangeRequest(change, isForced: arguments.has("force"))
-        let automation = AutomationNotice(&session)
+        let request = MembershipChangeRequest(promote: promote, remove: remove, isForced: arguments.has("force"))
+        let notice = AutomationNotice(&session)
         let answer = try session.perform { (core, now) throws(SubmissionError) in
             try core.changeMembers(request, now: now)
         }
         let list = try members(in: answer)
-        automation?.write(after: list)
+        notice?.write(after: list)
         try NodeListReport.write(list, done: "the nodes are changed", to: arguments.output)
         return 0
     }

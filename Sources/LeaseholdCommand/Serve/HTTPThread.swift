@@ -113,11 +113,8 @@ extension Subcommand {
             }
             return nil
         }
-        let nodes =
-            node.replica.listed
-            + (node.replica.declaration?.list.nodes.map { $0.listed(as: NodeID(0)) } ?? []).filter {
-                $0.peerAddress != node.replica.declaration?.own.peerAddress
-            }
+        let declaration = node.replica.declaration
+        let nodes = [declaration.own] + declaration.list.nodes.filter { $0.peerAddress != declaration.own.peerAddress }
         let listed = nodes.flatMap { [$0.clientAddress, $0.peerAddress] }.compactMap { Endpoint($0) }
         // With port 0, only the system knows the port.
         let own = node.clientEndpoint.port == 0 && !node.clientEndpoint.isUnixSocket ? nil : node.clientEndpoint

@@ -23,13 +23,12 @@ extension Subcommand {
                     "--insecure is for nodes without --tls; to accept both, use --plaintext accept")
             }
         }
-        let (id, http) = (configuration.replica.id, try arguments.endpoint("listen-http"))
+        let (own, http) = (configuration.replica.declaration.own, try arguments.endpoint("listen-http"))
         // A wildcard address stands for the address under which clients know the node.
-        let listed = configuration.replica.listed.first { $0.id == id }
-        let advertised = listed.flatMap { Endpoint($0.clientAddress) }
+        let advertised = Endpoint(own.clientAddress)
         let httpAddresses = http.map { [$0.isAdvertisable ? $0 : advertised].compactMap { $0 } }
         configuration.certificates = try loadCertificates(
-            node: ExpectedNode(peerAddress: listed?.peerAddress),
+            node: ExpectedNode(peerAddress: own.peerAddress),
             httpAddresses: httpAddresses, arguments)
         guard configuration.certificates == nil else { return }
         configuration.isUnprotected = try isUnprotected(

@@ -80,10 +80,8 @@ package struct NodeHealth: Sendable {
         let timeout = formatDuration(NodeReadiness.timeout)
         switch status.readiness {
         case .ready: return nil
-        case .notVoter where status.automation != nil:
-            return "it is not a voter; leasehold status shows what the automation waits for"
         case .notVoter:
-            return "it is not a voter; leasehold status shows what the cluster waits for"
+            return "it is not a voter; leasehold status shows what the automation waits for"
         case .noRoundTrip where status.role == .leader:
             return "it has completed no round trip with a majority within \(timeout)"
         case .noRoundTrip:

@@ -145,9 +145,7 @@ extension AuditLog {
             case (_, nil): write(change, "remove_node", subject: "\(node)")
             case (let old?, let new?) where old != new:
                 write(change, "promote_node", subject: "\(node)", outcome: new)
-            default:
-                guard previous.member(node) != next.member(node) else { continue }
-                write(change, "move_node", subject: "\(node)", note: address)
+            default: continue
             }
         }
     }

@@ -20,7 +20,7 @@ extension Replica {
         }
         let hello = try ClientHello(decoding: body)
         // This node is about to join some cluster, most likely that of the client.
-        if hello.cluster != .uninitialized, !isInitialized, automation != nil {
+        if hello.cluster != .uninitialized, !isInitialized {
             return refuseConnection(session.connection, .notReady, "this node is empty, and waits to join a cluster")
         }
         guard hello.cluster == .uninitialized || hello.cluster == cluster else {
@@ -44,7 +44,7 @@ extension Replica {
             // refused by the cluster that is bootstrapped next.
             cluster: isInitialized ? cluster : .uninitialized,
             // The provisional ID of an empty declared node may be that of the leader, which clients look for.
-            node: isInitialized || automation == nil ? configuration.id : NodeID(0),
+            node: isInitialized ? configuration.id : NodeID(0),
             validityRule: ValidityRule(
                 driftPartsPerMillion: ReplicaConfiguration.clockDriftPartsPerMillion,
                 margin: ReplicaConfiguration.validityMargin),
@@ -169,7 +169,7 @@ extension Replica {
             cluster: cluster, identity: identity, role: role, term: raft.term, leader: raft.leader,
             last: raft.lastIndex, commit: raft.commitIndex, applied: appliedIndex,
             process: UInt64(UInt32(bitPattern: configuration.processID)),
-            clientAddress: advertisedAddresses.client, peerAddress: advertisedAddresses.peer,
+            clientAddress: peers.addresses.clientAddress, peerAddress: peers.addresses.peerAddress,
             digestHigh: UInt64(truncatingIfNeeded: digest >> 64), digestLow: UInt64(truncatingIfNeeded: digest),
             clock: clockStatus, levels: levels, version: configuration.version, staleness: staleness(at: now),
             quarantine: machine.quarantineRemaining,

@@ -4,12 +4,6 @@ import LeaseholdBase
 package enum ReplicaMark: UInt8, CoverageMark {
     // MARK: Bootstrap and identity
 
-    /// A node of the cluster sent the bootstrap entry to a listed node that had missed it.
-    case bootstrapEntrySent
-    /// A node of the cluster refused a node with an empty directory, because it knows another incarnation of it.
-    case bootstrapRefused
-    /// A node with an emptied directory stopped, because the cluster knows another incarnation of it.
-    case emptiedDirectoryStopped
     /// A message for or from another incarnation was dropped.
     case misdirectedMessageDropped
     /// A handshake for or from another incarnation was refused.
@@ -58,8 +52,6 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case distanceWarned
     /// A node learned an address of a member that the membership does not have.
     case addressLearned
-    /// A leader recorded new addresses of members.
-    case newAddressesRecorded
     /// A connection was closed because the other node did not respond.
     case unresponsiveLinkClosed
     /// A connection was closed because its handshake took too long.
@@ -148,8 +140,6 @@ package enum ReplicaMark: UInt8, CoverageMark {
     case membershipChangeCompleted
     /// A node connected that is not a member.
     case unknownPeerConnected
-    /// A joining node learned its cluster ID.
-    case clusterJoined
     /// A node learned that it was removed from the cluster.
     case removalDetected
 

@@ -63,38 +63,25 @@ extension Automation {
 
     // MARK: The first entry
 
-    /// Creates the first entry, if this node is the first of its list.
+    /// Creates the first entry from the reports of the declared nodes. Returns nil if they make no valid membership.
     func createFirstEntry(seed: UInt64, _ context: AutomationContext) throws(BootstrapClockError) -> BootstrapEntry? {
-        let list = declaration.list
-        let others = list.names.compactMap { discovery.contact(named: $0)?.report }
-        var founders = list.nodes.enumerated().map { $1.listed(as: NodeID(UInt64($0 + 1))).member }
-        #if PLANTED_BUGS
-        if planted(.bootstrapWithoutUnreachable) {
-            founders.removeAll { founder in
-                founder.id != context.identity.node && !others.contains { $0.peerAddress == founder.peerAddress }
-            }
+        let own = ownReport(context)
+        let reports = declaration.list.names.compactMap {
+            $0 == own.peerAddress ? own : discovery.contact(named: $0)?.report
         }
-        #endif
-        for index in founders.indices {
-            let report = others.first { $0.peerAddress == founders[index].peerAddress }
-            founders[index].clientAddress = report?.clientAddress ?? founders[index].clientAddress
+        let founders = reports.map {
+            Member(
+                id: $0.identity.node, peerAddress: $0.peerAddress, clientAddress: $0.clientAddress,
+                incarnation: $0.identity.incarnation)
         }
-        let settings = BootstrapConfiguration(
-            id: context.identity.node, incarnation: context.identity.incarnation, listed: founders,
-            hasSmallTokens: hasSmallTokens)
-        guard var process = Bootstrap(configuration: settings, seed: seed, now: context.time) else { return nil }
-        if let error = process.clockError(at: context.time.wall) { throw error }
-        process.applicationVersion = others.reduce(context.levels.supported) { min($0, max(1, $1.levels.supported)) }
-        var effects: [BootstrapEffect] = []
-        for report in others {
-            let announcement = BootstrapMessage.announcement(
-                listed: founders.map(\.id), incarnation: report.identity.incarnation,
-                heard: context.identity.incarnation)
-            process.step(.received(from: report.identity.node, announcement), now: context.time, into: &effects)
-        }
-        process.step(.tick, now: context.time, into: &effects)
-        for case .store(let entry) in effects { return entry }
-        return nil
+        var random = RandomSource(seed: seed)
+        let cluster = ClusterID(high: random.next() | 1, low: random.next())
+        guard founders.allSatisfy({ $0.incarnation != .unknown }),
+            let membership = Membership(clusterID: cluster, members: founders, voters: founders.map(\.id))
+        else { return nil }
+        let level = reports.reduce(own.levels.supported) { min($0, max(1, $1.levels.supported)) }
+        if hasSmallTokens { return BootstrapEntry(membership, applicationVersion: level) }
+        return try BootstrapEntry(founding: membership, at: context.time.wall, applicationVersion: level)
     }
 
     /// Makes this node a founder. It decides nothing else until the entry is durable.

@@ -104,7 +104,7 @@ extension Automation {
 extension MembershipChange {
     fileprivate var automationMark: ReplicaMark {
         switch self {
-        case .addLearner, .setAddresses: .declaredNodeAdded
+        case .addLearner: .declaredNodeAdded
         case .reconfigure(_, []): .declaredNodePromoted
         case .reconfigure([], _): .undeclaredNodeRemoved
         case .reconfigure: .declaredNodeReplaced

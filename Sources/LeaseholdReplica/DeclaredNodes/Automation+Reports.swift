@@ -103,6 +103,9 @@ extension Automation {
         var report = ownReport(context)
         (report.sequence, report.isReceiverRolledBack) = (sequence, isRolledBack)
         if !isFirst, context.isInitialized { report.condition = context.condition }
+        if !isFirst {
+            report.hints = discovery.hints.filter { $0.name != name && discovery.contact(named: $0.name) != nil }
+        }
         if isFirst {
             (report.membership, report.timers) = (nil, [])
         } else if discovery.contact(named: name)?.report.cluster ?? .uninitialized == .uninitialized {
@@ -166,6 +169,10 @@ extension Automation {
             return false
         }
         recordCluster(of: report, context, &output)
+        // Two nodes that have moved at once find each other through a third one, before DNS has their addresses.
+        for hint in report.hints where discovery.contact(named: hint.name) == nil {
+            discovery.learnAddress(hint.address, of: hint.name)
+        }
         if awaitsReports(context) { nextCheck = context.now }
         if let link = peers.index(withEvidenceOf: report),
             let answered = discovery.contact(named: report.peerAddress)?.answered,

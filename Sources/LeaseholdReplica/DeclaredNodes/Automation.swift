@@ -4,7 +4,7 @@ internal import LeaseholdPeerWire
 internal import LeaseholdWire
 internal import Raft
 
-/// Makes a node that was started with `--nodes` a member, and makes the members match its list.
+/// Makes a node a member, and makes the members match its list.
 ///
 /// It collects reports with ``Discovery``, and carries out the decisions of ``Enrollment``, ``MembershipPlanner`` and
 /// ``StopWait``.
@@ -41,11 +41,8 @@ struct Automation: Sendable {
     private(set) var message = "looking for the declared nodes"
     private var nextLog = MonotonicTime.never
 
-    init(
-        _ declaration: Declaration, _ configuration: ReplicaConfiguration, process: Incarnation, fault: DirectoryFault?,
-        now: MonotonicTime
-    ) {
-        self.declaration = declaration
+    init(_ configuration: ReplicaConfiguration, process: Incarnation, fault: DirectoryFault?, now: MonotonicTime) {
+        declaration = configuration.declaration
         (self.process, self.fault) = (process, fault)
         startedAt = now
         reportLifetime = AutomationTimes.reportLifetime(electionTimeout: configuration.electionTimeout)
@@ -109,7 +106,7 @@ struct Automation: Sendable {
     mutating func decide(
         _ context: AutomationContext, _ raft: inout RaftNode, _ random: inout RandomSource, _ output: inout TurnOutput
     ) -> AutomationAction? {
-        nextCheck = context.now + AutomationTimes.checkInterval
+        nextCheck = context.now + declaration.checkInterval
         guard firstEntry == nil else { return nil }
         updateTimers(raft, context)
         let (enrollment, previousRequest) = (enrollment(context), joinRequest.take())

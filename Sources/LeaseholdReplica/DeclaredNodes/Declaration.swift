@@ -36,6 +36,8 @@ package struct NodeList: Hashable, Sendable {
         else { return nil }
     }
 
+    fileprivate init(only node: DeclaredNode) { (nodes, names) = ([node], [node.peerAddress]) }
+
     package func contains(_ peerAddress: String) -> Bool { names.contains { $0 == peerAddress } }
 
     /// The ID that a node gets if these nodes found a cluster.
@@ -44,16 +46,7 @@ package struct NodeList: Hashable, Sendable {
     }
 }
 
-/// The IP address at which a declared node was last seen. It is only dialed: the handshake decides who answers.
-package struct AddressHint: Hashable, Sendable {
-    /// The node's peer address.
-    package let name: String
-    package let address: String
-
-    package init(name: String, address: String) { (self.name, self.address) = (name, address) }
-}
-
-/// The configuration of a node whose membership is automatic.
+/// A node's name and its list, from `--nodes`.
 package struct Declaration: Sendable {
     /// This node. It need not be in the list.
     package let own: DeclaredNode
@@ -63,12 +56,20 @@ package struct Declaration: Sendable {
     /// How long a node runs before it takes part in founding a cluster. In that time, an existing cluster that declares
     /// the node dials it several times.
     package var foundingDelay = Nanoseconds.seconds(3)
+    /// How often the node makes its decisions. A longer interval makes simulated time cheaper for a cluster of one.
+    package var checkInterval = AutomationTimes.checkInterval
     /// The ``Replica/addressHints`` of the last run. In a rolling restart, DNS caches may have old addresses of all nodes.
     package var hints: [AddressHint] = []
 
     package init(own: DeclaredNode, list: NodeList) {
         self.own = own
         self.list = list
+    }
+
+    /// Declares a cluster of one node, which can be founded at once. See ``Replica/initializeAlone(now:)``.
+    package init(alone own: DeclaredNode) {
+        self.init(own: own, list: NodeList(only: own))
+        foundingDelay = .zero
     }
 
     /// The ID of an empty data directory. It only counts if this node founds a cluster.

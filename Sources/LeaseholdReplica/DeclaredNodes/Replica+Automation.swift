@@ -11,11 +11,11 @@ extension Replica {
     // MARK: For the driver
 
     /// Where the declared nodes were last seen. The driver keeps them for the next start, as well as it can.
-    package var addressHints: [AddressHint] { automation?.value.discovery.hints ?? [] }
+    package var addressHints: [AddressHint] { automation.value.discovery.hints }
 
     /// Reports that the operator has changed the list of nodes.
     package mutating func declare(_ list: NodeList, now: TimeReading) {
-        automation?.value.declare(list, now: now.monotonic, &peers, &sessions, &output)
+        automation.value.declare(list, now: now.monotonic, &peers, &sessions, &output)
     }
 
     /// Stages the directory of ``StopReason/startOver(_:)``. The next start of the node uses it. After a crash before
@@ -51,43 +51,42 @@ extension Replica {
 
     /// Does the periodic work of a declared node. Each step can change the context of the next one.
     mutating func runAutomation(now: TimeReading) {
-        guard automation?.value.nextCheck ?? .never <= now.monotonic, stopState == .running else { return }
+        guard automation.value.nextCheck <= now.monotonic, stopState == .running else { return }
         var context = automationContext(at: now)
-        automation?.value.maintainLinks(context, &peers, &sessions, &output)
-        switch automation?.value.decide(context, &raft, &random, &output) {
+        automation.value.maintainLinks(context, &peers, &sessions, &output)
+        switch automation.value.decide(context, &raft, &random, &output) {
         case .storeFirstEntry(let entry): storeBootstrapEntry(entry)
         case .startOver(let next): return terminate(.startOver(next))
         case .changeMembership(let steps):
             proposeRenewalBatch(now: now)
             let confirmed =
-                automation?.value.confirm(steps, &raft, &peers, isDiskLow: journal.isDiskLow, now: now) ?? []
-            automation?.value.propose(confirmed, to: &raft, context, &output)
+                automation.value.confirm(steps, &raft, &peers, isDiskLow: journal.isDiskLow, now: now)
+            automation.value.propose(confirmed, to: &raft, context, &output)
         case nil: break
         }
         context = automationContext(at: now)
-        if automation?.value.checkStopWait(context, &output) == true {
+        if automation.value.checkStopWait(context, &output) {
             beginStop(now: now)
             context = automationContext(at: now)
         }
-        automation?.value.requestDueReports(context, &output)
+        automation.value.requestDueReports(context, &output)
     }
 
     /// Checks the sender of a report, which is a response if this node has dialed the connection.
     mutating func handleNodeReport(_ body: RawSpan, _ session: Session, now: TimeReading) throws(ByteDecodingError) {
         let connection = session.connection
-        guard automation != nil else { return refuseConnection(connection, .kind, "it was started without --nodes") }
         let (report, context) = (try NodeReport(decoding: body), automationContext(at: now))
         if case .discoveryLink = session.role {
             // Blocks are otherwise checked only for accepted connections.
             let isBlocked = Identity(nodeAt: report.peerAddress).map(isBlocked) ?? false
             do throws(StopReason) {
-                let isAccepted = try automation?.value.handleReportResponse(
+                let isAccepted = try automation.value.handleReportResponse(
                     report, on: connection, isBlocked: isBlocked, context, &peers, &output)
-                if isAccepted != true { closeConnection(connection) }
+                if !isAccepted { closeConnection(connection) }
             } catch { terminate(error) }
         } else if session.identity.mayBeNode(at: report.peerAddress) {
             sessions.update(connection) { $0.role = .discovery }
-            automation?.value.handleReportRequest(report, session, context, &peers, &output)
+            automation.value.handleReportRequest(report, session, context, &peers, &output)
         } else {
             let reason = "the certificate is that of \(session.identity), and not of the node at \(report.peerAddress)"
             refuseIdentity(connection, .authentication, reason)
@@ -103,7 +102,7 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         let (caller, usesTLS) = (Identity(identity) ?? .anonymous, protection.certificateEnds != nil)
-        if !isInitialized, automation?.value.allowsInitialization(by: caller, usesTLS: usesTLS) == false {
+        if !isInitialized, !automation.value.allowsInitialization(by: caller, usesTLS: usesTLS) {
             let message = "founding a cluster needs the certificate of an administrator, or --config of a declared node"
             return refuseRequest(requester, with: Refusal(.denied, message: message))
         }
@@ -115,10 +114,14 @@ extension Replica {
     package mutating func initialize(_ request: InitializeRequest, now: TimeReading) -> InitializeResponse {
         let context = automationContext(at: now)
         if isInitialized, cluster != .uninitialized { return .exists(cluster, isReady: context.isReady) }
-        guard let result = automation?.value.handleInitializeRequest(request, context, &random, &output) else {
-            return .wait("node \(configuration.id) was started without --nodes")
-        }
+        let result = automation.value.handleInitializeRequest(request, context, &random, &output)
         if case .storeFirstEntry(let entry) = result.action { storeBootstrapEntry(entry) }
         return result.response
+    }
+
+    /// Sends both requests of `leasehold init` to a node that declares only itself, for clusters in memory.
+    package mutating func initializeAlone(now: TimeReading) {
+        guard case .confirm(let ticket) = initialize(InitializeRequest(), now: now) else { return }
+        _ = initialize(InitializeRequest(ticket: ticket), now: now)
     }
 }

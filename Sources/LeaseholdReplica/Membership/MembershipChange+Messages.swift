@@ -11,7 +11,6 @@ extension MembershipChange {
         case .reconfigure([], let removed): return "removing \(NodeID.list(removed))"
         case .reconfigure(let promoted, let removed):
             return "promoting \(NodeID.list(promoted)), removing \(NodeID.list(removed))"
-        case .setAddresses(let node, let peer, _): return "moving node \(node) to \(peer)"
         }
     }
 }
@@ -36,12 +35,6 @@ extension Refusal {
                 .memberRefused,
                 message: "an id is used once only: that of a new node is greater than \(highest), say "
                     + "\(highest.rawValue + 1)")
-        case .idTooHigh(let highest):
-            self.init(
-                .memberRefused,
-                message:
-                    "that id is far above \(highest), the greatest so far, and all between would be used up: take one "
-                    + "up to \(highest.rawValue + Membership.idStepLimit)")
         case .invalidAddress: self.init(.memberRefused, message: "an address is empty or too long")
         case .addressTaken(let node): self.init(.memberRefused, message: "node \(node) has that address")
         case .tooManyMembers: self.init(.memberRefused, message: "there are as many nodes as there can be")
@@ -52,7 +45,6 @@ extension Refusal {
                 message: "node \(node) does not keep up yet: it is \(behind) entries behind")
         case .unresponsive(let node):
             self.init(.notCaughtUp, retryAfter: retryAfter, message: "node \(node) does not answer")
-
         }
     }
 }

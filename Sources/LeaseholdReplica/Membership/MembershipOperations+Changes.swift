@@ -11,7 +11,7 @@ extension MembershipOperations {
     /// - Returns: Nil if the operator waits.
     mutating func handleChangeRequest(
         _ request: MembershipChangeRequest, _ requester: Requester, as identity: Identity, levels: CommandLevels,
-        isLevelChanging: Bool, _ raft: borrowing RaftNode, _ peers: Peers, now: MonotonicTime,
+        _ raft: borrowing RaftNode, _ peers: Peers, now: MonotonicTime,
         _ output: inout TurnOutput
     ) -> OperationResult? {
         switch join(request.change, requester) {
@@ -21,9 +21,6 @@ extension MembershipOperations {
         }
         if raft.membershipChangeInProgress == nil, raft.hasCommittedInTerm, raft.membership.reflects(request.change) {
             return .completed
-        }
-        if case .addLearner = request.change, isLevelChanging {
-            return .retryLater(.changeInProgress, "the level of commands may be about to be raised")
         }
         if let refusal = levelRefusal(for: request, levels, peers) {
             output.hit(.oldProgramRefused)
@@ -39,17 +36,10 @@ extension MembershipOperations {
     /// Why the level forbids a membership change, if so.
     private func levelRefusal(for request: MembershipChangeRequest, _ levels: CommandLevels, _ peers: Peers) -> Refusal?
     {
-        let reason: String?
-        switch request.change {
-        case .addLearner(let member): reason = levels.conflict(with: request.supportedLevel, of: member.id)
-        case .reconfigure(let promoted, _):
-            let reasons = promoted.compactMap { node in
-                peers[node]?.knownLevel.flatMap { levels.conflict(with: $0, of: node) }
-            }
-            reason = reasons.first
-        case .setAddresses: reason = nil
+        let reasons = request.promoted.compactMap { node in
+            peers[node]?.knownLevel.flatMap { levels.conflict(with: $0, of: node) }
         }
-        return reason.map { Refusal(.levelUnsupported, message: $0) }
+        return reasons.first.map { Refusal(.levelUnsupported, message: $0) }
     }
 
     /// The change that is not in the log yet, once the rights of its identity are known.
@@ -101,16 +91,13 @@ extension MembershipOperations {
 
     /// Logs once that this node was removed from the cluster. Only when that is committed, because until then it may be
     /// undone.
-    mutating func logRemoval(of id: NodeID, isDeclared: Bool, _ raft: RaftNode, _ output: inout TurnOutput) {
+    mutating func logRemoval(of id: NodeID, _ raft: RaftNode, _ output: inout TurnOutput) {
         let isRemoved =
             raft.membershipRole == .nonMember && id <= raft.membership.highestID
             && raft.membershipChangeInProgress == nil
         guard shouldLogRemoval(isRemoved: isRemoved) else { return }
         output.hit(.removalDetected)
-        let advice =
-            !isDeclared
-            ? "stop it, and delete its data directory if it is no longer needed"
-            : "it joins again with a new ID if the leader declares it; otherwise stop it"
+        let advice = "it joins again with a new ID if the leader declares it; otherwise stop it"
         output.log(.warning, "removed", "this node was removed from the cluster; \(advice)")
     }
 }

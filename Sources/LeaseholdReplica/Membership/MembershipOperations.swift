@@ -22,7 +22,6 @@ struct PendingMembershipChange: Sendable {
 
     /// When the outcome is reported as unknown.
     var expiresAt: MonotonicTime { requestedAt + Self.timeout }
-
 }
 
 /// A leadership transfer that an operator waits for.
@@ -61,8 +60,6 @@ struct MembershipOperations: Sendable {
     /// The leadership transfer in progress.
     var transfer: PendingTransfer?
     var announcedLeader: NodeID?
-    /// When the leader looks for members with new addresses.
-    var addressCheck = Throttle(interval: ReplicaLimits.addressCheckInterval)
     private var isMembershipCommitted = false
     private var isRemovalLogged = false
 

@@ -15,10 +15,6 @@ extension Replica {
         CommandLevels(supported: configuration.knownLevel, active: machine.settings.level)
     }
 
-    /// The highest level that all listed nodes support. A bootstrap needs an announcement from each of them, and their
-    /// handshakes precede those.
-    var foundingLevel: UInt64 { peers.links.reduce(configuration.knownLevel) { min($0, $1.knownLevel ?? 1) } }
-
     // MARK: Raising the level
 
     /// The level to which a command would raise the cluster's. Nil if it does not raise it.

@@ -13,14 +13,9 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         guard raft.isLeader, stopState == .running else { return respondNotLeader(to: requester) }
-        switch request.change {
-        case .addLearner where automation != nil, .setAddresses where automation != nil:
-            return refuseRequest(requester, with: Refusal(.notSupported, message: "change the list in --nodes instead"))
-        default: break
-        }
         let result = operations.handleChangeRequest(
             request, requester, as: Identity(identity) ?? .anonymous, levels: levels,
-            isLevelChanging: isLevelChanging, raft, peers, now: now.monotonic, &output)
+            raft, peers, now: now.monotonic, &output)
         if let result { respond(to: requester, with: result) } else { advanceMembershipChange(now: now) }
     }
 

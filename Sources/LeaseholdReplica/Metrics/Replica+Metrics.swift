@@ -60,7 +60,7 @@ extension Replica {
         page.addGauge(
             "leasehold_failures_tolerated", "How many voters may fail without an outage.",
             diagnosis.failuresTolerated)
-        guard let status = automationStatus else { return }
+        let status = automationStatus
         page.addGauge("leasehold_nodes_declared", "The nodes in this node's --nodes list.", status.declared.count)
         page.addGauge(
             "leasehold_automation_pending", "Whether the automation has something to do or to wait for.",

@@ -16,7 +16,6 @@ extension Replica {
         reportProgress(now: now)
         reportQuarantine(now: now)
         reportDivergence(now: now)
-
     }
 
     private mutating func reportPeers(now: MonotonicTime) {
@@ -79,7 +78,7 @@ extension Replica {
             "entry \(divergence.index) is committed on this node in term \(divergence.ownTerm), but the leader, node "
                 + "\(divergence.leader), has another one of term \(divergence.leaderTerm): one of the two data "
                 + "directories has lost acknowledged writes. This node stops voting; \(Enrollment.divergenceAdvice)")
-        if automation != nil { terminate(.withdraw(.diverged, identity.incarnation)) }
+        terminate(.withdraw(.diverged, identity.incarnation))
     }
 
     private mutating func reportProgress(now: MonotonicTime) {
@@ -108,7 +107,7 @@ extension Replica {
         guard let leader = raft.leader else { return "it has no contact with a leader" }
         return sessions.connection(fromPeer: leader) != nil
             ? "the leader is connected, and sends no entries that continue this node's log; see the leader's log"
-            : "the leader has no connection to this node; check that it reaches \(advertisedAddresses.peer)"
+            : "the leader has no connection to this node; check that it reaches \(peers.addresses.peerAddress)"
     }
 
     private mutating func reportQuarantine(now: MonotonicTime) {

@@ -3,13 +3,11 @@ internal import Raft
 
 /// The addresses at which another node may be reached, and which of them is dialed next.
 struct PeerAddresses: Sendable {
-    /// The peer address in the membership, or in the list before the bootstrap.
+    /// The peer address in the membership.
     var primary: String
-    /// The addresses that the node itself advertises, if the membership has others. The node has moved.
-    var advertised: (peer: String, client: String)?
     /// The IP address from which the node has connected last, with its peer port, if it advertises a host name.
     var source: String?
-    /// Other peer addresses, from the list of this start or learned from other nodes.
+    /// The IP addresses at which the node was seen.
     var alternatives: [String] = []
 
     /// The address of the open connection.
@@ -17,8 +15,6 @@ struct PeerAddresses: Sendable {
     private(set) var lastDialed = ""
     /// The address of the connection whose handshake is in progress.
     private var handshake: String?
-    /// The addresses at which nodes of other clusters answered.
-    private var otherCluster: [String] = []
     /// The position of the next address in ``all``, modulo their number.
     private var next = 0
 
@@ -27,16 +23,8 @@ struct PeerAddresses: Sendable {
     /// All peer addresses without duplicates, the membership's first.
     var all: [String] {
         var found = [primary]
-        for other in [advertised?.peer].compactMap(\.self) + alternatives where !found.contains(other) {
-            found.append(other)
-        }
+        for other in alternatives where !found.contains(other) { found.append(other) }
         return found
-    }
-
-    /// The advertised addresses, if the open connection was dialed at the advertised peer address.
-    var confirmed: (peer: String, client: String)? {
-        guard let advertised, connected == advertised.peer, !advertised.client.isEmpty else { return nil }
-        return advertised
     }
 
     // MARK: Dials
@@ -66,26 +54,13 @@ struct PeerAddresses: Sendable {
         connected = handshake ?? connected
         handshake = nil
         next = all.firstIndex(of: connected) ?? 0
-        otherCluster = []
-    }
-
-    // MARK: Other clusters
-
-    /// Whether nodes of other clusters answered at all addresses.
-    var isInOtherCluster: Bool { all.allSatisfy(otherCluster.contains) }
-
-    /// Records that a node of another cluster answered the last dial.
-    mutating func recordOtherCluster() {
-        let address = handshake ?? lastDialed
-        otherCluster = all.filter { otherCluster.contains($0) || $0 == address }
     }
 }
 
 /// Peer addresses that this node has learned beside those in the membership.
 ///
-/// When all nodes return with new addresses, the membership cannot change before a quorum has met, and the quorum
-/// cannot meet at the addresses in the membership. Learned addresses are only dialed. The cluster ID, the node ID and
-/// the incarnation in the handshake decide which node answers, never its address.
+/// A name may still resolve to the old IP address of a node. Learned addresses are only dialed. The cluster ID, the
+/// node ID and the incarnation in the handshake decide which node answers, never its address.
 struct LearnedAddresses: Sendable {
     private struct Item: Hashable {
         let node: NodeID

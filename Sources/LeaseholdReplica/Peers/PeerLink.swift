@@ -104,8 +104,6 @@ struct PeerLink: Sendable {
     private(set) var reportedLinks: (nodes: [NodeID], at: MonotonicTime)?
     /// The other node's clock, compared with this node's.
     var clock: ClockComparison
-    /// The version of the moved members' addresses that the other node was sent last.
-    var sentAddressesVersion: UInt64 = 0
     /// Nil until the first handshake is complete.
     var evidence: DirectoryEvidence?
     /// The batch in the evidence when the last handshake was sent.
@@ -141,10 +139,6 @@ struct PeerLink: Sendable {
     func uses(_ connection: ConnectionID) -> Bool {
         state.connection == connection || replacement?.connection == connection
     }
-
-    /// The addresses that the other node advertises, if they differ from the membership's and this node has reached it
-    /// there.
-    var confirmedAddresses: (peer: String, client: String)? { openConnection == nil ? nil : addresses.confirmed }
 
     /// The connection that is not open yet. `nil` while none is needed.
     private var attempt: State? {
@@ -222,7 +216,6 @@ struct PeerLink: Sendable {
         state = .open(connection)
         (replacement, isRetired) = (nil, false)
         addresses.handshakeCompleted()
-        sentAddressesVersion = 0
         clock.reset()
         failures = 0
         pendingProbe = nil

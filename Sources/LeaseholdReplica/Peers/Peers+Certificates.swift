@@ -25,17 +25,13 @@ extension Peers {
     func nameRefusal(of node: NodeID, as identity: Identity, _ context: PeerContext) -> String? {
         guard identity.kind == .namedNode else { return nil }
         let (membership, committed) = (context.raft.membership, context.raft.committedMembership)
-        let known =
-            context.isInitialized
-            ? membership.member(node) ?? committed.member(node) : listed.first { $0.id == node }?.member
-        if let known {
+        if let known = membership.member(node) ?? committed.member(node) {
             if identity.identifies(known) { return nil }
             return "the certificate is that of \(identity), and node \(node) is at \(known.peerAddress); a node with "
                 + "another name must join with a new ID"
         }
-        // Consensus ignores a removed ID. A node that is still joining with an explicit ID may know none of the present members.
-        let isJoining = !isDeclared && context.isInitialized && own.node > membership.highestID
-        if context.raft.isRemoved(node) || isJoining || isExpected(identity, in: membership) { return nil }
+        // Consensus ignores a removed ID.
+        if context.raft.isRemoved(node) || isExpected(identity, in: membership) { return nil }
         // Consensus would follow an unknown ID as a leader that was added later (trap 34). A removed node could claim one.
         return
             "\(identity) is not in the cluster, and is not in the list of nodes of node \(own.node): add it to that list"
@@ -43,7 +39,7 @@ extension Peers {
 
     /// Whether the name in a certificate may have a new ID: a member has the name, or the operator has listed it.
     func isExpected(_ identity: Identity, in membership: Membership) -> Bool {
-        (membership.members.map(\.peerAddress) + listed.map(\.peerAddress) + declaredNames + reportedNames).contains(
+        (membership.members.map(\.peerAddress) + [addresses.peerAddress] + declaredNames + reportedNames).contains(
             where: identity.mayBeNode)
     }
 }

@@ -9,7 +9,7 @@ extension Peers {
     func hello(to receiver: NodeIdentity, _ context: PeerContext) -> PeerHello {
         PeerHello(
             cluster: context.cluster, sender: own, receiver: receiver, progress: progress,
-            peerAddress: context.ownAddresses.peer, clientAddress: context.ownAddresses.client, levels: context.levels)
+            peerAddress: addresses.peerAddress, clientAddress: addresses.clientAddress, levels: context.levels)
     }
 
     /// Begins the handshake on a dialed connection, or closes it if it is no longer needed.
@@ -24,10 +24,7 @@ extension Peers {
         }
         self[index].expectedBatch = self[index].evidence?.batch ?? 0
         sessions.insert(Session(connection: connection, role: .link(node), openedAt: now))
-        // Before the bootstrap an operator may empty the directory and start again, so any incarnation is accepted.
-        let incarnation = context.isInitialized ? self[index].incarnation : .unknown
-        var hello = hello(to: NodeIdentity(node: node, incarnation: incarnation), context)
-        hello.dialedAddress = address
+        let hello = hello(to: NodeIdentity(node: node, incarnation: self[index].incarnation), context)
         output.send(to: connection) { hello.encodeFrame(isResponse: false, into: &$0) }
     }
 
@@ -51,7 +48,6 @@ extension Peers {
             return false
         }
         sessions.update(connection) { $0.role = .peer(hello.sender) }
-        recordAdvertisedAddresses(from: hello, context)
         return true
     }
 
@@ -75,14 +71,11 @@ extension Peers {
             _ = self[index].recordLoss(of: connection, now: now, random: &random)
             return close(connection, with: refusal, &sessions, &output)
         }
-        recordAdvertisedAddresses(from: hello, context)
         // What is queued on the replaced connection is still sent.
         if let replaced = self[index].completeHandshake(on: connection, now: now) {
             close(replaced, &sessions, &output)
         }
-        if !context.isInitialized || hello.cluster != .uninitialized {
-            self[index].incarnation = hello.sender.incarnation
-        }
+        if hello.cluster != .uninitialized { self[index].incarnation = hello.sender.incarnation }
     }
 
     /// Adds the response to a handshake to the evidence. Returns a refusal if its sender may be a copy.
@@ -130,7 +123,7 @@ extension Peers {
         if hello.receiver.incarnation != .unknown, hello.receiver.incarnation != own.incarnation {
             return (.wrongNode, "another data directory of node \(own.node) was meant")
         }
-        if context.isInitialized, let member = context.raft.membership.member(hello.sender.node),
+        if let member = context.raft.membership.member(hello.sender.node),
             member.incarnation != hello.sender.incarnation
         {
             return (
@@ -138,13 +131,11 @@ extension Peers {
                 "the cluster knows node \(member.id) by another data directory; an emptied one joins with a new ID"
             )
         }
-        if context.isInitialized,
-            let reason = context.levels.conflict(with: hello.levels.supported, of: hello.sender.node)
-        {
+        if let reason = context.levels.conflict(with: hello.levels.supported, of: hello.sender.node) {
             return (.levelUnsupported, reason)
         }
         // A directory whose log does not contain its member yet can start under any name.
-        if isDeclared, let member = context.raft.membership.member(hello.sender.node),
+        if let member = context.raft.membership.member(hello.sender.node),
             member.peerAddress != hello.peerAddress
         {
             return (.wrongNode, "node \(member.id) is \(member.peerAddress); a new name needs an empty directory")
@@ -163,7 +154,8 @@ extension Peers {
         case .diskRolledBack: output.hit(.rolledBackRefused)
         default: break
         }
-        if refusal.code == .wrongNode, isDeclared { return }
+        // A name outlives the directories behind it, so meeting another one there is no error.
+        if refusal.code == .wrongNode { return }
         guard let suppressed = sentRefusals.recordRefusal(of: sender.node, refusal.code, now: now) else { return }
         let note = RefusalLogLimiter.suppressionNote(suppressed)
         output.log(.warning, "peer_refused", "refused node \(sender.node): \(refusal.message)\(note)")
@@ -173,39 +165,19 @@ extension Peers {
 
     /// Handles the error with which another node refuses this one.
     mutating func handleRefusal(
-        _ error: ConnectionErrorMessage, on connection: ConnectionID, of index: Int, _ context: PeerContext,
+        _ error: ConnectionErrorMessage, on connection: ConnectionID, of index: Int,
         _ sessions: inout SessionTable, _ random: inout RandomSource, now: MonotonicTime, _ output: inout TurnOutput
     ) throws(StopReason) {
-        let (node, wasInOtherCluster) = (self[index].id, self[index].addresses.isInOtherCluster)
-        let isOtherCluster = error.code == .wrongCluster
-        if context.isInitialized, isOtherCluster { self[index].addresses.recordOtherCluster() }
+        let node = self[index].id
         _ = self[index].recordLoss(of: connection, now: now, random: &random)
         close(connection, &sessions, &output)
         switch error.code {
         case .levelUnsupported: throw output.logTooOld("node \(node) refuses this one: \(error.message)")
-        case .wrongNode where !context.isInitialized, .wrongCluster where !context.isInitialized:
-            // The cluster knows this node by another data directory. An empty one has forgotten its votes.
-            output.hit(.emptiedDirectoryStopped)
-            throw output.logWrongIdentity("node \(node) refuses this empty data directory: \(error.message)")
-        case .wrongNode where isDeclared: break
-        case _ where isOtherCluster && !isDeclared:
-            let message = "node \(node): \(error.message)"
-            if !wasInOtherCluster { output.log(.warning, "refused_by_peer", message) }
-            guard !hasQuorumInOwnCluster(context.raft.membership) else { return }
-            output.log(.error, "wrong_cluster", message)
-            throw .wrongIdentity("this data directory is in another cluster than most of its nodes: \(message)")
+        case .wrongNode: break
         default:
             guard let suppressed = receivedRefusals.recordRefusal(of: node, error.code, now: now) else { return }
             let note = RefusalLogLimiter.suppressionNote(suppressed)
             output.log(.warning, "refused_by_peer", "node \(node) refuses this one: \(error.message)\(note)")
         }
-    }
-
-    /// Whether a quorum remains without the members at whose addresses nodes of other clusters answer.
-    ///
-    /// If not, this data directory is in the wrong cluster. A single misconfigured node must not stop healthy ones. Nor
-    /// may emptied directories: they belong to no cluster, and object to the expected directory, not to this one.
-    private func hasQuorumInOwnCluster(_ membership: Membership) -> Bool {
-        membership.isQuorum { voter in !links.contains { $0.id == voter && $0.addresses.isInOtherCluster } }
     }
 }

@@ -40,10 +40,6 @@ extension Peers {
         _ index: Int, requestsDiskSpace: Bool, _ sessions: inout SessionTable, _ random: inout RandomSource,
         now: MonotonicTime, _ output: inout TurnOutput
     ) {
-        let moved = unsentMovedMembers(for: index)
-        if !moved.isEmpty, let connection = self[index].openConnection {
-            output.send(to: connection) { AddressNotice(members: moved).encodeFrame(into: &$0) }
-        }
         switch self[index].nextAction(now: now) {
         case .wait: break
         case .probe(let connection):
@@ -121,7 +117,7 @@ extension Peers {
         guard let member = raft.membership.member(sender.node) else { return true }
         guard member.incarnation == sender.incarnation else { return false }
         // Before its own handshake, this node cannot tell a clone from the declared node, and could not answer either.
-        guard let index = index(withEvidenceOf: sender) else { return !isDeclared }
+        guard let index = index(withEvidenceOf: sender) else { return false }
         return self[index].evidence?.recordMessage(envelope.progress) == true
     }
 

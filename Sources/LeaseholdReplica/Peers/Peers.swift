@@ -21,10 +21,8 @@ struct UnknownPeer: Sendable {
 /// Pass it to one call, and do not store it: consensus would copy its log at the next change.
 struct PeerContext {
     let raft: RaftNode
-    let isInitialized: Bool
     let cluster: ClusterID
     let levels: CommandLevels
-    let ownAddresses: (peer: String, client: String)
 }
 
 /// The other nodes: a link to each of them, and what they have said about themselves.
@@ -35,14 +33,12 @@ struct Peers: Sendable {
     var progress = DirectoryProgress()
     /// Whether the directory has a ``DirectoryFault``. There are no links then.
     var isWithdrawn = false
-    let listed: [ListedNode]
-    /// The peer addresses in `--nodes`. Empty without that flag.
+    /// Where this node is reached.
+    let addresses: DeclaredNode
+    /// The peer addresses in `--nodes`.
     var declaredNames: [String]
     /// The peer addresses of the members that declared nodes report, while this node's log lacks their membership.
     var reportedNames: [String] = []
-    /// Whether this node was started with `--nodes`. Then an address outlives the directories and clusters behind it, and
-    /// meeting another one there is no error.
-    var isDeclared: Bool { !declaredNames.isEmpty }
     let driftPartsPerMillion: UInt32
     let electionTimeout: Nanoseconds
     private let timeouts: LinkTimeouts
@@ -53,10 +49,6 @@ struct Peers: Sendable {
     /// Connected nodes that are not members.
     private(set) var unknownPeers: [UnknownPeer] = []
     private var learnedAddresses = LearnedAddresses()
-    /// Changes whenever a member advertises addresses that the membership does not have.
-    private(set) var advertisedAddressesVersion: UInt64 = 0
-    /// Whether another member has reached this node at the address that it advertises.
-    private(set) var isOwnAddressConfirmed = false
 
     /// How this node's clock compares with the clocks of the other voters.
     var clockStatus = ClockStatus.unknown
@@ -69,8 +61,8 @@ struct Peers: Sendable {
 
     init(configuration: ReplicaConfiguration, incarnation: Incarnation) {
         own = NodeIdentity(node: configuration.id, incarnation: incarnation)
-        listed = configuration.listed
-        declaredNames = configuration.declaration?.list.names ?? []
+        addresses = configuration.declaration.own
+        declaredNames = configuration.declaration.list.names
         driftPartsPerMillion = ReplicaConfiguration.clockDriftPartsPerMillion
         electionTimeout = configuration.electionTimeout
         timeouts = LinkTimeouts(electionTimeout: configuration.electionTimeout)
@@ -152,7 +144,7 @@ struct Peers: Sendable {
             guard !unknownPeers.contains(where: { $0.member.id == link.id }), let connection = connectionFrom(link.id)
             else { continue }
             let member = Member(
-                id: link.id, peerAddress: link.addresses.advertised?.peer ?? link.addresses.primary, clientAddress: "",
+                id: link.id, peerAddress: link.addresses.primary, clientAddress: "",
                 incarnation: link.incarnation)
             addUnknownPeer(UnknownPeer(member: member, connection: connection), leader: leader)
         }
@@ -184,12 +176,7 @@ struct Peers: Sendable {
                 links[index] = makeLink(to: member)
             }
         }
-        if let advertised = links[index].addresses.advertised,
-            member.hasAddresses(advertised)
-        {
-            links[index].addresses.advertised = nil
-        }
-        links[index].addresses.alternatives = alternativeAddresses(of: member.id)
+        links[index].addresses.alternatives = learnedAddresses.addresses(of: member.id)
         if member.incarnation != .unknown { links[index].incarnation = member.incarnation }
         return unused
     }
@@ -198,17 +185,11 @@ struct Peers: Sendable {
         var link = PeerLink(
             id: member.id, address: member.peerAddress, incarnation: member.incarnation,
             driftPartsPerMillion: driftPartsPerMillion, timeouts: timeouts)
-        link.addresses.alternatives = alternativeAddresses(of: member.id)
+        link.addresses.alternatives = learnedAddresses.addresses(of: member.id)
         return link
     }
 
     // MARK: Addresses
-
-    /// The addresses of a node besides the one in the membership.
-    private func alternativeAddresses(of node: NodeID) -> [String] {
-        let listed = listed.first { $0.id == node && $0.id != own.node }
-        return [listed?.peerAddress].compactMap(\.self) + learnedAddresses.addresses(of: node)
-    }
 
     /// Learns an address of a member, and dials it next.
     /// - Returns: Whether it is new.
@@ -217,86 +198,18 @@ struct Peers: Sendable {
         guard !links[index].addresses.all.contains(address), learnedAddresses.add(address, of: node) else {
             return false
         }
-        links[index].addresses.alternatives = alternativeAddresses(of: node)
+        links[index].addresses.alternatives = learnedAddresses.addresses(of: node)
         links[index].prioritizeAddress(address, now: now)
         return true
     }
 
-    /// Learns an address of a member. That of another data directory is ignored.
-    mutating func learnAddress(
-        _ address: String, of node: NodeIdentity, in membership: Membership, now: MonotonicTime,
-        _ output: inout TurnOutput
-    ) {
-        guard let index = index(of: node.node), membership.member(node.node)?.incarnation == node.incarnation,
-            learnAddress(address, of: index, now: now)
-        else { return }
-        output.hit(.addressLearned)
-    }
-
-    /// Records the address from which a node has connected, so that this node and the others can dial it there.
+    /// Records the address from which a node has connected, so that this node can dial it there.
     mutating func recordSourceAddress(
         _ address: String, of node: NodeID, now: MonotonicTime, _ output: inout TurnOutput
     ) {
         guard let index = index(of: node), links[index].addresses.source != address else { return }
         links[index].addresses.source = address
-        advertisedAddressesVersion += 1
         if learnAddress(address, of: index, now: now) { output.hit(.addressLearned) }
-    }
-
-    /// The members that have moved, with their new addresses.
-    ///
-    /// A typing error of an operator must not get into the membership. So each address needs a proof: this leader has
-    /// dialed the member there and completed the handshake, or another member has dialed this leader there.
-    func movedMembers(of membership: Membership, ownAddresses: (peer: String, client: String)) -> [Member] {
-        var moved: [Member] = []
-        for link in links {
-            guard let confirmed = link.confirmedAddresses, var member = membership.member(link.id) else {
-                continue
-            }
-            (member.peerAddress, member.clientAddress) = confirmed
-            moved.append(member)
-        }
-        if isOwnAddressConfirmed, var member = membership.member(own.node) {
-            (member.peerAddress, member.clientAddress) = ownAddresses
-            if member != membership.member(own.node) { moved.append(member) }
-        }
-        return moved
-    }
-
-    /// Records the addresses that a member advertises in its handshake.
-    ///
-    /// A member that has moved is dialed there even before the membership has its new addresses: the quorum that must
-    /// record them may need it.
-    mutating func recordAdvertisedAddresses(from hello: PeerHello, _ context: PeerContext) {
-        guard context.isInitialized, let member = context.raft.membership.member(hello.sender.node),
-            let index = index(of: member.id)
-        else { return }
-        let advertised = (peer: hello.peerAddress, client: hello.clientAddress)
-        let isKnown = advertised.peer.isEmpty || member.hasAddresses(advertised)
-        let previous = links[index].addresses.advertised
-        if !isKnown, previous?.peer != advertised.peer || previous?.client != advertised.client {
-            advertisedAddressesVersion += 1
-        }
-        links[index].addresses.advertised = isKnown ? nil : advertised
-        if !hello.dialedAddress.isEmpty, hello.dialedAddress == context.ownAddresses.peer {
-            isOwnAddressConfirmed = true
-        }
-    }
-
-    /// The moved members that a node was not told about, as they advertise themselves. From now on it counts as told.
-    mutating func unsentMovedMembers(for index: Int) -> [Member] {
-        guard links[index].sentAddressesVersion != advertisedAddressesVersion, links[index].openConnection != nil
-        else { return [] }
-        links[index].sentAddressesVersion = advertisedAddressesVersion
-        let receiver = links[index].id
-        return links.compactMap { link in
-            guard link.id != receiver,
-                let advertised = link.addresses.advertised ?? link.addresses.source.map({ ($0, "") })
-            else { return nil }
-            return Member(
-                id: link.id, peerAddress: advertised.peer, clientAddress: advertised.client,
-                incarnation: link.incarnation)
-        }
     }
 
     // MARK: Nodes that are not members

@@ -6,11 +6,7 @@ internal import Raft
 
 /// Connects ``Peers`` with the driver, consensus and the journal.
 extension Replica {
-    var peerContext: PeerContext {
-        PeerContext(
-            raft: raft, isInitialized: isInitialized, cluster: cluster,
-            levels: levels, ownAddresses: advertisedAddresses)
-    }
+    var peerContext: PeerContext { PeerContext(raft: raft, cluster: cluster, levels: levels) }
 
     // MARK: Events of the driver
 
@@ -22,7 +18,7 @@ extension Replica {
         switch target {
         case .declared(let name):
             let context = automationContext(at: now)
-            automation?.value.handleDial(of: name, at: address ?? name, connection, context, &sessions, &output)
+            automation.value.handleDial(of: name, at: address ?? name, connection, context, &sessions, &output)
         case .member(let node):
             health.outages.recordDial(of: node)
             peers.beginHandshake(
@@ -36,7 +32,7 @@ extension Replica {
         _ target: DialTarget, at address: String = "", with error: LinkError = .noAnswer, now: TimeReading
     ) {
         switch target {
-        case .declared(let name): automation?.value.handleDialFailure(of: name, address == name ? error : nil)
+        case .declared(let name): automation.value.handleDialFailure(of: name, address == name ? error : nil)
         case .member(let node):
             if peers[node]?.addresses.primary == address { health.outages.recordError(error, of: node) }
             guard let index = peers.index(of: node), peers[index].recordDialFailure(now: now.monotonic, random: &random)
@@ -70,7 +66,7 @@ extension Replica {
         }
         let hello = try PeerHello(decoding: body)
         // The ID of an empty declared node means nothing yet.
-        guard isInitialized || automation == nil, !peers.isWithdrawn else { return closeConnection(session.connection) }
+        guard isInitialized, !peers.isWithdrawn else { return closeConnection(session.connection) }
         do throws(StopReason) {
             guard try peers.accept(hello, on: session, peerContext, &sessions, now: now.monotonic, &output) else {
                 return
@@ -78,7 +74,6 @@ extension Replica {
         } catch { return terminate(error) }
         if peers.registerUnknownPeer(hello, on: session.connection, peerContext) {
             output.hit(.unknownPeerConnected)
-            adoptClusterID(from: hello)
             updateLinks()
         }
         if let address = session.sourceAddress(ofPeerAt: hello.peerAddress) {
@@ -110,7 +105,7 @@ extension Replica {
         }
         do throws(StopReason) {
             try peers.handleRefusal(
-                refusal, on: connection, of: link, peerContext, &sessions, &random, now: now, &output)
+                refusal, on: connection, of: link, &sessions, &random, now: now, &output)
         } catch { terminate(error) }
     }
 
@@ -130,7 +125,7 @@ extension Replica {
         }
         // A commit changes no link, but it decides whether this node was removed.
         if operations.recordCommittedMembership(raft.membershipChangeInProgress == nil) || hasChanged {
-            operations.logRemoval(of: configuration.id, isDeclared: automation != nil, raft, &output)
+            operations.logRemoval(of: configuration.id, raft, &output)
         }
     }
 

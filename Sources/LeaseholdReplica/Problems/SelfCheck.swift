@@ -14,7 +14,7 @@ package enum SelfCheck {
     /// The node's own condition, followed by those that other members have reported to it.
     static func conditions(knownTo replica: Replica, now: TimeReading) -> [NodeCondition] {
         var conditions = [condition(of: replica, now: now)]
-        for contact in replica.automation?.value.discovery.contacts ?? [] {
+        for contact in replica.automation.value.discovery.contacts {
             let (report, node) = (contact.report, contact.report.identity.node)
             guard let condition = report.condition, condition.node == node, report.cluster == replica.cluster,
                 let member = replica.raft.membership.member(node),
@@ -44,7 +44,7 @@ package enum SelfCheck {
             if replica.peers.connection(to: member.id) == nil {
                 let peer = replica.health.outages.peer(member.id)
                 link.error =
-                    replica.automation?.value.otherDirectory(at: member, of: replica.cluster) ?? peer?.lastError
+                    replica.automation.value.otherDirectory(at: member, of: replica.cluster) ?? peer?.lastError
                     ?? .noAnswer
                 link.isOutage = peer?.outage.isLasting(at: now.monotonic) ?? false
             }
@@ -87,7 +87,7 @@ package enum SelfCheck {
             add(.stateFull, cause, next: "find the leak with leasehold list, or raise the setting state-bytes")
         }
         let leader = replica.raft.leader.flatMap(replica.raft.membership.member)
-        return problems + (replica.automation?.value.problems(in: replica.cluster, leader: leader) ?? [])
+        return problems + replica.automation.value.problems(in: replica.cluster, leader: leader)
     }
 }
 

@@ -60,7 +60,7 @@ struct OutgoingSnapshot: Sendable {
     /// Sends a waiting chunk at once, because consensus asks again.
     mutating func sendSoon(now: MonotonicTime) { nextSend = min(nextSend, now) }
 
-    /// Records that the peer is still receiving data, so the current piece is not lost.
+    /// Records that the peer is still receiving data, so the current chunk is not lost.
     mutating func postponeResend(until time: MonotonicTime) {
         if unansweredCopies > 0 { nextSend = max(nextSend, time) }
     }

@@ -22,10 +22,9 @@ extension Replica {
         let wasReplaced = try DirectoryReplacement.complete(on: &disk)
         let owner = try JournalDirectory.identity(on: &disk)
         var configuration = configuration
-        if let own = configuration.declaration?.own, let owner {
-            (configuration.id, configuration.listed) = (owner.node, [own.listed(as: owner.node)])
-        }
-        if owner == nil {
+        if let owner {
+            configuration.id = owner.node
+        } else {
             let incarnation = Incarnation(max(1, random.next()))
             try JournalDirectory.initialize(
                 on: &disk, identity: DirectoryIdentity(node: configuration.id, incarnation: incarnation),
@@ -48,9 +47,8 @@ extension Replica {
         var replica = Replica(
             configuration, journal: journal, recovered: visitor, fault: fault, random: random, now: now)
         try replica.checkName()
-        try replica.checkCluster()
-        if replica.automation != nil, !replica.isInitialized, let seen = try SeenCluster.read(on: &disk) {
-            replica.automation?.value.restoreSeenCluster(seen)
+        if !replica.isInitialized, let seen = try SeenCluster.read(on: &disk) {
+            replica.automation.value.restoreSeenCluster(seen)
         }
         if wasReplaced { replica.log(.info, "directory_adopted", "this node begins with a new data directory") }
         replica.logStart()
@@ -59,8 +57,8 @@ extension Replica {
 
     /// Refuses the data directory of a member with another name.
     private func checkName() throws(JournalError) {
-        guard let name = configuration.declaration?.own.peerAddress,
-            let owner = raft.membership.member(configuration.id)?.peerAddress, owner != name
+        let name = configuration.declaration.own.peerAddress
+        guard let owner = raft.membership.member(configuration.id)?.peerAddress, owner != name
         else { return }
         throw .wrongIdentity(
             file: "the data directory", expected: "the node \(name)",
@@ -69,17 +67,7 @@ extension Replica {
                 + "leasehold backup restore)")
     }
 
-    /// Refuses a data directory of another cluster.
-    private func checkCluster() throws(JournalError) {
-        if !isInitialized, cluster != .uninitialized {
-            throw .wrongIdentity(
-                file: "the data directory", expected: "a node of a cluster that does not exist yet",
-                found: "a node that was to join cluster \(cluster): start it with an empty directory")
-        }
-    }
-
     private mutating func logStart() {
-        logAddressChange()
         if let warning = journal.snapshotWarning {
             log(.warning, warning.code, "\(warning); an older snapshot and the log after it are intact")
         }
@@ -109,27 +97,11 @@ extension Replica {
         #endif
         applied = recovered.applied
 
-        // A declared node that an existing cluster has added has a cluster ID, but no log yet.
-        let wasAdded =
-            configuration.declaration != nil
-            && journal.identity.cluster != .uninitialized && recovered.recovery.log.lastIndex == .zero
-        let isJoining = configuration.joinsExistingCluster || wasAdded
-        var process: Bootstrap?
-        let isEmpty = recovered.recovery.log.lastIndex == .zero && !isJoining
-        if let declaration = configuration.declaration {
-            let process = Incarnation(max(1, self.random.next()))
-            automation = Boxed(
-                Automation(declaration, configuration, process: process, fault: fault, now: now.monotonic))
-        } else if isEmpty {
-            process = Bootstrap(
-                configuration: BootstrapConfiguration(
-                    id: configuration.id, incarnation: incarnation, listed: configuration.listed.map(\.member),
-                    hasSmallTokens: configuration.hasSmallTokens),
-                seed: self.random.next(), now: now)
-        }
-        bootstrap = BootstrapState(
-            isPending: process != nil || isEmpty && automation != nil, process: process, isJoining: isJoining,
-            payload: recovered.bootstrapPayload)
+        let process = Incarnation(max(1, self.random.next()))
+        automation = Boxed(Automation(configuration, process: process, fault: fault, now: now.monotonic))
+        // A node that an existing cluster has added has a cluster ID, but no log yet.
+        let isEmpty = journal.identity.cluster == .uninitialized && recovered.recovery.log.lastIndex == .zero
+        bootstrap = BootstrapState(isPending: isEmpty, payload: recovered.bootstrapPayload)
 
         raft = RaftNode(
             configuration: configuration.raftConfiguration(incarnation: incarnation), recovery: recovered.recovery,
@@ -142,14 +114,13 @@ extension Replica {
         turn = TurnState(endedAt: now.monotonic)
         audit = recovered.audit
         audit?.finishRecovery(applied: applied.index, lastIndex: raft.log.lastIndex)
-        peers.progress = DirectoryProgress(
-            process: automation?.value.process ?? Incarnation(seeds.next()), batch: journal.lastSyncedBatch)
+        peers.progress = DirectoryProgress(process: process, batch: journal.lastSyncedBatch)
         peers.isWithdrawn = fault != nil
         #if PLANTED_BUGS
         if planted(.rolledBackNodeVotesAgain) { peers.isWithdrawn = false }
         #endif
         if peers.isWithdrawn { raft.step(.stop, now: now, into: &turn.raftEffects) }
         updateLinks()
-        automation?.value.start(&sessions, &output)
+        automation.value.start(&sessions, &output)
     }
 }

@@ -13,7 +13,7 @@ extension Replica {
         if planted(.stopIgnored) { return }
         #endif
         let context = automationContext(at: now)
-        if automation?.value.beginStopWait(context, &output) != true { beginStop(now: now) }
+        if !automation.value.beginStopWait(context, &output) { beginStop(now: now) }
     }
 
     /// Whether the driver should accept connections. False once a stop has begun.

@@ -115,8 +115,7 @@ package struct Server: ~Copyable {
             try auditFile(configuration.auditFile)
         }
         let replica = try recover(configuration, lock.directory, audit?.position)
-        let hasID = replica.isInitialized || replica.configuration.declaration == nil
-        let id = hasID ? "\(replica.configuration.id)" : "without an ID yet,"
+        let id = replica.isInitialized ? "\(replica.configuration.id)" : "without an ID yet,"
         let isDirectoryLocked = lock.isDirectoryLocked
         do throws(SystemError) {
             let disk = try DiskDriver(lock)
@@ -166,7 +165,7 @@ package struct Server: ~Copyable {
         var replica = configuration.replica
         replica.auditPosition = auditPosition
         FileWatchdog.watch(.data, at: locked.path) {
-            replica.declaration?.hints = DirectoryWatch.readHints(in: locked.path)
+            replica.declaration.hints = DirectoryWatch.readHints(in: locked.path)
             // Use the size of the volume, not its free space: a disk that is full now may have space again in a minute.
             if let bytes = try? FileSystem.size(ofVolumeAt: locked.path) { replica.fitDisk(bytes: bytes) }
         }
@@ -286,7 +285,6 @@ package struct Server: ~Copyable {
         case nil, .requested: return
         case .startOver(let next): try startOver(with: next)
         case .withdraw(let fault, let incarnation): try withdraw(for: fault, of: incarnation)
-        case .wrongIdentity(let message): throw .wrongIdentity(message)
         case .diskFailed(let message): throw .ioError(message)
         case .directoryReplaced(let message): throw .directoryReplaced(message)
         case .journalCorrupt(let message): throw .journalCorrupt(message)

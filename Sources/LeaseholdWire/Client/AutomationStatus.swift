@@ -1,6 +1,6 @@
 internal import LeaseholdBase
 
-/// What a node that was started with `--nodes` does to make the membership match its list.
+/// What a node does to make the membership match its list.
 package struct AutomationStatus: Hashable, Sendable {
     package enum State: UInt8, Hashable, Sendable, CaseIterable {
         /// The voters are the declared nodes.

@@ -1,70 +1,33 @@
 package import LeaseholdBase
 
-/// Asks the leader to change the membership. The response is a ``MemberList``, once the change is final.
+/// Asks the leader to promote and remove members in one step. The response is a ``MemberList``, once the change is final.
 ///
-/// Retries are safe. If the change is already complete, the response is the same.
+/// Only the automation adds members. Retries are safe. If the change is already complete, the response is the same.
 package struct MembershipChangeRequest: Hashable, Sendable {
-    package var change: MembershipChange
+    package var promoted: [NodeID]
+    package var removed: [NodeID]
     /// Whether to make the change even if the responsive voters would not be a quorum after it.
     package var isForced: Bool
-    /// The command level that the program of a new member supports.
-    package var supportedLevel: UInt64
 
-    package init(_ change: MembershipChange, isForced: Bool = false, supportedLevel: UInt64 = 1) {
-        self.change = change
+    package var change: MembershipChange { .reconfigure(promote: promoted, remove: removed) }
+
+    package init(promote: [NodeID] = [], remove: [NodeID] = [], isForced: Bool = false) {
+        (promoted, removed) = (promote, remove)
         self.isForced = isForced
-        self.supportedLevel = supportedLevel
-    }
-
-    private enum Kind: UInt8 {
-        case add = 1
-        case reshape = 2
-        case addresses = 3
     }
 
     package func encode(into bytes: inout [UInt8]) {
         bytes.append(flag: isForced)
-        switch change {
-        case .addLearner(let member):
-            bytes.append(Kind.add.rawValue)
-            bytes.append(uint64: member.id.rawValue)
-            bytes.append(uint64: member.incarnation.rawValue)
-            bytes.append(shortText: member.peerAddress)
-            bytes.append(shortText: member.clientAddress)
-        case .reconfigure(let promoted, let removed):
-            bytes.append(Kind.reshape.rawValue)
-            Self.encode(promoted, into: &bytes)
-            Self.encode(removed, into: &bytes)
-        case .setAddresses(let node, let peer, let client):
-            bytes.append(Kind.addresses.rawValue)
-            bytes.append(uint64: node.rawValue)
-            bytes.append(shortText: peer)
-            bytes.append(shortText: client)
-        }
-        bytes.append(uint64: supportedLevel)
+        Self.encode(promoted, into: &bytes)
+        Self.encode(removed, into: &bytes)
         bytes.appendNoOptionalFields()
     }
 
     package init(decoding body: RawSpan) throws(ByteDecodingError) {
         var reader = ByteReader(body)
         isForced = try reader.flag()
-        guard let kind = Kind(rawValue: try reader.byte()) else { throw .unsupported }
-        switch kind {
-        case .add:
-            let (id, incarnation) = (NodeID(try reader.uint64()), Incarnation(try reader.uint64()))
-            change = .addLearner(
-                Member(
-                    id: id, peerAddress: try reader.shortText(upTo: WireLimits.addressBytes),
-                    clientAddress: try reader.shortText(upTo: WireLimits.addressBytes), incarnation: incarnation))
-        case .reshape:
-            let promoted = try Self.nodes(&reader)
-            change = .reconfigure(promote: promoted, remove: try Self.nodes(&reader))
-        case .addresses:
-            change = .setAddresses(
-                NodeID(try reader.uint64()), peer: try reader.shortText(upTo: WireLimits.addressBytes),
-                client: try reader.shortText(upTo: WireLimits.addressBytes))
-        }
-        supportedLevel = try reader.uint64()
+        promoted = try Self.nodes(&reader)
+        removed = try Self.nodes(&reader)
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -122,8 +122,8 @@ package struct NodeStatus: Hashable, Sendable {
     package var readiness: NodeReadiness?
     /// All members, ordered by ID. At most ``WireLimits/statusMembers`` are sent.
     package var members: [MemberStatus]
-    /// Nil unless the node was started with `--nodes`.
-    package var automation: AutomationStatus?
+    /// What the automation of this node does.
+    package var automation = AutomationStatus(declared: [], state: .idle, message: "")
     /// The node's own condition, followed by those that other members have reported to it.
     package var conditions: [NodeCondition] = []
 
@@ -207,8 +207,7 @@ package struct NodeStatus: Hashable, Sendable {
         protection.encode(into: &bytes)
         bytes.append(flag: isDiskLow)
         bytes.append(readiness?.rawValue ?? 0)
-        bytes.append(flag: automation != nil)
-        automation?.encode(into: &bytes)
+        automation.encode(into: &bytes)
         bytes.appendNoOptionalFields()
     }
 
@@ -252,7 +251,7 @@ package struct NodeStatus: Hashable, Sendable {
         protection = try ProtectionStatus(decoding: &reader)
         isDiskLow = try reader.flag()
         readiness = NodeReadiness(rawValue: try reader.byte())
-        if try reader.flag() { automation = try AutomationStatus(decoding: &reader) }
+        automation = try AutomationStatus(decoding: &reader)
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

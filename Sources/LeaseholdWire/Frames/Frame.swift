@@ -12,15 +12,11 @@ package enum FrameKind: UInt8, Hashable, Sendable, CaseIterable {
     case raftMessage = 4
     /// A Raft append with its entries: see `RaftMessageCodec`.
     case raftAppendEntries = 5
-    /// A message for the bootstrap of a cluster: see `BootstrapMessageCodec`.
-    case bootstrap = 6
     /// A chunk of a snapshot, or the reply to one: see `SnapshotMessageCodec`.
     case snapshot = 7
     /// What a declared node says about itself, as a request and as its response: `NodeReport`. It needs no
     /// ``peerHello``, because the node may have no ID yet.
     case nodeReport = 8
-    /// New addresses of members: `AddressNotice`.
-    case addressNotice = 24
     /// A client's request that a follower forwards to the leader: `ForwardedRequest`. The leader answers with a
     /// ``response`` frame on the same connection.
     case forwardedRequest = 16

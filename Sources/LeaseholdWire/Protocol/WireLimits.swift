@@ -24,6 +24,4 @@ package enum WireLimits {
     package static let pageLeases = 1_000
     /// The maximum number of settings in a response (``ConnectionErrorCode/malformed``).
     package static let settings = 1_024
-    /// The maximum number of node IDs in a bootstrap message (``ConnectionErrorCode/malformed``).
-    package static let listedNodes = 64
 }

@@ -3,12 +3,9 @@ public import LeaseholdBase
 /// Computes the result of a change, without knowing which nodes are available.
 ///
 /// Any change of voters goes through a joint membership, whether it affects one voter or all. So there is one
-/// mechanism, and a node can be replaced in one step (thesis §4.3). Changes of learners or addresses keep all quorums,
+/// mechanism, and a node can be replaced in one step (thesis §4.3). Changes of learners keep all quorums,
 /// and take a single entry.
 extension Membership {
-    /// How much greater than ``highestID`` a new node's ID may be. IDs are never reused, so a mistyped large one would
-    /// make all IDs below it unusable.
-    public static let idStepLimit: UInt64 = 1_000
 
     /// The maximum length of an address in bytes.
     public static let addressBytesLimit = 255
@@ -18,7 +15,6 @@ extension Membership {
         switch change {
         case .addLearner(let member): try adding(member)
         case .reconfigure(let promoted, let removed): try reconfigured(promoting: promoted, removing: removed)
-        case .setAddresses(let id, let peer, let client): try settingAddresses(of: id, peer: peer, client: client)
         }
     }
 
@@ -30,8 +26,6 @@ extension Membership {
         case .reconfigure(let promoted, let removed):
             promoted.allSatisfy { voters.contains($0) } && removed.allSatisfy { member($0) == nil && $0 <= highestID }
                 && !(promoted.isEmpty && removed.isEmpty)
-        case .setAddresses(let id, let peer, let client):
-            member(id)?.hasAddresses((peer, client)) ?? false
         }
     }
 
@@ -58,7 +52,6 @@ extension Membership {
             !members.contains(where: { $0.incarnation == member.incarnation })
         else { throw .invalidMember(member.id) }
         guard member.id > highestID else { throw .idUsed(highest: highestID) }
-        guard member.id.rawValue - highestID.rawValue <= Self.idStepLimit else { throw .idTooHigh(highest: highestID) }
         // The successor of a voter has the same addresses, for example after the loss of a volume.
         let replaced = members.first { isVoter($0.id) && $0.hasAddresses((member.peerAddress, member.clientAddress)) }
         try checkAddresses(peer: member.peerAddress, client: member.clientAddress, ignoring: replaced?.id ?? member.id)
@@ -85,40 +78,6 @@ extension Membership {
         let kept = members.filter { isVoter($0.id) || !removed.contains($0.id) }
         return try validated(
             kept, voters: incoming, outgoing: incoming == voters ? [] : voters, learners: remainingLearners)
-    }
-
-    private func settingAddresses(of id: NodeID, peer: String, client: String) throws(MembershipRefusal) -> Membership {
-        guard var member = member(id) else { throw .unknownMember(id) }
-        guard !member.hasAddresses((peer, client)) else { throw .unchanged }
-        try checkAddresses(peer: peer, client: client, ignoring: id)
-        (member.peerAddress, member.clientAddress) = (peer, client)
-        return try validated(members.filter { $0.id != id } + [member], voters: voters, learners: learners)
-    }
-
-    /// The membership with new addresses for these members. A member keeps its old address if the new one belongs to
-    /// another member.
-    func updatingAddresses(of moved: [Member]) throws(MembershipRefusal) -> Membership {
-        var accepted = moved.filter { wanted in
-            guard let known = member(wanted.id), known.incarnation == wanted.incarnation, known != wanted else {
-                return false
-            }
-            return [wanted.peerAddress, wanted.clientAddress].allSatisfy {
-                !$0.isEmpty && $0.utf8.count <= Self.addressBytesLimit
-            }
-        }
-        // Each pass removes one member from the list, so the loop ends.
-        while !accepted.isEmpty {
-            let next = members.map { known in accepted.first { $0.id == known.id } ?? known }
-            let conflict = accepted.firstIndex { wanted in
-                next.contains {
-                    $0.id != wanted.id
-                        && ($0.peerAddress == wanted.peerAddress || $0.clientAddress == wanted.clientAddress)
-                }
-            }
-            guard let conflict else { return try validated(next, voters: voters, learners: learners) }
-            accepted.remove(at: conflict)
-        }
-        throw .unchanged
     }
 
     private func checkAddresses(peer: String, client: String, ignoring id: NodeID) throws(MembershipRefusal) {

@@ -34,8 +34,6 @@ public enum MembershipRefusal: Error, Hashable, Sendable {
     case invalidMember(NodeID)
     /// The ID is not greater than the highest one that any member ever had. IDs are never reused.
     case idUsed(highest: NodeID)
-    /// The ID exceeds the highest one by more than ``Membership/idStepLimit``.
-    case idTooHigh(highest: NodeID)
     /// An address is empty or longer than ``Membership/addressBytesLimit``.
     case invalidAddress
     /// Another member has the same address. Only a voter and the learner that replaces it may share their addresses.

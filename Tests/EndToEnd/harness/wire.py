@@ -5,7 +5,7 @@ Shares no code with the product. So a mistake on either side makes a test fail.
 
 import struct
 
-CONNECTION_ERROR, PEER_HELLO, PEER_HELLO_ANSWER, RAFT, RAFT_APPEND, BIRTH, SNAPSHOT = 1, 2, 3, 4, 5, 6, 7
+CONNECTION_ERROR, PEER_HELLO, PEER_HELLO_ANSWER, RAFT, RAFT_APPEND, SNAPSHOT = 1, 2, 3, 4, 5, 7
 FORWARDED_REQUEST = 16
 CLIENT_HELLO, WELCOME, REQUEST, ANSWER, PING, PONG, LEADER, PUSH = 32, 33, 35, 36, 37, 38, 39, 40
 #: A request that a follower may forward to the leader.
@@ -315,7 +315,7 @@ def peer_hello(sender, receiver, cluster, incarnation=5, meant=0, oldest=2, newe
         + cluster
         + struct.pack("<4Q24x", sender, incarnation, receiver, meant)
         + (bytes([len(address)]) + address.encode()) * 2
-        + struct.pack("<QQB", *levels, 0)
+        + struct.pack("<QQ", *levels)
         + bytes(2),
     )
 

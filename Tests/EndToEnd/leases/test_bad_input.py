@@ -229,7 +229,7 @@ def test_invalid_peer_handshake_closes_the_connection_with_its_code(cluster, num
 def test_unknown_peer_completes_the_handshake_but_random_messages_close_it(cluster, number):
     node = cluster.nodes[number]
     address, own = node.peer_address, bytes.fromhex(node.status(timeout=5)["cluster"])
-    for kind in (wire.RAFT, wire.RAFT_APPEND, wire.BIRTH):
+    for kind in (wire.RAFT, wire.RAFT_APPEND, wire.SNAPSHOT):
         for _ in range(5):
             connection = Connection(address, greet=False)
             connection.send(wire.peer_hello(99, node.id, own))

@@ -55,18 +55,6 @@ struct MembershipScripts {
         #expect(leader.membership == membership([1, 4, 5]))
     }
 
-    @Test func addressChangeTakesOneEntryAndKeepsTheVoters() throws {
-        var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
-        let moved = leader.change(.setAddresses(NodeID(3), peer: "[::1]:9", client: "unix:/c"))
-        #expect(moved == .appended(LogIndex(3), Term(2)))
-        #expect(leader.membership.member(NodeID(3))?.peerAddress == "[::1]:9")
-        #expect(leader.membership.member(NodeID(3))?.incarnation == incarnation(3))
-        #expect(!leader.membership.isJoint)
-        #expect(leader.change(.remove(NodeID(2))) == .refused(.changeInProgress(LogIndex(3))))
-        leader.commitAll(with: [2])
-        #expect(leader.raft.membershipChangeInProgress == nil)
-    }
-
     @Test func invalidChangesAreRefusedWithAReason() throws {
         let four = membership([1, 2, 3], learners: [4])
         func refusal(_ change: MembershipChange, of membership: Membership = four) -> MembershipRefusal? {
@@ -96,10 +84,6 @@ struct MembershipScripts {
             (.reconfigure(promote: [], remove: [NodeID(2), NodeID(2)]), .namedTwice(NodeID(2))),
             (.reconfigure(promote: [], remove: [NodeID(1), NodeID(2), NodeID(3)]), .noVoters),
             (.replace(NodeID(1), with: NodeID(3)), .alreadyVoter(NodeID(3))),
-            (.setAddresses(NodeID(9), peer: "p", client: "c"), .unknownMember(NodeID(9))),
-            (.setAddresses(NodeID(2), peer: "127.0.0.1:7502", client: "127.0.0.1:7402"), .unchanged),
-            (.setAddresses(NodeID(2), peer: "127.0.0.1:7501", client: "c"), .addressTaken(by: NodeID(1))),
-            (.setAddresses(NodeID(2), peer: "p", client: ""), .invalidAddress),
         ]
         for (change, expected) in cases { #expect(refusal(change) == expected, "\(change)") }
         // A successor has both addresses of a voter, and votes only in its place.
@@ -111,9 +95,6 @@ struct MembershipScripts {
         #expect(refusal(third, of: shared) == .addressTaken(by: NodeID(5)))
         #expect(refusal(learner(5), of: membership([1, 2], highest: 5)) == .idUsed(highest: NodeID(5)))
         #expect(refusal(learner(3), of: membership([1, 2, 7])) == .idUsed(highest: NodeID(7)))
-        let most = 7 + Membership.idStepLimit
-        #expect(refusal(learner(most + 1), of: membership([1, 2, 7])) == .idTooHigh(highest: NodeID(7)))
-        #expect(refusal(learner(most), of: membership([1, 2, 7])) == nil)
         let full = membership(Array(1...UInt64(Membership.memberLimit)))
         #expect(refusal(learner(99), of: full) == .tooManyMembers)
     }

@@ -11,43 +11,16 @@ struct FirstIndexTests {
 
     // MARK: The bootstrap
 
-    @Test func clockOfTheLowestIDDecidesForAllNodes() throws {
-        let cluster = BootstrapCluster(3, seed: 1)
-        cluster.wallSeconds = [NodeID(2): 0, NodeID(3): 5_000_000_000]
-        cluster.loss = 30
-        cluster.startAll()
-        cluster.run(5_000)
-        let stored = try #require(cluster.nodes[NodeID(1)]?.stored)
-        #expect(cluster.ids.allSatisfy { cluster.nodes[$0]?.stored == stored })
-        #expect(stored.header.index == LogIndex(ticksAt: stored.header.wallTime))
-        #expect((Self.first..<Self.first + 5 << 20).contains(stored.header.index.rawValue))
-    }
-
-    @Test func nodeThatMissedTheBootstrapGetsTheSameEntryLater() throws {
-        let cluster = BootstrapCluster(3, seed: 2)
-        cluster.startAll()
-        for _ in 0..<1_000 where cluster.nodes[NodeID(1)]?.storing == nil { cluster.run(1) }
-        cluster.crash(NodeID(3))
-        cluster.run(60_000)
-        try #require(cluster.nodes[NodeID(3)]?.stored == nil)
-        cluster.crash(NodeID(1))
-        cluster.startAll()
-        cluster.run(1_000)
-        let stored = try #require(cluster.nodes[NodeID(3)]?.stored)
-        #expect(stored == cluster.nodes[NodeID(1)]?.stored)
+    @Test func indexComesFromTheClockAndIsPartOfThePayload() throws {
+        let founded = try BootstrapEntry(founding: entry.membership, at: entry.header.wallTime)
+        #expect(founded == entry && founded.header.term == Term(1) && founded.header.logTime == .zero)
+        let decoded = try BootstrapEntry(payload: founded.payload.span.bytes)
+        #expect(decoded == entry)
     }
 
     @Test(arguments: [(UInt64(0), BootstrapClockError.unset), (1_262_304_000, .unset), (1 << 32 + 1, .tooFarAhead)])
-    func bootstrapWaitsForAPlausibleClock(seconds: UInt64, error: BootstrapClockError) {
-        let cluster = BootstrapCluster(3, seed: 1)
-        cluster.wallSeconds[NodeID(1)] = seconds
-        cluster.startAll()
-        cluster.run(3_000)
-        #expect(cluster.clusters.isEmpty)
-        #expect(cluster.nodes[NodeID(1)]?.bootstrap?.clockError(at: cluster.now.wall) == error)
-        cluster.wallSeconds = [:]
-        cluster.run(1_000)
-        #expect(cluster.ids.allSatisfy { cluster.nodes[$0]?.completed != nil })
+    func implausibleClockIsRefused(seconds: UInt64, error: BootstrapClockError) {
+        #expect(throws: error) { try BootstrapEntry(founding: entry.membership, at: WallTime(seconds * 1_000_000_000)) }
     }
 
     @Test(arguments: [0, 1 << 52 + 1, .max] as [UInt64])

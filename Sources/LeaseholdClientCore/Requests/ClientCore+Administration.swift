@@ -70,6 +70,7 @@ extension ClientCore {
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.transferLeadership, .transfer, timeout: timeout, now: now)
         TransferRequest(target: target).encode(into: &requests[index].body)
+        allowForVoterCheck(index, now: now)
         return requests.handle(index)
     }
 
@@ -81,8 +82,14 @@ extension ClientCore {
         _ request: MembershipChangeRequest, timeout: Nanoseconds? = nil, now: MonotonicTime
     ) throws(SubmissionError) -> RequestHandle {
         let index = try submit(.changeMembers, .changeMembers, timeout: timeout, now: now)
+        allowForVoterCheck(index, now: now)
         request.encode(into: &requests[index].body)
         return requests.handle(index)
+    }
+
+    /// The leader waits some seconds for the nodes before it refuses. A second attempt would make the outcome unknown.
+    private mutating func allowForVoterCheck(_ index: Int, now: MonotonicTime) {
+        requests[index].attemptTimeout = Swift.max(configuration.attemptTimeout, (requests[index].deadline - now) / 2)
     }
 
     package mutating func getMembers(

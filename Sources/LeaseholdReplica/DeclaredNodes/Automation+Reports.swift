@@ -103,7 +103,7 @@ extension Automation {
         var report = ownReport(context)
         (report.sequence, report.isReceiverRolledBack) = (sequence, isRolledBack)
         if !isFirst, context.isInitialized { report.condition = context.condition }
-        if !isFirst {
+        if !isFirst, context.membership.members.contains(where: { $0.peerAddress == name }) {
             report.hints = discovery.hints.filter { $0.name != name && discovery.contact(named: $0.name) != nil }
         }
         if isFirst {
@@ -170,7 +170,11 @@ extension Automation {
         }
         recordCluster(of: report, context, &output)
         // Two nodes that have moved at once find each other through a third one, before DNS has their addresses.
-        for hint in report.hints where discovery.contact(named: hint.name) == nil {
+        // A node that has just started may not know yet which membership is committed.
+        let isMember =
+            report.cluster == context.cluster
+            && context.membership.member(report.identity.node)?.incarnation == report.identity.incarnation
+        for hint in report.hints where isMember && hint.isIPAddress && discovery.contact(named: hint.name) == nil {
             discovery.learnAddress(hint.address, of: hint.name)
         }
         if awaitsReports(context) { nextCheck = context.now }
@@ -202,4 +206,9 @@ extension Automation {
         let isReturning = report.cluster != .uninitialized && report.joinRequest == report.cluster
         return report.fault != nil || report.isReceiverRolledBack || isReturning
     }
+}
+
+extension AddressHint {
+    /// Whether the address has only the characters of an IP address with a port. Hints are dialed, and written to a file.
+    fileprivate var isIPAddress: Bool { address.utf8.allSatisfy("0123456789abcdefABCDEF.:[]".utf8.contains) }
 }

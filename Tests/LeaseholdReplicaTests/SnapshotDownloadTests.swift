@@ -67,6 +67,18 @@ struct SnapshotDownloadTests {
         #expect(try node.downloadChunk(of: reference, from: 0).bytes == Array(saved.prefix(700)))
     }
 
+    @Test func nodeWithAHungDiskRefusesAtTheClientsTimeout() throws {
+        var node = try node()
+        node.isDiskWorking = false
+        let request = SnapshotRequest.begin(atLeast: node.replica.appliedIndex, timeout: .seconds(3))
+        var codes: [RefusalCode] = []
+        for _ in 0..<3 {
+            codes.append(try refusal(node.request(request)))
+            node.time += 2_000_000_000
+        }
+        #expect(codes == [.snapshotInProgress, .snapshotInProgress, .snapshotGone])
+    }
+
     /// A snapshot was created while the last entry was written. It blocks the next one until another batch installs it.
     @Test func downloadDoesNotWaitForAnotherEntry() throws {
         var node = try SingleNode { $0.snapshotStepBytes = 256 }

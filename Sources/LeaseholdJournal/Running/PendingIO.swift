@@ -6,6 +6,8 @@ struct PendingIO: Hashable, Sendable {
 
     var isEmpty: Bool { numbers.isEmpty }
 
+    func contains(_ number: DiskEffectNumber) -> Bool { numbers.contains(number) }
+
     mutating func insert(_ number: DiskEffectNumber) { numbers.append(number) }
 
     /// Removes an effect. Returns whether it was in the set.

@@ -46,6 +46,9 @@ extension Journal {
     /// Whether a snapshot is being taken, received or installed, or old snapshot files are being removed.
     package var isBusyWithSnapshot: Bool { isWritingSnapshot || pendingInstall != nil || !cleanupIO.isEmpty }
 
+    /// Whether an effect in flight writes, syncs or renames a snapshot.
+    package func isSnapshotWrite(_ number: DiskEffectNumber) -> Bool { snapshotIO.contains(number) }
+
     /// The snapshot that is being received. It stays set if the leader stops sending.
     package var receivingSnapshot: SnapshotID? {
         if isWritingSnapshot, let snapshotWrite, snapshotWrite.isReceived, !snapshotWrite.isComplete,

@@ -25,7 +25,7 @@ struct SnapshotCreation: Sendable {
     private(set) var requested: (index: LogIndex, until: MonotonicTime)?
     /// The earliest time for a snapshot that is due only because it was requested.
     private var nextRequestedStart = MonotonicTime.zero
-    /// When a snapshot was last requested for a newer entry, or the journal last had room for more of one.
+    /// When a snapshot was last requested for a newer entry, or the disk last completed a part of one.
     var progressedAt = MonotonicTime.zero
 
     /// The delay after which a client asks again for a requested snapshot.

@@ -53,7 +53,6 @@ extension SnapshotTransfers {
         guard journal.isTakingSnapshot else { return abandonCreation(&machine, &output) }
         let capacity = min(journal.snapshotContentCapacity, configuration.snapshotBytesPerTurn)
         guard capacity > 0 else { return }
-        creation.progressedAt = context.now
         writtenBytes.removeAll(keepingCapacity: true)
         let isComplete = machine.writeSnapshot(atMost: capacity, into: &writtenBytes)
         unsafe journal.appendSnapshot(writtenBytes.span.bytes, now: context.now, into: &output.diskEffects)

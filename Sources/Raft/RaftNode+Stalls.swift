@@ -6,7 +6,8 @@ struct StallAttempts: Sendable {
     /// The backoff doubles this often, from four election timeouts.
     static let maxDoublings: Int64 = 5
 
-    /// The attempts since this node has last led with timely commits.
+    /// A timely commit this long after the last backoff has ended starts the count again.
+    static let memory = Nanoseconds.seconds(60)
     var count: Int64 = 0
     var lastTarget: NodeID?
     var nextAt = MonotonicTime.zero
@@ -54,7 +55,10 @@ extension RaftNode {
         let (completed, now) = (min(commitIndex, durableIndex), now)
         if let awaited = role.leaderState?.awaited {
             guard awaited.index <= completed else { return }
-            if now < awaited.since + storageTimeout { stallAttempts = StallAttempts() }
+            // Commits may be timely and late in turn, so one timely commit ends no backoff.
+            if now < awaited.since + storageTimeout, now - stallAttempts.nextAt >= StallAttempts.memory {
+                stallAttempts = StallAttempts()
+            }
             role.updateLeaderState { $0.awaited = nil }
         }
         guard completed < log.lastIndex, let start = role.leaderState?.termStartIndex else { return }

@@ -40,6 +40,15 @@ struct ForwardingTests {
             turn()
         }
 
+        /// Answers the follower's probe, if it has sent one.
+        mutating func answerProbe(mustStore: LogIndex = .zero) {
+            let node = follower.node
+            guard let probe = node.replica.peers[follower.leader.node]?.pendingProbe else { return }
+            let report = PeerPing.Report(
+                clock: node.now.monotonic, applied: node.replica.appliedIndex, mustStore: mustStore)
+            give(link, PeerPing(correlation: probe.correlation, report: report).encodeFrame)
+        }
+
         mutating func give(_ connection: ConnectionID, _ encode: (inout [UInt8]) -> Void) {
             var bytes: [UInt8] = []
             encode(&bytes)
@@ -218,6 +227,7 @@ struct ForwardingTests {
         #expect(try scene.take().forwarded.count == 1)
         for step in 0..<steps + 2 {
             if step < steps { #expect(scene.follower.node.replica.forwardedRequestCount == 1) }
+            scene.answerProbe()
             scene.follower.node.time += 100_000_000
             scene.follower.sendHeartbeat(endsTurn: false)
             scene.turn()

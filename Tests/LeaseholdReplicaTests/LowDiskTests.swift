@@ -22,6 +22,7 @@ struct LowDiskTests {
         let pings = try follower.node.otherFrames.filter { $0.0 == .ping }.map { _, body in
             try PeerPing(decoding: body.span.bytes)
         }
-        #expect(pings.map(\.correlation) == [PeerPing.unsolicited] && pings.first?.report?.isDiskLow == true)
+        // The earlier ones acknowledge the entries.
+        #expect(pings.allSatisfy { $0.correlation == PeerPing.unsolicited } && pings.last?.report?.isDiskLow == true)
     }
 }

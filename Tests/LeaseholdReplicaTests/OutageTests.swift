@@ -44,12 +44,7 @@ struct OutageTests {
             for _ in 0..<10 {
                 scene.follower.node.time += 100_000_000
                 scene.follower.sendHeartbeat()
-                let node = scene.follower.node
-                guard let probe = node.replica.peers[scene.follower.leader.node]?.pendingProbe else { continue }
-                let report = PeerPing.Report(
-                    clock: node.now.monotonic, applied: node.replica.appliedIndex,
-                    mustStore: node.replica.raft.durableIndex + count)
-                scene.give(scene.link, PeerPing(correlation: probe.correlation, report: report).encodeFrame)
+                scene.answerProbe(mustStore: scene.follower.node.replica.raft.durableIndex + count)
             }
             return scene.follower.node.now.monotonic < scene.follower.node.replica.readyUntil
         }

@@ -105,7 +105,9 @@ struct PeerLinkTests {
     }
 
     @Test func idleLinkIsProbedForClockReports() {
-        let link = openLink()
+        var link = openLink()
+        link.recordProbe(CorrelationID(1), now: MonotonicTime(0))
+        link.recordProbeResponse()
         #expect(link.deadline == MonotonicTime(0) + ReplicaLimits.linkProbeInterval)
         guard case .probe(connection) = link.nextAction(now: link.deadline) else {
             Issue.record("a link with clock reports was not probed")

@@ -44,6 +44,7 @@ struct SlowDiskTests {
         #expect(world.logLines.count { $0.contains("disk_slow") } == 1 && world.violations == [])
     }
 
+    /// A slow leader transfers to the fast node, which then stays.
     @Test(arguments: [true, false]) func majorityThatNeedsOneSlowDiskHasALeader(isLeaderKilled: Bool) throws {
         let (world, follower) = world(33)
         let leader = try #require(world.nodes.first { $0.replica?.isLeader == true })
@@ -52,7 +53,7 @@ struct SlowDiskTests {
         let (client, elections) = (world.addProbeClient(), world.checks.electionCount)
         client.startProbe([.acquire], world)
         #expect(world.run(for: .seconds(20)) { client.probe?.isFinished == true })
-        #expect(world.checks.electionCount == elections + (isLeaderKilled ? 1 : 0) && world.violations == [])
+        #expect(world.checks.electionCount == elections + 1 && world.violations == [])
     }
 
     @Test func followerWithAHungDiskIsNotReady() {

@@ -47,15 +47,17 @@ extension Automation {
         return nil
     }
 
-    /// Holds back the changes of voters until a roll call has shown that the new voters work.
+    /// Holds back the changes of voters until a check has shown that the new voters work.
     mutating func confirm(
         _ steps: [MembershipPlanner.Step], _ raft: inout RaftNode, _ peers: inout Peers, isDiskLow: Bool,
         now: TimeReading
     ) -> [MembershipPlanner.Step] {
         steps.map { step in
             guard case .change(let change, _) = step else { return step }
-            guard rollCall.check(change, &raft, &peers, isDiskLow: isDiskLow, now: now) != .passed else { return step }
-            return rollCall.lastObjection.map { .blocked("\(change.summary) waits: \($0)") }
+            guard voterCheck.check(change, &raft, &peers, isDiskLow: isDiskLow, now: now) != .passed else {
+                return step
+            }
+            return voterCheck.lastObjection.map { .blocked("\(change.summary) waits: \($0)") }
                 ?? .later("next is \(change.summary)")
         }
     }
@@ -73,7 +75,7 @@ extension Automation {
             case .change(let change, _) where context.isPaused: notes.append("next is \(change.summary)")
             case .change(let change, let reason):
                 guard let refusal = append(change, because: reason, to: &raft, now: context.time, &output) else {
-                    rollCall = RollCall()
+                    voterCheck = VoterCheck()
                     return report(.working, change.summary, now: context.now, &output)
                 }
                 (state, notes) = (.waiting, notes + ["\(change.summary) is refused: \(refusal)"])

@@ -25,7 +25,7 @@ struct Automation: Sendable {
     var sequence: UInt64 = 0
     var discovery: Discovery
     var timers = MemberTimers()
-    var rollCall = RollCall()
+    var voterCheck = VoterCheck()
     /// The cluster that this node asks to add it.
     private(set) var joinRequest: ClusterID?
     private(set) var mayBootstrap = false

@@ -50,7 +50,7 @@ extension MembershipOperations {
         return pending
     }
 
-    /// Proposes the requested change, once a roll call has shown that the new voters work.
+    /// Proposes the requested change, once a check has shown that the new voters work.
     /// - Returns: The result, if the change has failed.
     mutating func propose(
         _ pending: PendingMembershipChange, isBlocked: Bool, to raft: inout RaftNode, _ peers: inout Peers,
@@ -59,7 +59,7 @@ extension MembershipOperations {
     ) -> OperationResult? {
         guard !isBlocked else { return .refused(Refusal(.denied, message: "\(pending.identity) is blocked")) }
         switch pending.isForced
-            ? nil : change?.rollCall.check(pending.change, &raft, &peers, isDiskLow: isDiskLow, now: now)
+            ? nil : change?.voterCheck.check(pending.change, &raft, &peers, isDiskLow: isDiskLow, now: now)
         {
         case .passed, nil: break
         case .pending:

@@ -23,7 +23,7 @@ extension MembershipOperations {
         return nil
     }
 
-    /// Starts the transfer, once a roll call has shown that its target counts.
+    /// Starts the transfer, once a check has shown that its target counts.
     /// - Returns: The result, if the transfer has failed.
     mutating func startTransfer(
         _ raft: inout RaftNode, _ peers: inout Peers, isDiskLow: Bool, now: TimeReading,
@@ -32,12 +32,17 @@ extension MembershipOperations {
         guard raft.isLeader, !raft.isTransferring else { return .notLeader }
         let (wanted, leader, voters) = (transfer?.target, raft, raft.membership.voters)
         var target: NodeID?
-        let result = transfer?.rollCall.check(&raft, &peers, isDiskLow: isDiskLow, now: now) { health in
+        let result = transfer?.voterCheck.check(&raft, &peers, isDiskLow: isDiskLow, now: now) { health in
             target = health.bestSuccessor(of: leader) { wanted == nil || wanted == $0.id }
             guard target == nil else { return nil }
-            return voters.filter { $0 != leader.id && $0 == wanted ?? $0 }
-                .map { "node \($0) cannot lead: \(health.problem(of: $0, among: voters).cause)" }.joined(
-                    separator: "; ")
+            let causes = voters.filter { $0 != leader.id && $0 == wanted ?? $0 }.map { voter in
+                let cause =
+                    health.counts(voter, among: voters)
+                    ? "too few of the nodes that it reaches store new entries"
+                    : health.problem(of: voter, among: voters).cause
+                return "node \(voter) cannot lead: \(cause)"
+            }
+            return causes.joined(separator: "; ")
         }
         if case .failed(let reason) = result { return .refused(Refusal(.transferFailed, message: reason)) }
         guard result == .passed else { return nil }

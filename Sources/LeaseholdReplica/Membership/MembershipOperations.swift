@@ -14,9 +14,9 @@ struct PendingMembershipChange: Sendable {
     /// Who requested the change first. Empty without an identity.
     let identity: Identity
     let requestedAt: MonotonicTime
-    /// Whether the change is in the log. Until then it waits for the roll call.
+    /// Whether the change is in the log. Until then it waits for the check of the voters.
     var isProposed = false
-    var rollCall = RollCall()
+    var voterCheck = VoterCheck()
     /// The operators that wait.
     fileprivate(set) var requesters: [Requester]
 
@@ -29,8 +29,8 @@ struct PendingTransfer: Sendable {
     let requester: Requester
     /// Nil for any voter.
     let target: NodeID?
-    var rollCall = RollCall()
-    /// When the outcome is reported as unknown. Nil until the roll call has passed.
+    var voterCheck = VoterCheck()
+    /// When the outcome is reported as unknown. Nil until the check of the voters has passed.
     var expiresAt: MonotonicTime?
 }
 
@@ -101,7 +101,7 @@ struct MembershipOperations: Sendable {
         return isRemoved && !isRemovalLogged
     }
 
-    /// When an operation has to be checked, even if nothing happens. A leader's heartbeats drive the roll calls.
+    /// When an operation has to be checked, even if nothing happens. A leader's heartbeats drive the checks of the voters.
     var deadline: MonotonicTime { min(transfer?.expiresAt ?? .never, change?.expiresAt ?? .never) }
 
     /// The invariants that do not hold. O(1).

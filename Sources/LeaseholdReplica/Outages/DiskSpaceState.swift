@@ -7,6 +7,11 @@ struct DiskSpaceState: Sendable {
     /// The term in which this node leads, and when that began or it last tried to transfer for disk space.
     private var term = Term.zero
     private var waitingSince = MonotonicTime.zero
+    private var lastTransferAt = MonotonicTime.zero
+    /// The transfers since the last five minutes without one.
+    private var transferCount: Int64 = 0
+    /// The search for a successor allocates, so it is not done in each turn.
+    var transferCheck = Throttle(interval: .milliseconds(100))
     /// Whether the last log line said that the disk is low.
     private var isLowLogged = false
     private var lowLog = Throttle(interval: ReplicaLimits.diskLowLogInterval)
@@ -20,13 +25,18 @@ struct DiskSpaceState: Sendable {
     mutating func leasesRefused(now: MonotonicTime) { requestedUntil = now + ReplicaLimits.linkProbeInterval * 2 }
 
     /// Whether a leader may transfer its leadership for disk space now. A new leader waits a while.
-    /// - Parameter isUrgent: Whether it refuses leases meanwhile.
-    mutating func mayTransfer(in term: Term, isUrgent: Bool, now: MonotonicTime) -> Bool {
+    /// - Parameter isRefusing: Whether it refuses leases meanwhile. It then waits only a second at first. That doubles with
+    ///   each transfer, up to 64 s, because the next leader may do no better and transfer back.
+    mutating func mayTransfer(in term: Term, isRefusing: Bool, now: MonotonicTime) -> Bool {
         if self.term != term { (self.term, waitingSince) = (term, now) }
-        return now - waitingSince >= ReplicaLimits.diskTransferInterval / (isUrgent ? 10 : 1)
+        guard isRefusing else { return now - waitingSince >= ReplicaLimits.diskTransferInterval }
+        if now - lastTransferAt >= .seconds(300) { transferCount = 0 }
+        return now - waitingSince >= .seconds(1 << min(transferCount, 6))
     }
 
-    mutating func transferStarted(now: MonotonicTime) { waitingSince = now }
+    mutating func transferStarted(now: MonotonicTime) {
+        (waitingSince, lastTransferAt, transferCount) = (now, now, transferCount + 1)
+    }
 
     /// Whether a change of the disk's state should be logged now.
     mutating func shouldLog(isLow: Bool, now: MonotonicTime) -> Bool {

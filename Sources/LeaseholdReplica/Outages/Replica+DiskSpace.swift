@@ -12,18 +12,16 @@ internal import Raft
 /// releases.
 extension Replica {
     /// Whether a quorum has free disk space for new leases, as far as this leader knows.
-    mutating func hasSpaceForLeases() -> Bool {
+    func hasSpaceForLeases() -> Bool {
         let isLow = journal.isDiskLow
         guard isLow || peers.links.indices.contains(where: { peers[$0].isDiskLow == true }) else { return true }
         #if PLANTED_BUGS
         if planted(.fullLeaderRefuses) { return !isLow }
         #endif
         let progress = raft.peers
-        let isQuorum = raft.membership.isQuorum { node in
+        return raft.membership.isQuorum { node in
             node == configuration.id ? !isLow : hasSpace(node, progress, ifUnknown: !isLow)
         }
-        if isLow, isQuorum { output.hit(.acceptedOnLowDisk) }
-        return isQuorum
     }
 
     /// Whether another node responds and has free space.
@@ -58,9 +56,9 @@ extension Replica {
         let isLow = journal.isDiskLow
         if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }
         if health.diskSpace.shouldLog(isLow: isLow, now: now.monotonic) { logDiskSpace(isLow: isLow) }
-        guard raft.isLeader else { return }
+        guard raft.isLeader, health.diskSpace.transferCheck.allow(now: now.monotonic) else { return }
         let isRefusing = !hasSpaceForLeases()
-        guard health.diskSpace.mayTransfer(in: raft.term, isUrgent: isRefusing, now: now.monotonic),
+        guard health.diskSpace.mayTransfer(in: raft.term, isRefusing: isRefusing, now: now.monotonic),
             isLow || isRefusing,
             stopState == .running, !raft.isTransferring, let verdict
         else { return }

@@ -1,6 +1,7 @@
 internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
+internal import LeaseholdJournal
 internal import LeaseholdWire
 internal import Raft
 
@@ -175,7 +176,10 @@ extension Replica {
 
     /// The refusal of a command that may add a claim or a record, if the disks are low.
     private mutating func diskRefusal() -> Refusal? {
-        guard !hasSpaceForLeases() else { return nil }
+        guard !hasSpaceForLeases() else {
+            if journal.isDiskLow { output.hit(.acceptedOnLowDisk) }
+            return nil
+        }
         output.hit(.diskLowRefused)
         requestDiskSpace()
         return Refusal(

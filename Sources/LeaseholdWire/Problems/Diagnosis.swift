@@ -56,7 +56,7 @@ package struct Diagnosis: Sendable {
         return max(0, health.workingGroup(among: voters, without: leaving).count - (voters.count / 2 + 1))
     }
 
-    /// The problem of the whole cluster, and then those of each member. Every voter that does not count has one.
+    /// The problem of the whole cluster, and then those of the members. Every voter that does not count has one.
     package var problems: [Problem] {
         var problems: [Problem] = []
         if !hasQuorum {
@@ -65,28 +65,27 @@ package struct Diagnosis: Sendable {
         }
         // The errors of a node that is cut off say nothing about the others.
         let observers = conditions.filter { !isCutOff($0) }
-        let (health, voters) = (hasQuorum ? health : nil, voters)
-        let group = health?.workingGroup(among: voters) ?? []
         for member in members {
             let own = conditions.first { $0.node == member.node }?.problems ?? []
-            var found = [connectionProblem(of: member, observers)].compactMap(\.self) + own
-            if let health, member.isVoter, !group.contains(member.node),
-                !found.contains(where: \.code.explainsMissingVoter)
-            {
-                found.insert(health.problem(of: member.node, among: voters), at: 0)
-            }
-            for var problem in found {
-                problem.node = member.node
-                problems.append(problem)
-            }
+            problems += ([connectionProblem(of: member, observers)].compactMap(\.self) + own).map { $0.at(member.node) }
         }
-        if problems.isEmpty, health == nil {
+        return hasQuorum ? problems + unexplainedProblems(beside: problems) : problems
+    }
+
+    /// Health is not the absence of known causes: this names the voters that do not count for any other reason.
+    private func unexplainedProblems(beside known: [Problem]) -> [Problem] {
+        guard let health else {
             let cause = "the leader has not reported which voters count"
-            return [
-                Problem(.nodeUnreachable, cause, next: "ask the leader, and check that all nodes have the same list")
-            ]
+            let next = "ask the leader, and check that all nodes have the same list"
+            return known.isEmpty ? [Problem(.nodeUnreachable, cause, next: next)] : []
         }
-        return problems
+        let (voters, causes) = (voters, known.filter(\.code.explainsMissingVoter))
+        let group = health.workingGroup(among: voters)
+        return voters.filter { voter in
+            // A broken link is reported at one of its ends.
+            let hasLinkProblem = health[voter].defect == nil && causes.contains { $0.code == .linkDown }
+            return !group.contains(voter) && !hasLinkProblem && !causes.contains { $0.node == voter }
+        }.map { health.problem(of: $0, among: voters).at($0) }
     }
 
     private func isCutOff(_ condition: NodeCondition) -> Bool {

@@ -53,6 +53,13 @@ package struct Problem: Hashable, Sendable, CustomStringConvertible {
         (self.code, self.cause, self.nextStep) = (code, cause, nextStep)
     }
 
+    /// The same problem, attributed to a node.
+    func at(_ node: NodeID) -> Problem {
+        var problem = self
+        problem.node = node
+        return problem
+    }
+
     package var description: String {
         "\(node.map { "node \($0)" } ?? "cluster"): \(cause); \(nextStep) (\(code.rawValue))"
     }

@@ -41,7 +41,7 @@ struct SlowClusterScripts {
     @Test func trap26_leaderWithAStalledDiskTransfersThenStepsDown() throws {
         var leader = try leader()
         _ = leader.propose()
-        run(&leader, for: 1_900, match: 3)
+        run(&leader, for: 2_100, match: 3)
         #expect(leader.committed == LogIndex(3) && !leader.raft.isTransferring)
         run(&leader, for: 300, match: 3)
         #expect(leader.sent(to: 2).contains(.timeoutNow))

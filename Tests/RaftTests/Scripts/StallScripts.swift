@@ -32,7 +32,7 @@ struct StallScripts {
     @Test func leaderThatNeedsItsHungDiskTransfers() throws {
         var leader = try leader(of: [1, 2, 3])
         let transfers = run(&leader, for: 2_500, matches: [0, 3])
-        #expect(leader.committed == LogIndex(2) && transfers.map(\.0) == [3] && transfers[0].1 >= 2_000)
+        #expect(leader.raft.commitIndex == LogIndex(2) && transfers.map(\.0) == [3] && transfers[0].1 >= 2_000)
     }
 
     @Test func leaderWithAGoodDiskTriesEachFollowerInTurnAndBacksOff() throws {

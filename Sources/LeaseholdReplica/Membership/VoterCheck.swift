@@ -6,7 +6,7 @@ internal import Raft
 ///
 /// In an idle cluster nothing shows that a disk hangs, and a node that has just failed still seems to be there. So the
 /// leader appends an empty entry and probes all links. Only nodes that store the entry and answer the probe count.
-struct RollCall: Sendable {
+struct VoterCheck: Sendable {
     enum Result: Hashable {
         case passed
         /// The nodes still have time.
@@ -14,31 +14,37 @@ struct RollCall: Sendable {
         case failed(String)
     }
 
-    /// A call that has ended this long ago is repeated.
+    /// A round that has ended this long ago is repeated.
     private static let lifetime = Nanoseconds.seconds(1)
 
-    private var call: (term: Term, index: LogIndex, startedAt: MonotonicTime)?
-    /// Why the last call has failed.
+    private var round: (term: Term, index: LogIndex, startedAt: MonotonicTime)?
+    /// Why the last round has failed.
     private(set) var lastObjection: String?
 
-    /// Begins or continues the call in a leader. It fails after ``RaftNode/storageTimeout``.
+    /// Begins or continues the round in a leader. It fails after ``RaftNode/storageTimeout``.
     /// - Parameter objection: What speaks against the operation, given the nodes that have answered so far.
     mutating func check(
         _ raft: inout RaftNode, _ peers: inout Peers, isDiskLow: Bool, now: TimeReading,
         objection: (VoterHealth) -> String?
     ) -> Result {
         let timeout = raft.storageTimeout
-        guard let call, call.term == raft.term, now.monotonic < call.startedAt + timeout + Self.lifetime else {
+        guard let round, round.term == raft.term, now.monotonic < round.startedAt + timeout + Self.lifetime else {
+            // Repeated entries would use up the reserve of a full disk.
+            if lastObjection != nil, let reason = objection(VoterHealth(raft, peers, isDiskLow: isDiskLow)) {
+                lastObjection = reason
+                return .failed(reason)
+            }
             guard case .appended(let index, let term) = raft.propose(.empty, payload: RawSpan(), now: now) else {
                 return .failed("the leader accepts no entries at the moment")
             }
-            self.call = (term, index, now.monotonic)
+            self.round = (term, index, now.monotonic)
             for link in peers.links.indices { peers[link].requestProbe(now: now.monotonic) }
             return .pending
         }
-        let health = VoterHealth(raft, peers, isDiskLow: isDiskLow, storing: call.index, reportedSince: call.startedAt)
+        let health = VoterHealth(
+            raft, peers, isDiskLow: isDiskLow, storing: round.index, reportedSince: round.startedAt)
         guard let reason = objection(health) else { return .passed }
-        guard now.monotonic >= call.startedAt + timeout else { return .pending }
+        guard now.monotonic >= round.startedAt + timeout else { return .pending }
         lastObjection = reason
         return .failed(reason)
     }
@@ -83,10 +89,16 @@ extension VoterHealth {
         self.init(term: raft.term, nodes: [own] + others)
     }
 
-    /// The follower that counts and has the most links; among those, the one with the longest log.
+    /// The follower that counts, can win an election, and has the most links; among those, the one with the longest log.
     func bestSuccessor(of raft: RaftNode, where isEligible: (PeerProgress) -> Bool = { _ in true }) -> NodeID? {
         let voters = raft.membership.voters
-        return raft.peers.filter { voters.contains($0.id) && counts($0.id, among: voters) && isEligible($0) }
-            .max { (self[$0.id].links.count, $0.matchIndex) < (self[$1.id].links.count, $1.matchIndex) }?.id
+        // A node that stores nothing cannot vote either. One that this leader does not reach may well vote.
+        func canWin(_ id: NodeID) -> Bool {
+            raft.membership.isQuorum { $0 == id || self[id].links.contains($0) && self[$0].defect != .behind }
+        }
+        return raft.peers.filter {
+            voters.contains($0.id) && counts($0.id, among: voters) && canWin($0.id) && isEligible($0)
+        }
+        .max { (self[$0.id].links.count, $0.matchIndex) < (self[$1.id].links.count, $1.matchIndex) }?.id
     }
 }

@@ -1,3 +1,4 @@
+internal import DiskSimulator
 internal import LeaseholdBase
 internal import LeaseholdReplica
 internal import LeaseholdWire
@@ -10,12 +11,13 @@ internal import Raft
 /// - A new lease is granted within 10 s of the last fault, and of the lease before it.
 /// - Holders with the default TTL keep their leases.
 /// - After those 10 s, no leader is elected, and `status` neither overstates what is tolerated nor passes its check.
-/// - An operator's command is refused, or leaves all that true. A backup succeeds.
+/// - An operator's command is refused, or leaves all that true. A backup succeeds, and without faults any command does.
 final class LastingScene {
     /// The time that the manual promises, in nanoseconds.
     private static let bound: UInt64 = 10_000_000_000
-    /// For how long the cluster is watched after the last event. That is longer than the holders' TTL.
-    private static let watchTime: UInt64 = 16_000_000_000
+    /// For how long the cluster is watched after the last event: longer than the holders' TTL, and in one run of 32 longer
+    /// than any backoff of a leader.
+    private var watchTime: UInt64 { world.choices.below(32, .plan, 420) == 0 ? 80_000_000_000 : 16_000_000_000 }
 
     private let world: World
     private let holders = FailoverScene(FailoverPlan(clients: 3))
@@ -44,9 +46,13 @@ final class LastingScene {
         if let command = plan.command { perform(command, lastFault: lastFault) }
         watch(until: lastEventAt + Self.bound, lastFault: lastFault)
         let (elections, grants) = (world.checks.electionCount, newcomer.grantCount)
-        watch(until: lastEventAt + Self.watchTime, lastFault: lastFault) { checkStatus() }
+        watch(until: lastEventAt + watchTime, lastFault: lastFault) { checkStatus() }
         require(world.checks.electionCount == elections, "still elects leaders after 10 s")
         require(newcomer.grantCount > grants, "has stopped granting leases")
+        require(
+            !world.membership.isJoint || world.run(for: .seconds(1)) { !world.membership.isJoint },
+            "does not finish a change")
+        if world.plan.faults.isEmpty, let command = plan.command { checkSuccess(of: command) }
         world.statistics.recoveryTimes = [longestWait / 1_000_000]
         world.findings.countEvaluation(of: 53)
     }
@@ -76,6 +82,13 @@ final class LastingScene {
         lastEventAt = world.now
     }
 
+    private func checkSuccess(of command: LastingPlan.Command) {
+        require(administrator.refusal == nil, "has refused a command without any fault: \(administrator.refusal ?? "")")
+        // The automation keeps three voters.
+        let list = world.nodes.indices.filter { !command.nodes.contains($0) }
+        require(command.kind != .shortenList || list.count < 3 || world.hasVoters(list), "ignores its shorter list")
+    }
+
     /// Runs in steps, and checks the service after each.
     private func watch(until end: UInt64, lastFault: UInt64, _ check: () -> Void = {}) {
         while world.now < end, world.violations.isEmpty {
@@ -103,6 +116,10 @@ final class LastingScene {
                 diagnosis.failuresTolerated <= tolerated,
                 "tolerates \(tolerated) failures, but \(node.label) reports \(diagnosis.failuresTolerated)")
             require(!damage.affects(voters) || !diagnosis.problems.isEmpty, "has no problem according to \(node.label)")
+            let isUndisturbed = world.plan.faults.isEmpty && world.plan.lasting?.command == nil
+            require(
+                !isUndisturbed || diagnosis.problems.isEmpty && diagnosis.failuresTolerated == tolerated,
+                "has no fault, but \(node.label) reports \(diagnosis.problems)")
         }
     }
 

@@ -10,6 +10,8 @@ final class OperatorClient: CoreProcess {
     /// Completions that the download has not seen yet.
     private var completions: [(RequestHandle, RequestResult)] = []
     private(set) var backupFailure: String?
+    /// The result of the last request, unless it was done.
+    private(set) var refusal: String?
 
     var isBusy: Bool { due != nil || request != nil || download?.isFinished == false }
 
@@ -39,6 +41,7 @@ final class OperatorClient: CoreProcess {
         guard handle == request else { return completions.append((handle, result)) }
         world.record(.client, processIndex) { "\(result)" }
         request = nil
+        if case .done = result { refusal = nil } else { refusal = "\(result)" }
     }
 
     private func submit(_ command: LastingPlan.Command, _ now: MonotonicTime, _ world: World) throws(SubmissionError) {

@@ -62,9 +62,10 @@ extension PlantedBug {
                 "a leader with a stalled disk stays, and commits nothing without it")
         case .leaderWithoutCommitsStays:
             Trial(
-                [53], "lasting", seeds: 500, "a leader that commits nothing stays while a majority answers heartbeats")
+                [16, 53], "lasting", seeds: 500,
+                "a leader that commits nothing stays while a majority answers heartbeats")
         case .hungVoterCounted:
-            Trial([53], "lasting", seeds: 2000, "a voter counts for a removal although it stores nothing")
+            Trial([16, 53], "lasting", seeds: 2000, "a voter counts for a removal although it stores nothing")
         case .slowLeaderAlwaysYields:
             Trial([51], "slowdown", seeds: 50, "a leader with a slow disk gives way to a node that is just as slow")
         case .electionTimeoutFixed:

@@ -6,7 +6,7 @@ import Raft
 
 /// The health of nodes and paths at one moment. Sets of nodes are bit sets.
 struct ClusterHealth {
-    /// Nodes that are running and responsive, with fast disks. None while a clock is wrong.
+    /// Nodes that are running and responsive, with fast disks and correct clocks.
     var healthyNodes = 0
     /// For each node, those with which it can exchange messages over fault-free paths.
     var reachableNodes: [Int] = []
@@ -55,14 +55,15 @@ extension World {
                 health.reachableNodes[other.processIndex] |= 1 << node.processIndex
             }
         }
-        // Times are promised only while all clocks are right. Any node may lead.
-        if nodes.contains(where: \.clock.hasFaultRate) { health.healthyNodes = 0 }
+
         // Only empty and removed nodes are running.
         if health.voterGroups.isEmpty { health.healthyNodes = 0 }
         for node in nodes
         where node.running?.inPlace({ $0.raft.isLeader && $0.raft.term == health.newestTerm }) == true {
             if !node.isOutsideCluster { health.leader = node.processIndex }
         }
+        // The manual promises no times while the leader's clock is wrong. Property 28 limits how long that lasts.
+        if let leader = health.leader, nodes[leader].clock.hasFaultRate { health.healthyNodes = 0 }
         return health
     }
 
@@ -72,7 +73,7 @@ extension World {
         guard slowdown == nil, node.declared.nameIsStaleUntil <= now else { return false }
         // A node that ran out of disk space retries only after a while, even if space is available again.
         guard !(node.running?.inPlace { $0.journal.isDiskLow } ?? true) else { return false }
-        return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now)
+        return node.isUp && !node.isExiting && node.slowness == 0 && !node.isPaused(at: now) && !node.clock.hasFaultRate
             && node.disk.faults.slowFactor <= 1
             && node.disk.faults.stalledUntil <= now && node.stalledUntil <= now + maxUnnoticedStall
     }

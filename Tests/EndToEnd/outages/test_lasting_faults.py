@@ -103,7 +103,7 @@ def test_leases_are_granted_and_kept(stage, scene, faults):
     # Each node is the first endpoint of one holder.
     drivers = [
         Driver(
-            libraries.library("python"),
+            libraries.library("threads"),
             f"{stage.directory}/holder{first}.log",
             {"LEASEHOLD_ENDPOINTS": ",".join(addresses[first:] + addresses[:first])},
         )

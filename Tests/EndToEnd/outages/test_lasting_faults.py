@@ -99,7 +99,7 @@ def scene(stage, lan):
 
 @pytest.mark.parametrize("faults", OUTAGES.values(), ids=OUTAGES)
 def test_leases_are_granted_and_kept(stage, scene, faults):
-    addresses = [node.http_address for node in scene.cluster.running]
+    addresses = [node.client_address for node in scene.cluster.running]
     # Each node is the first endpoint of one holder.
     drivers = [
         Driver(

@@ -3,9 +3,10 @@ import LeaseholdBase
 /// Checks that terms do not grow without bound while a majority is healthy (property 23).
 ///
 /// Healthy nodes elect a leader, keep it, and refuse the votes of nodes that have lost contact with it. The first ten
-/// seconds after a fault has begun are free, because it may hit the leader. After that one new term is allowed at once and another every five
-/// seconds, because returning nodes bring higher terms and connections end. Nodes that campaign without a pre-vote
-/// (trap 9) cause more than one term per second. Each leader change requested by an operator allows one more.
+/// seconds after a fault has begun are free, because it may hit the leader. Then one new term is allowed at once and
+/// another every five seconds, because returning nodes bring higher terms and connections end. Nodes that campaign
+/// without a pre-vote (trap 9) cause more than one term per second. Each leader change requested by an operator allows
+/// one more.
 struct TermGrowthCheck {
     /// Number of operator requests that may replace the leader.
     var requestedLeaderChanges: UInt64 = 0

@@ -43,7 +43,9 @@ final class SimulatedOperator {
         }
         if command == nil {
             guard isCareless || world.checks.automation.cluster == nil else { return }
-            let node = world.nodes[random.integer(in: 0...world.nodes.count - 1)]
+            // Lasting faults begin at a fixed time, so no command may be wasted on a machine that is not declared yet.
+            let last = world.plan.lasting == nil ? world.nodes.count - 1 : 0
+            let node = world.nodes[random.integer(in: 0...last)]
             command = ClusterInitializer(endpoints: [node.listing.clientAddress])
             commandEndsAt = world.now + UInt64(random.integer(in: (isCareless ? 50 : 2_000)...3_000)) * 1_000_000
         }

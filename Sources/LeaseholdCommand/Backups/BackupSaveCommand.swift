@@ -20,8 +20,8 @@ extension Subcommand {
         details: """
             The backup contains everything that was acknowledged before the command started. A node creates a snapshot,
             if it has no recent one, and sends it slowly enough not to disturb clients. If the connection breaks, the
-            download continues, if necessary from another node. --timeout applies to each request, not to the whole
-            download. FILE is checked during the download, appears only when it is complete, and is never overwritten.
+            download continues, if necessary from another node. --timeout bounds the wait for a node that makes no
+            progress. FILE is checked during the download, appears only when it is complete, and is never overwritten.
             One reachable node is enough, also a follower behind a tunnel, if the cluster has a leader.
 
             If FILE is -, the backup goes to standard output and the report to standard error. Check the exit status: after

@@ -44,7 +44,7 @@ extension MembershipOperations {
             }
             return causes.joined(separator: "; ")
         }
-        if case .failed(let reason) = result { return .refused(Refusal(.transferFailed, message: reason)) }
+        if case .failed(let reason) = result { return .refused(Refusal(.memberRefused, message: reason)) }
         guard result == .passed else { return nil }
         raft.step(.transferLeadership(to: target), now: now, into: &effects)
         // The election may take one timeout, and the new leader's first message another.

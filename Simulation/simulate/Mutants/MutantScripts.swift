@@ -192,8 +192,8 @@ extension PlantedBug {
         return plan
     }
 
-    /// A leadership transfer fails, and nothing else happens. The chosen node is paused
-    /// from before the transfer until the end.
+    /// A leadership transfer fails, and nothing else happens. The chosen node is paused until the end, in some seeds
+    /// between the leader's check of the voters and the transfer.
     private static func lostTransfer(_ plan: Plan) -> Plan {
         var plan = plain(plan, nodes: 3)
         plan.core = [1, 2]
@@ -201,7 +201,8 @@ extension PlantedBug {
         plan.network.latencyAtMost = 16_000
         plan.faultDuration = 20_000
         plan.members = [MemberChange(at: 15_000, client: 0, kind: .transfer, node: 0)]
-        plan.faults.append(fault(plan, .pause, at: 14_990, lasts: 60_000, .processIndices([0])))
+        let pause = 15_020 + Int(plan.seed % 5) * 10
+        plan.faults.append(fault(plan, .pause, at: pause, lasts: 60_000, .processIndices([0])))
         return plan
     }
 

@@ -2,6 +2,14 @@ internal import LeaseModel
 internal import LeaseholdBase
 
 extension ClusterRights {
+    /// The digest that the rules and blocks have now, and not when they were set.
+    var recomputedDigest: UInt128 {
+        var copy = ClusterRights()
+        if version > 0 || !rules.isEmpty { _ = copy.setRules(rules, version: version) }
+        for identity in blocked { _ = identity.withBytes { copy.setBlocked($0, true) } }
+        return copy.digest
+    }
+
     /// Appends the snapshot items of all rules and blocks.
     func encodeItems(into bytes: inout [UInt8]) {
         guard areRestricted else { return }

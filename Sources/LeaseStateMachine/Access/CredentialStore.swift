@@ -144,6 +144,8 @@ extension CredentialStore.Entry {
 struct CredentialCapture: Sendable {
     private let store: CredentialStore
     private var next = 0
+    /// The sum of the hashes of the items that were encoded.
+    private(set) var digest: UInt128 = 0
 
     init(_ store: CredentialStore) { self.store = store }
 
@@ -158,6 +160,7 @@ struct CredentialCapture: Sendable {
             store.entries[next].credential.encode(into: &bytes)
             SnapshotFormat.endItem(start, in: &bytes)
             unsafe chunks.add(bytes.span.bytes, to: .settings)
+            digest &+= store.entries[next].digest
             next += 1
         }
         return true

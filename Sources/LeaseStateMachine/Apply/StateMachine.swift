@@ -67,6 +67,9 @@ package struct StateMachine: Sendable {
     /// The credentials, which identify clients without a certificate.
     package internal(set) var credentials = CredentialStore()
     var snapshotProgress: SnapshotProgress?
+    /// By how much the hashes of the items in the last snapshot differ from the ``digest``. Unless it is zero, memory was
+    /// damaged, and that snapshot cannot be loaded. Not part of the replicated state.
+    package internal(set) var snapshotDigestError: UInt128 = 0
     #if PLANTED_BUGS
     /// Inputs for planted bugs.
     package var plantedBugState = PlantedBugState()
@@ -146,14 +149,13 @@ package struct StateMachine: Sendable {
         position.add(UInt64(bitPattern: longestHold.current.rawValue))
         position.add(UInt64(bitPattern: longestHold.previous.rawValue))
         position.add(longestHold.since.rawValue)
-        let stores = claimStore.digest &+ requestStore.digest &+ endedClaimStore.digest &+ historyStore.digest
-        let others = quotaStore.digest &+ jobStore.digest &+ rights.digest &+ credentials.digest
-        return Digest(stores &+ others &+ recordStore.digest &+ position.value &+ hash(of: settings))
+        return Digest(itemDigest &+ quotaStore.digest &+ position.value &+ hash(of: settings))
     }
 
+    /// Leaves out initial values, so that a version with a further setting computes the same digest until it is used.
     private func hash(of settings: Settings) -> UInt128 {
         var hash = StateHash(.settings)
-        for key in SettingKey.allCases {
+        for key in SettingKey.allCases where settings[key] != Settings.initial[key] {
             hash.add(UInt64(key.rawValue))
             hash.add(settings[key])
         }

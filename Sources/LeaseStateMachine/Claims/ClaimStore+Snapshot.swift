@@ -30,6 +30,8 @@ struct ClaimCapture: Sendable {
     /// The name of the last lease written.
     fileprivate var lastName: [UInt8] = []
     fileprivate var scratch: [UInt8] = []
+    /// The sum of the hashes of the items that were encoded.
+    fileprivate(set) var digest: UInt128 = 0
 
     /// The allocated size, for measurements.
     var reservedBytes: Int { savedLeases.reservedBytes + savedDeadlines.capacity * MemoryLayout<SavedDeadline>.stride }
@@ -72,7 +74,8 @@ extension ClaimStore {
         var scratch: [UInt8] = []
         swap(&scratch, &capture.scratch)
         scratch.removeAll(keepingCapacity: true)
-        encode(lease, into: &scratch)
+        let digest = encode(lease, into: &scratch)
+        capture.digest &+= digest
         work += scratch.count
         let count = Int(leases[lease].nameLength)
         let number = capture.savedLeases.add(scratch, nameCount: count)
@@ -87,8 +90,9 @@ extension ClaimStore {
         order.insert(number, key: name, difference: difference, at: path)
     }
 
-    /// Appends a lease as it was when the snapshot began.
-    private func encode(_ lease: LeaseSlot, into bytes: inout [UInt8]) {
+    /// Appends a lease as it was when the snapshot began, and returns its part of the digest.
+    private func encode(_ lease: LeaseSlot, into bytes: inout [UInt8]) -> UInt128 {
+        var digest = hashOfLease(lease)
         let start = SnapshotFormat.beginItem(.lease, in: &bytes)
         bytes.append(leases[lease].isService ? 1 : 0)
         bytes.append(leases[lease].nameLength)
@@ -101,8 +105,8 @@ extension ClaimStore {
         lockDelayed.sort { $0.id > $1.id }
         while true {
             let next = claimWithLowerID(holder, claimWithLowerID(waiter, lockDelayed.last?.slot ?? .none))
-            guard next != .none, claims[next].id.rawValue <= capture.index.rawValue else { return }
-            let following = encode(claim: next, into: &bytes)
+            guard next != .none, claims[next].id.rawValue <= capture.index.rawValue else { return digest }
+            let following = encode(claim: next, into: &bytes, &digest)
             if next == holder {
                 holder = following
             } else if next == waiter {
@@ -120,7 +124,7 @@ extension ClaimStore {
     }
 
     /// Appends a claim, and returns the next one in its list.
-    private func encode(claim slot: ClaimSlot, into bytes: inout [UInt8]) -> ClaimSlot {
+    private func encode(claim slot: ClaimSlot, into bytes: inout [UInt8], _ digest: inout UInt128) -> ClaimSlot {
         let claim = claims[slot]
         let start = SnapshotFormat.beginItem(.claim, in: &bytes)
         bytes.append(uint64: claim.id.rawValue)
@@ -128,6 +132,8 @@ extension ClaimStore {
         let deadline =
             hasSavedDeadline(slot, claim)
             ? capture.savedDeadlines[Int(claim.savedDeadlineIndex)].deadline : claim.deadline
+        digest &+= hashOfClaim(slot) &+ hashOfValue(slot) &+ hashOfDetails(slot)
+        digest &+= Self.hash(of: claim.id, deadline: deadline)
         bytes.append(uint64: deadline.rawValue)
         bytes.append(uint64: UInt64(bitPattern: claim.ttl.rawValue))
         bytes.append(uint64: claim.request.instance.rawValue)
@@ -183,7 +189,8 @@ extension ClaimStore {
                 capture.savedLeases.remove(saved)
             } else if let lease = next {
                 scratch.removeAll(keepingCapacity: true)
-                encode(lease, into: &scratch)
+                let digest = encode(lease, into: &scratch)
+                capture.digest &+= digest
                 unsafe chunks.add(scratch.span.bytes, to: .leases)
                 leases[lease].captureNumber = capture.number
                 Self.copy(name(ofLease: lease), to: &lastName)

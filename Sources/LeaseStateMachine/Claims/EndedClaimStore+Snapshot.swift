@@ -12,6 +12,8 @@ struct EndedClaimCapture: Sendable {
     fileprivate var saved = SavedItems()
     /// How many of the saved ended claims have been written.
     fileprivate var writtenSavedCount: UInt32 = 0
+    /// The sum of the hashes of the items that were encoded.
+    fileprivate(set) var digest: UInt128 = 0
 
     /// The allocated size, for measurements.
     var reservedBytes: Int { saved.reservedBytes }
@@ -40,7 +42,8 @@ extension EndedClaimStore {
         capture.cursor = capture.remaining == 0 ? .none : endedClaim.next
     }
 
-    private func encode(_ slot: EndedClaimSlot, into bytes: inout [UInt8]) {
+    private mutating func encode(_ slot: EndedClaimSlot, into bytes: inout [UInt8]) {
+        capture.digest &+= hashOfEndedClaim(slot)
         let endedClaim = endedClaims[slot]
         let start = SnapshotFormat.beginItem(.endedClaim, in: &bytes)
         bytes.append(uint64: endedClaim.id.rawValue)

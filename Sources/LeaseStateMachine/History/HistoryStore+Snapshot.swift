@@ -5,6 +5,8 @@ internal import LeaseholdBase
 struct HistoryCapture: Sendable {
     private let historyStore: HistoryStore
     private var nextTenure: TenureSlot
+    /// The sum of the hashes of the items that were encoded.
+    private(set) var digest: UInt128 = 0
 
     init(_ historyStore: HistoryStore) {
         self.historyStore = historyStore
@@ -19,6 +21,7 @@ struct HistoryCapture: Sendable {
             guard nextTenure != .none else { return true }
             scratch.removeAll(keepingCapacity: true)
             encode(tenure: nextTenure, into: &scratch)
+            digest &+= historyStore.hashOfTenure(nextTenure)
             nextTenure = historyStore.tenures[nextTenure].later
             unsafe chunks.add(scratch.span.bytes, to: .tenures)
         }

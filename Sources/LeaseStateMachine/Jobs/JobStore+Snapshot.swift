@@ -6,6 +6,8 @@ struct JobCapture: Sendable {
     private let store: JobStore
     /// The name of the last job that was written.
     private var lastName: [UInt8] = []
+    /// The sum of the hashes of the items that were encoded.
+    private(set) var digest: UInt128 = 0
 
     init(_ store: JobStore) { self.store = store }
 
@@ -17,6 +19,7 @@ struct JobCapture: Sendable {
             isDone = !chunks.hasReachedTurnLimit
             guard isDone else { return false }
             let item = job.snapshotItem
+            digest &+= job.digest
             unsafe chunks.add(item.span.bytes, to: .tenures)
             lastName = job.name
             return true

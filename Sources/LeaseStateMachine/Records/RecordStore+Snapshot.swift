@@ -5,13 +5,15 @@ struct RecordCapture: Sendable {
     let store: RecordStore
     /// The name of the last record that was written.
     private var last: [UInt8] = []
+    /// The sum of the hashes of the items that were encoded.
+    private(set) var digest: UInt128 = 0
 
     init(_ store: RecordStore) { self.store = store }
 
     /// Writes records until the limit of this turn is reached. Returns whether all are written.
     mutating func write(into chunks: inout SnapshotChunkWriter) -> Bool {
         var (bytes, isDone, after): ([UInt8], Bool, [UInt8]) = ([], true, last)
-        let start = last
+        let (start, store) = (last, store)
         unsafe store.visit(prefix: RawSpan(), after: start.span.bytes) { entry in
             isDone = !chunks.hasReachedTurnLimit
             guard isDone else { return false }
@@ -25,6 +27,7 @@ struct RecordCapture: Sendable {
             SnapshotFormat.endItem(start, in: &bytes)
             unsafe chunks.add(bytes.span.bytes, to: .tenures)
             after = entry.key
+            digest &+= entry.digest
             return true
         }
         last = after

@@ -160,7 +160,7 @@ extension RecordStore.Entry {
         StateWeight.record(nameBytes: key.count, ownerBytes: owner.count, contentBytes: record.content.count)
     }
 
-    fileprivate var digest: UInt128 {
+    var digest: UInt128 {
         var hash = StateHash(.record)
         hash.add(record.version)
         hash.add(record.createdIndex)

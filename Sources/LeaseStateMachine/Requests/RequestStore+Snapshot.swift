@@ -20,6 +20,8 @@ struct RequestCapture: Sendable {
     /// The saved instances by contact number.
     fileprivate var order = SlotHeap()
     fileprivate var scratch: [UInt8] = []
+    /// The sum of the hashes of the items that were encoded.
+    fileprivate(set) var digest: UInt128 = 0
 
     /// The allocated size, for measurements.
     var reservedBytes: Int { savedInstances.reservedBytes }
@@ -54,7 +56,8 @@ extension RequestStore {
         swap(&scratch, &capture.scratch)
     }
 
-    private func encode(_ instance: InstanceSlot, into bytes: inout [UInt8]) {
+    private mutating func encode(_ instance: InstanceSlot, into bytes: inout [UInt8]) {
+        capture.digest &+= hashOfInstance(instance)
         let row = instances[instance]
         let start = SnapshotFormat.beginItem(.instance, in: &bytes)
         bytes.append(uint64: row.instance.rawValue)
@@ -79,7 +82,8 @@ extension RequestStore {
         for slot in slots { encode(request: slot, into: &bytes) }
     }
 
-    private func encode(request slot: RequestSlot, into bytes: inout [UInt8]) {
+    private mutating func encode(request slot: RequestSlot, into bytes: inout [UInt8]) {
+        capture.digest &+= hashOfRequest(slot)
         let request = requests[slot]
         let start = SnapshotFormat.beginItem(.request, in: &bytes)
         bytes.append(uint64: request.sequence.rawValue)

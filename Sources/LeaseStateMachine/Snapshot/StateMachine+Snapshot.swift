@@ -7,7 +7,8 @@ package import LeaseholdBase
 ///     // In each turn, between entries:
 ///     if machine.writeSnapshot(atMost: 256 << 10, into: &bytes) { … }  // complete
 ///
-/// The snapshot contains the state at the time of ``beginSnapshot()``. ``SnapshotFormat`` describes the bytes.
+/// The snapshot contains the state at the time of ``beginSnapshot()``. ``SnapshotFormat`` describes the bytes. Each item is
+/// hashed again as it is encoded, which finds damage that the running digest cannot see (``snapshotDigestError``).
 extension StateMachine {
     /// Begins a snapshot of the current state, and abandons a snapshot in progress.
     /// - Complexity: O(1). Until the snapshot is complete, the first change of each claim costs more: a few nanoseconds
@@ -25,7 +26,7 @@ extension StateMachine {
             index: appliedIndex, logTime: logTime, wallTime: wallTime, chunks: chunks,
             credentials: CredentialCapture(credentials),
             history: HistoryCapture(historyStore), jobs: JobCapture(jobStore),
-            records: RecordCapture(recordStore))
+            records: RecordCapture(recordStore), expectedDigest: itemDigest &- rights.recomputedDigest)
         marks.hit(.snapshotBegun)
     }
 
@@ -64,6 +65,8 @@ extension StateMachine {
         }
         progress.chunks.drainClosedChunks(into: &bytes)
         if isDone {
+            let captured = claimStore.capture.digest &+ requestStore.capture.digest &+ endedClaimStore.capture.digest
+            snapshotDigestError = captured &+ progress.digest &- progress.expectedDigest
             endCaptures()
         } else {
             snapshotProgress = progress
@@ -77,6 +80,12 @@ extension StateMachine {
         marks.hit(.snapshotAbandoned)
         snapshotProgress = nil
         endCaptures()
+    }
+
+    /// The parts of the ``digest`` that only changes update.
+    var itemDigest: UInt128 {
+        let stores = claimStore.digest &+ requestStore.digest &+ endedClaimStore.digest &+ historyStore.digest
+        return stores &+ jobStore.digest &+ recordStore.digest &+ credentials.digest &+ rights.digest
     }
 
     private mutating func endCaptures() {
@@ -141,5 +150,10 @@ struct SnapshotProgress: Sendable {
     var history: HistoryCapture
     var jobs: JobCapture
     var records: RecordCapture
+    /// What the hashes of all items must add up to.
+    let expectedDigest: UInt128
     var part = Part.credentials
+
+    /// The sum of the hashes of the items that these captures have written.
+    var digest: UInt128 { credentials.digest &+ history.digest &+ jobs.digest &+ records.digest }
 }

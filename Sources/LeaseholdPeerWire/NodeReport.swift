@@ -18,7 +18,7 @@ package struct MemberTimer: Hashable, Sendable {
 ///     | count u8 | declared addresses | join request | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
 ///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition |
-///     | count u8 | hints: name, address | optional fields |
+///     | count u8 | hints: name, address | count u8 | checkpoints | optional fields |
 package struct NodeReport: Hashable, Sendable {
     /// How far a node is in stopping.
     package enum StopStage: UInt8, Sendable {
@@ -42,7 +42,7 @@ package struct NodeReport: Hashable, Sendable {
     package var progress: DirectoryProgress
     /// Counts the reports of that process. They arrive over two connections, in any order.
     package var sequence: UInt64 = 0
-    /// The sender's data directory. After a rollback its incarnation is unknown, because it is no longer the member's.
+    /// The sender's data directory. Its incarnation is unknown if it has a fault and waits to be replaced.
     package var identity: NodeIdentity
     /// The cluster of that directory, or uninitialized.
     package var cluster = ClusterID.uninitialized
@@ -74,10 +74,12 @@ package struct NodeReport: Hashable, Sendable {
     package var firstEntry: [UInt8] = []
     /// The sender's timers of the members. Empty in the first frame of a connection.
     package var timers: [MemberTimer] = []
-    /// For operators. No decision depends on it. Nil in the first frame of a connection.
+    /// What the sender knows about its health and its links. Nil in the first frame of a connection.
     package var condition: NodeCondition?
     /// The IP addresses of the other declared nodes that the sender hears. Empty in the first frame of a connection.
     package var hints: [AddressHint] = []
+    /// Recent digests of the sender's state, the newest last. Empty in the first frame of a connection.
+    package var checkpoints: [StateCheckpoint] = []
 
     package init(peerAddress: String, clientAddress: String, process: Incarnation, identity: NodeIdentity) {
         self.peerAddress = peerAddress
@@ -126,6 +128,9 @@ package struct NodeReport: Hashable, Sendable {
             bytes.append(shortText: hint.name)
             bytes.append(shortText: hint.address)
         }
+        let sentCheckpoints = checkpoints.suffix(StateCheckpoint.maxCount)
+        bytes.append(UInt8(sentCheckpoints.count))
+        for checkpoint in sentCheckpoints { checkpoint.encode(into: &bytes) }
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -171,6 +176,9 @@ package struct NodeReport: Hashable, Sendable {
             let name = try reader.shortText(upTo: WireLimits.addressBytes)
             hints.append(AddressHint(name: name, address: try reader.shortText(upTo: WireLimits.addressBytes)))
         }
+        let checkpointCount = Int(try reader.byte())
+        guard checkpointCount <= StateCheckpoint.maxCount else { throw .invalid }
+        for _ in 0..<checkpointCount { checkpoints.append(try StateCheckpoint(decoding: &reader)) }
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -5,7 +5,7 @@ internal import Raft
 extension Replica {
     /// The invariants that do not hold after a turn. Empty if all is well.
     ///
-    /// Runs after every turn in tests and in the simulator. It compares counts and ends only.
+    /// Runs once a second, and after every turn in tests and in the simulator. It compares counts and ends only.
     /// - Complexity: O(peers²).
     package func violations() -> [String] {
         guard stopState != .stopped else { return [] }

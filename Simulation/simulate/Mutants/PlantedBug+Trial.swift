@@ -463,6 +463,8 @@ extension PlantedBug {
             Trial([52], "declared", seeds: 200, "a report that another message has overtaken counts as a rollback")
         case .rolledBackNodeVotesAgain:
             Trial([52], "declared", seeds: 200, "a node that was rolled back returns to consensus after a restart")
+        case .divergedNodeStays:
+            Trial([54], "mistakes", seeds: 300, "a node whose state differs from the majority's keeps serving")
         case .cloneTrustedAtAnyAddress:
             Trial([52], "declared", seeds: 200, "a clone asks to join as the successor of its original")
         case .liveMemberReplaced:

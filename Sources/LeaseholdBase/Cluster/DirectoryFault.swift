@@ -4,4 +4,9 @@ package enum DirectoryFault: UInt8, CaseIterable, Sendable {
     case rolledBack = 1
     /// It has committed entries that a leader contradicts. They may exist nowhere else.
     case diverged
+    /// Its node has computed another state than a majority from the same log.
+    case stateDiverged
+
+    /// Whether the other nodes have everything that matters in it, so that a new directory can replace it.
+    package var isReplaceable: Bool { self != .diverged }
 }

@@ -235,6 +235,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case evidenceOnlyAtHandshakes = "evidence-only-at-handshakes"
     case delayedReportIsRollback = "delayed-report-is-rollback"
     case rolledBackNodeVotesAgain = "rolled-back-node-votes-again"
+    case divergedNodeStays = "diverged-node-stays"
     case cloneTrustedAtAnyAddress = "clone-trusted-at-any-address"
     case liveMemberReplaced = "live-member-replaced"
     case removalByOwnList = "removal-by-own-list"

@@ -3,8 +3,23 @@ package import LeaseholdBase
 /// The record of a fault is an empty file, so a crash cannot tear it. Its name contains the incarnation, so it does not
 /// apply after a ``DirectoryReplacement``.
 extension DirectoryFault {
-    private func file(for incarnation: Incarnation) -> String {
-        (self == .rolledBack ? "rolled-back-" : "diverged-") + hexadecimal(incarnation.rawValue)
+    private var filePrefix: String {
+        switch self {
+        case .rolledBack: "rolled-back-"
+        case .diverged: "diverged-"
+        case .stateDiverged: "state-diverged-"
+        }
+    }
+
+    private func file(for incarnation: Incarnation) -> String { filePrefix + hexadecimal(incarnation.rawValue) }
+
+    /// How many directories have had this fault since the folder was last emptied.
+    package func count(on disk: inout some Disk) throws(JournalError) -> Int {
+        do {
+            return try disk.list("").count { $0.hasPrefix(filePrefix) }
+        } catch {
+            throw .disk(error, call: "list", file: "")
+        }
     }
 
     /// Writes the record. It is durable when this returns.

@@ -15,6 +15,8 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     case nothingCommitted
     /// The contents contradict each other.
     case contradiction(String)
+    /// Its node has computed another state than the majority.
+    case stateDiverged
 
     /// The stable code for scripts.
     package var code: String {
@@ -23,7 +25,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .state(let error): error.code
         case .unknownCommand: "not_supported"
         case .nothingCommitted: "io_error"
-        case .contradiction: "corrupt"
+        case .contradiction, .stateDiverged: "corrupt"
         }
     }
 
@@ -35,6 +37,7 @@ package enum BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         case .unknownCommand(let index, let error): "entry \(index) \(error)"
         case .nothingCommitted: "it holds nothing that is known to be committed"
         case .contradiction(let reason): "the journal contradicts itself: \(reason)"
+        case .stateDiverged: "its state differs from that of the majority; use the directory of another node"
         }
     }
 }

@@ -32,10 +32,14 @@ package struct StoppedNode: Sendable {
     ) throws(BackupError) {
         var dryRun = DryRunDisk(disk)
         defer { disk = dryRun.base }
+        let fault: DirectoryFault?
         do throws(JournalError) {
             guard let owner = try JournalDirectory.identity(on: &dryRun) else { throw .notInitialized }
-            self.owner = owner
-        } catch { throw .journal(error) }
+            (self.owner, fault) = (owner, try DirectoryFault.read(for: owner.incarnation, on: &dryRun))
+        } catch {
+            throw .journal(error)
+        }
+        guard fault != .stateDiverged else { throw .stateDiverged }
         var visitor = BackupVisitor(hashSeed: seed, knownLevel: knownLevel ?? Settings.knownLevel)
         let journal: Journal
         do throws(JournalError) {

@@ -78,6 +78,10 @@ extension Replica {
         guard isInitialized || request.operation == .initialize, stopState != .stopped else {
             return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
         }
+        if peers.isWithdrawn, automation.value.fault == .stateDiverged, request.operation != .status {
+            let refusal = Refusal(.notReady, retryAfter: retryDelay, message: "the state of this node has diverged")
+            return refuseRequest(requester, with: refusal)
+        }
         if let refusal = refusal(ofCredential: session.credential) { return refuseRequest(requester, with: refusal) }
         let identity = unsafe session.identity.bytes.span.bytes
         if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: identity, now: now) { return }

@@ -42,6 +42,9 @@ extension Automation {
         }
     }
 
+    /// The newest report of each name.
+    var trustedReports: [NodeReport] { discovery.contacts.map(\.report) }
+
     // MARK: Connections
 
     /// Sends the first request on a dialed connection, or closes it if it is no longer needed.
@@ -78,7 +81,7 @@ extension Automation {
             identity: context.identity)
         (report.levels, report.declared) = (context.levels, declaration.list.names)
         (report.progress, report.fault, report.committed) = (context.progress, fault, context.committed)
-        if fault == .rolledBack { report.identity.incarnation = .unknown }
+        if fault?.isReplaceable == true { report.identity.incarnation = .unknown }
         report.seenCluster = seenCluster ?? .uninitialized
         report.stopStage = !context.isRunning ? .exiting : stopWait == nil ? .running : .waiting
         if report.stopStage == .running {
@@ -102,7 +105,9 @@ extension Automation {
         sequence += 1
         var report = ownReport(context)
         (report.sequence, report.isReceiverRolledBack) = (sequence, isRolledBack)
-        if !isFirst, context.isInitialized { report.condition = context.condition }
+        if !isFirst, context.isInitialized {
+            (report.condition, report.checkpoints) = (context.condition, context.checkpoints)
+        }
         if !isFirst, context.membership.members.contains(where: { $0.peerAddress == name }) {
             report.hints = discovery.hints.filter { $0.name != name && discovery.contact(named: $0.name) != nil }
         }

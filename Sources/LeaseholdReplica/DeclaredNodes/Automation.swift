@@ -26,6 +26,11 @@ struct Automation: Sendable {
     var discovery: Discovery
     var timers = MemberTimers()
     var voterCheck = VoterCheck()
+    /// The members whose state differs from this node's.
+    var differingStates: [NodeID] = []
+    var mismatchLog = Throttle(interval: AutomationTimes.logInterval)
+    /// Whether an earlier directory in the same place has had a diverged state too.
+    var hasDivergedBefore = false
     /// The cluster that this node asks to add it.
     private(set) var joinRequest: ClusterID?
     private(set) var mayBootstrap = false
@@ -99,7 +104,8 @@ struct Automation: Sendable {
     func enrollment(_ context: AutomationContext) -> Enrollment {
         Enrollment(
             declaration: declaration, own: ownReport(context), uptime: context.now - startedAt,
-            leaderless: context.leaderless, discovery: discovery, now: context.now)
+            leaderless: context.leaderless, discovery: discovery, now: context.now, hasDivergedBefore: hasDivergedBefore
+        )
     }
 
     /// Decides this node's own membership, and in a leader that of the others.
@@ -108,6 +114,7 @@ struct Automation: Sendable {
     ) -> AutomationAction? {
         nextCheck = context.now + declaration.checkInterval
         guard firstEntry == nil else { return nil }
+        if compareStates(context, &output) { return .withdraw(.stateDiverged) }
         updateTimers(raft, context)
         let (enrollment, previousRequest) = (enrollment(context), joinRequest.take())
         mayBootstrap = enrollment.mayBootstrap

@@ -30,6 +30,7 @@ struct AutomationContext {
     let isLevelChanging: Bool
     let isMembershipChanging: Bool
     let condition: NodeCondition
+    let checkpoints: [StateCheckpoint]
 
     var now: MonotonicTime { time.monotonic }
 }
@@ -38,6 +39,7 @@ struct AutomationContext {
 enum AutomationAction {
     case storeFirstEntry(BootstrapEntry)
     case startOver(NextDirectory)
+    case withdraw(DirectoryFault)
     /// Pass these steps to ``Automation/propose(_:to:_:_:)``, after the renewals that have already arrived.
     case changeMembership([MembershipPlanner.Step])
 }

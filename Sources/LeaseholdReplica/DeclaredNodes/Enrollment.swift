@@ -5,7 +5,7 @@ internal import Raft
 
 /// Decides how a declared node becomes a member: as a founder, or by a join request to the leader of a cluster.
 ///
-/// A node asks to join if its directory is empty, if it was removed or rolled back, or if its cluster was replaced by
+/// A node asks to join if its directory is empty, was removed or has a fault, or if its cluster was replaced by
 /// a restore. A node touches its directory only when a committed membership contains the next one. So a node that no
 /// leader declares keeps its data, and the next directory belongs to a cluster from its first byte on.
 struct Enrollment {
@@ -32,6 +32,7 @@ struct Enrollment {
     let leaderless: Nanoseconds
     let discovery: Discovery
     let now: MonotonicTime
+    var hasDivergedBefore = false
 
     /// How old the responses may be from which a cluster is founded. A directory may be wiped at any time.
     static let maxConfirmationAge = Nanoseconds.seconds(2)
@@ -46,6 +47,9 @@ struct Enrollment {
     /// Any other remedy would discard writes, or continue below tokens that were granted.
     static let divergenceAdvice =
         "keep all data directories, and run leasehold backup restore (manual: operate/backup-and-restore.md, Two histories)"
+
+    /// The machine or its program would damage the next directory too.
+    static let repeatedDivergenceAdvice = "repair or replace the machine, and start it with an empty directory"
 
     static func rollbackAdvice(for name: String) -> String {
         "the data directory was rolled back or copied. If \(name) leads to this machine, the node joins with a new ID; "
@@ -194,7 +198,11 @@ struct Enrollment {
         case .rolledBack where working != [own.cluster]:
             return .wait(
                 "this node's data directory was rolled back, and the others have no leader; \(Self.restoreAdvice)")
-        case .rolledBack: break
+        case .stateDiverged where hasDivergedBefore:
+            return .wait("this node's state has diverged for the second time; \(Self.repeatedDivergenceAdvice)")
+        case .stateDiverged where working != [own.cluster]:
+            return .wait("this node's state has diverged, and the others have no leader")
+        case .rolledBack, .stateDiverged: break
         case nil: guard isRemoved(by: related) else { return .stay }
         }
         guard working == [own.cluster] else {

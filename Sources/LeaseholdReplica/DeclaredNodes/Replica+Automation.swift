@@ -46,7 +46,7 @@ extension Replica {
             membershipIndex: raft.newestMembershipIndex, committedMembership: raft.committedMembership,
             firstEntry: bootstrap.payload ?? [], isPaused: isAutomationPaused, isLevelChanging: isLevelChanging,
             isMembershipChanging: raft.membershipChangeInProgress != nil || operations.change != nil,
-            condition: SelfCheck.condition(of: self, now: now))
+            condition: SelfCheck.condition(of: self, now: now), checkpoints: health.integrity.checkpoints(of: machine))
     }
 
     /// Does the periodic work of a declared node. Each step can change the context of the next one.
@@ -57,6 +57,7 @@ extension Replica {
         switch automation.value.decide(context, &raft, &random, &output) {
         case .storeFirstEntry(let entry): storeBootstrapEntry(entry)
         case .startOver(let next): return terminate(.startOver(next))
+        case .withdraw(let fault): return terminate(.withdraw(fault, identity.incarnation))
         case .changeMembership(let steps):
             proposeRenewalBatch(now: now)
             let confirmed =

@@ -9,6 +9,7 @@ struct NodeHealth: Sendable {
     /// Which outages there are, and which were logged.
     var outages: OutageMonitor
     var diskSpace = DiskSpaceState()
+    var integrity = StateIntegrity()
     var commitStallLog = Throttle(interval: .seconds(10))
     /// The bytes that problems have added to the last status. The next one is admitted at that size.
     var statusTextBytes = 0

@@ -18,7 +18,7 @@ package enum SelfCheck {
             let (report, node) = (contact.report, contact.report.identity.node)
             guard let condition = report.condition, condition.node == node, report.cluster == replica.cluster,
                 let member = replica.raft.membership.member(node),
-                member.incarnation == report.identity.incarnation || report.fault == .rolledBack,
+                member.incarnation == report.identity.incarnation || report.fault?.isReplaceable == true,
                 member.peerAddress == report.peerAddress
             else { continue }
             // The last report of a process outlives it.
@@ -73,6 +73,12 @@ package enum SelfCheck {
         // A follower that lags may not know that the change has finished.
         if replica.raft.membership.isJoint, replica.isLeader || replica.raft.leader == nil {
             problems.append(replica.raft.membership.pendingChange)
+        }
+        if let defect = replica.health.integrity.defect { add(.stateMismatch, defect, next: StateComparison.advice) }
+        if case let nodes = replica.automation.value.differingStates, !nodes.isEmpty {
+            add(
+                .stateMismatch, "its state differs from that of node \(NodeID.list(nodes))",
+                next: StateComparison.advice)
         }
         if replica.clockStatus.isOutlier {
             add(.clockWrong, "its clock runs \(replica.clockStatus.name)", next: "repair its clock source")
@@ -137,6 +143,12 @@ extension Automation {
         case .diverged:
             let cause = "it has committed entries that the cluster has lost"
             problems.append(Problem(.logDiverged, cause, next: Enrollment.divergenceAdvice))
+        case .stateDiverged:
+            let next =
+                hasDivergedBefore
+                ? Enrollment.repeatedDivergenceAdvice : "wait until it has joined with a new ID, and check its memory"
+            problems.append(
+                Problem(.stateDiverged, "its state differs from the majority's, so it does not serve", next: next))
         case nil: break
         }
         guard let leader else { return problems }

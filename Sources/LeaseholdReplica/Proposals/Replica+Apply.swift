@@ -55,6 +55,9 @@ extension Replica {
                 bootstrap.payload = Self.payload(at: index, of: raft.log)
                 watches.recordFirstIndex(index)
             }
+            if StateIntegrity.isCheckpoint(header.logTime, after: applied.logTime) {
+                health.integrity.recordCheckpoint(of: machine)
+            }
             applied = AppliedPosition(index: index, logTime: header.logTime)
             proposals.entryApplied(index, term: header.term)
             respondToCompletedProposals()

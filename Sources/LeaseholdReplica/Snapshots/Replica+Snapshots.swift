@@ -17,6 +17,7 @@ extension Replica {
         let failed = snapshots.maintain(
             &machine, &journal, &audit, raft, peers, bootstrapEntry: bootstrap.payload, context(at: now.monotonic),
             &output)
+        if machine.snapshotDigestError != 0 { health.integrity.recordDigestError(machine.snapshotDigestError, &output) }
         for node in failed { raft.step(.snapshotFailed(to: node), now: now, into: &turn.raftEffects) }
     }
 
@@ -124,6 +125,7 @@ extension Replica {
         #endif
         snapshots.abandonCreation(&machine, &output)
         machine = state.machine
+        health.integrity.reset()
         applied = AppliedPosition(index: metadata.index, logTime: metadata.logTime)
         watches.reset(after: metadata.index)
         audit?.recordSnapshot(at: metadata.index, metadata.membership)

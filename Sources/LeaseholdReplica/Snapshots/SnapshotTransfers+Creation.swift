@@ -57,6 +57,12 @@ extension SnapshotTransfers {
         let isComplete = machine.writeSnapshot(atMost: capacity, into: &writtenBytes)
         unsafe journal.appendSnapshot(writtenBytes.span.bytes, now: context.now, into: &output.diskEffects)
         guard isComplete else { return }
+        // The snapshot could not be loaded, and would replace a log that is intact.
+        guard machine.snapshotDigestError == 0 else {
+            journal.cancelSnapshot(into: &output.diskEffects)
+            creation.recordFailure(now: context.now)
+            return abandonCreation(&machine, &output)
+        }
         journal.finishSnapshot(now: context.now, into: &output.diskEffects)
         creation.stage = .idle
     }

@@ -47,6 +47,9 @@ extension Replica {
         var replica = Replica(
             configuration, journal: journal, recovered: visitor, fault: fault, random: random, now: now)
         try replica.checkName()
+        if fault == .stateDiverged {
+            replica.automation.value.hasDivergedBefore = try DirectoryFault.stateDiverged.count(on: &disk) > 1
+        }
         if !replica.isInitialized, let seen = try SeenCluster.read(on: &disk) {
             replica.automation.value.restoreSeenCluster(seen)
         }

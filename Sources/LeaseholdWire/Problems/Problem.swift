@@ -15,6 +15,8 @@ package enum ProblemCode: String, Sendable, CaseIterable {
     case diskHung = "disk_hung"
     case diskRolledBack = "disk_rolled_back"
     case logDiverged = "log_diverged"
+    case stateDiverged = "state_diverged"
+    case stateMismatch = "state_mismatch"
     case fileHung = "file_hung"
     case configurationInvalid = "configuration_invalid"
     case listsDiffer = "lists_differ"
@@ -32,7 +34,8 @@ package enum ProblemCode: String, Sendable, CaseIterable {
     /// Whether the problem can be the reason why a voter does not count.
     var explainsMissingVoter: Bool {
         switch self {
-        case .nodeUnreachable, .nodeCutOff, .linkDown, .diskLow, .diskSlow, .diskHung, .diskRolledBack, .logDiverged:
+        case .nodeUnreachable, .nodeCutOff, .linkDown, .diskLow, .diskSlow, .diskHung, .diskRolledBack, .logDiverged,
+            .stateDiverged:
             true
         default: false
         }

@@ -14,7 +14,7 @@ package struct MemberTimer: Hashable, Sendable {
 /// What a declared node says about itself. Nodes exchange it by name, whatever their IDs and clusters are.
 ///
 ///     | protocols | peer address | client address | progress | sequence u64 | identity | cluster | levels |
-///     | fault u8 | receiver is rolled back u8 | committed index u64 | its term u64 |
+///     | fault u8 | rolled-back process u64 | committed index u64 | its term u64 |
 ///     | count u8 | declared addresses | join request | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
 ///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition |
@@ -49,8 +49,8 @@ package struct NodeReport: Hashable, Sendable {
     package var levels = CommandLevels.first
     /// Why the sender takes no part in consensus.
     package var fault: DirectoryFault?
-    /// In a response: the sender has evidence that the requesting process runs on a copy of its directory.
-    package var isReceiverRolledBack = false
+    /// A process with the receiver's name, of which the sender has evidence that it runs on a copy of its directory.
+    package var rolledBackProcess = Incarnation.unknown
     /// The last entry that the sender knows to be committed.
     package var committed = LogPosition.zero
     /// The peer addresses in the sender's list, in order.
@@ -99,7 +99,7 @@ package struct NodeReport: Hashable, Sendable {
         bytes.append(cluster: cluster)
         levels.encode(into: &bytes)
         bytes.append(fault?.rawValue ?? 0)
-        bytes.append(flag: isReceiverRolledBack)
+        bytes.append(uint64: rolledBackProcess.rawValue)
         bytes.append(uint64: committed.index.rawValue)
         bytes.append(uint64: committed.term.rawValue)
         let names = declared.prefix(Self.maxDeclaredNodes)
@@ -150,7 +150,7 @@ package struct NodeReport: Hashable, Sendable {
         let faultCode = try reader.byte()
         fault = DirectoryFault(rawValue: faultCode)
         guard fault != nil || faultCode == 0 else { throw .unsupported }
-        isReceiverRolledBack = try reader.flag()
+        rolledBackProcess = Incarnation(try reader.uint64())
         committed = LogPosition(index: LogIndex(try reader.uint64()), term: Term(try reader.uint64()))
         let count = Int(try reader.byte())
         guard count <= Self.maxDeclaredNodes, process != .unknown else { throw .invalid }

@@ -10,7 +10,16 @@ extension RaftNode {
     /// The other nodes may all lack the entry, and then only this node can win (thesis §4.2.2).
     var canCampaign: Bool {
         memberships.mayBeVoter(id, commitIndex: commitIndex) && isCurrentIncarnation && hasReachedRemoval
-            && !isDiskStalled && term.next > term
+            && !isDiskStalled && !isAbstaining && term.next > term
+    }
+
+    /// Whether this node may grant votes and pre-votes.
+    var canVote: Bool { isCurrentIncarnation && !isAbstaining }
+
+    mutating func setAbstaining(_ abstains: Bool) {
+        isAbstaining = abstains
+        guard abstains else { return }
+        if role.followerState == nil { stepDown() } else { role.followerState?.pendingVote = nil }
     }
 
     /// Whether the membership lists this node with the incarnation of its data directory, or not at all (trap 36).

@@ -33,7 +33,7 @@ extension RaftNode {
         let isUpToDate = isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm)
         // Each new term would discard the vote that a slow disk is still writing.
         let isVoting = role.followerState?.pendingVote != nil
-        guard requestedTerm > term, !hasLiveLeader, !isVoting, isCurrentIncarnation, isUpToDate else {
+        guard requestedTerm > term, !hasLiveLeader, !isVoting, canVote, isUpToDate else {
             if hasLiveLeader {
                 marks.hit(.preVoteRefusedForLeader)
             } else if !isUpToDate {
@@ -97,7 +97,7 @@ extension RaftNode {
         // Once the term has a known leader, no other node can win it (trap 5).
         let isVoteAvailable = votedFor == nil && termLeader == nil
         let mayVote = isVoteAvailable || votedFor == sender
-        guard mayVote, isCurrentIncarnation, isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm) else {
+        guard mayVote, canVote, isUpToDate(lastIndex: lastIndex, lastTerm: lastTerm) else {
             marks.hit(mayVote ? .voteRefusedByLog : .voteRefusedAsAlreadyGiven)
             send(.voteResponse(granted: false), to: sender, into: &effects)
             return

@@ -47,6 +47,8 @@ public struct RaftNode: Sendable {
     /// The greatest term for which this node has granted a pre-vote.
     var lastPreVoteTerm = Term.zero
     var stallAttempts = StallAttempts()
+    /// See ``RaftEvent/abstain(_:)``.
+    public internal(set) var isAbstaining = false
     /// The newest committed entry for which a peer reported that this node is not a member.
     var removalNotice: (index: LogIndex, term: Term) = (.zero, .zero)
     var lastReadNumber = ReadNumber(0)
@@ -100,6 +102,7 @@ public struct RaftNode: Sendable {
             releaseLogMemory()
         case .connectionLost(let peer): handleConnectionLoss(to: peer)
         case .clockChecked(let others): updateOwnClock(disagreeingWith: others)
+        case .abstain(let abstains): setAbstaining(abstains)
         case .transferLeadership(let target): transferLeadership(to: target, into: &effects)
         case .entriesRead(let peer, let first, let entries):
             sendJournalEntries(entries, from: first, to: peer, into: &effects)

@@ -108,7 +108,8 @@ extension FuzzTarget {
     private static var reportSeeds: [[UInt8]] {
         let plain = NodeInMemory.prepared.learnerReport
         var (rollback, joining, diverged) = (plain, plain, plain)
-        (rollback.isReceiverRolledBack, joining.joinRequest, diverged.fault) = (true, plain.cluster, .diverged)
+        rollback.rolledBackProcess = NodeInMemory.prepared.replica.process
+        (joining.joinRequest, diverged.fault) = (plain.cluster, .diverged)
         return [plain, rollback, joining, diverged].flatMap { report -> [[UInt8]] in
             let rest =
                 step(.report, 3, Scenario.field(body { report.encodeFrame(into: &$0) })) + step(.pause, 0, [200, 0])

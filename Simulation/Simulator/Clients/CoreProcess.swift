@@ -82,7 +82,7 @@ class CoreProcess: SimulatedProcess {
             guard world.plan.usesTLS else { return finishDial(at: position, connection, now) }
             dials[position].connection = connection
             world.send(from: processIndex, connection, SimulatedHandshakes.hello)
-        case .dialFailed(let tag):
+        case .dialFailed(let tag, _):
             guard let position = dials.firstIndex(where: { $0.tag == tag }) else { return }
             core.dialFailed(dials.remove(at: position).endpoint, now: now)
         case .received(let connection, let arrived):

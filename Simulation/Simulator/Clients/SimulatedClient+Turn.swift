@@ -92,7 +92,7 @@ extension SimulatedClient {
             let endpoint = dials.remove(at: position).endpoint
             connections.append((connection, endpoint, []))
             core?.connected(endpoint, connection, proof: credential(world).map { .credential($0) }, now: now)
-        case .dialFailed(let tag):
+        case .dialFailed(let tag, _):
             guard let position = dials.firstIndex(where: { $0.tag == tag }) else { return }
             core?.dialFailed(dials.remove(at: position).endpoint, now: now)
         case .received(let connection, let arrived):

@@ -128,7 +128,7 @@ class HTTPProcess: SimulatedProcess {
             }
             exchanges[position].connection = connection
             world.send(from: processIndex, connection, exchanges[position].request.bytes)
-        case .dialFailed(let tag): fail { $0.number == tag }
+        case .dialFailed(let tag, _): fail { $0.number == tag }
         case .received(let connection, let arrived):
             guard let bytes = world.read(processIndex, connection, arrived, unconsumed: 0),
                 let position = exchanges.firstIndex(where: { $0.connection == connection })

@@ -128,7 +128,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         case .dialed(let tag, let id, _):
             connections.append(Connection(id: id))
             clients.dialEnded(tag: tag, with: id, now: now)
-        case .dialFailed(let tag): clients.dialEnded(tag: tag, with: nil, now: now)
+        case .dialFailed(let tag, _): clients.dialEnded(tag: tag, with: nil, now: now)
         case .received(let id, let arrived):
             guard let position = position(of: id),
                 let bytes = world.read(processIndex, id, arrived, unconsumed: connections[position].input.count)

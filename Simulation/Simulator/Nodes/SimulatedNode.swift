@@ -283,7 +283,8 @@ package final class SimulatedNode: SimulatedProcess {
             unread[connection] = []
             beginLifetime(of: connection, now, world)
             running?.replica.dialed(declared.target(of: tag), connection, at: address, now: now)
-        case .dialFailed(let tag): running?.replica.dialFailed(declared.target(of: tag), now: now)
+        case .dialFailed(let tag, let address):
+            running?.replica.dialFailed(declared.target(of: tag), at: address, now: now)
         case .received(let connection, let bytes): receive(connection, bytes, now, world)
         case .writable(let connection): world.resumeWriting(processIndex, connection)
         case .readingPaused(let connection, let isHeldBack):

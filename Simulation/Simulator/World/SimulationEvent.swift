@@ -9,7 +9,7 @@ enum ProcessInput {
     /// A connection that it asked for. The tag is its own identifier.
     case dialed(tag: UInt64, ConnectionID, address: String)
     /// A connection attempt failed.
-    case dialFailed(tag: UInt64)
+    case dialFailed(tag: UInt64, address: String)
     /// The list in the configuration file of a declared node has changed.
     case listChanged
     /// Received bytes.

@@ -132,6 +132,6 @@ extension World {
     func handleDialFailure(_ number: Int) {
         guard let (dial, process) = pending(number) else { return }
         network.dials.remove(number)
-        deliver(.dialFailed(tag: dial.tag), to: process)
+        deliver(.dialFailed(tag: dial.tag, address: dial.address), to: process)
     }
 }

@@ -465,6 +465,10 @@ extension PlantedBug {
             Trial([52], "declared", seeds: 200, "a node that was rolled back returns to consensus after a restart")
         case .divergedNodeStays:
             Trial([54], "mistakes", seeds: 300, "a node whose state differs from the majority's keeps serving")
+        case .voteBeforeObjections:
+            Trial(
+                [54], "sequences", seeds: 1000,
+                "a node votes and leads although another one has seen a later state of it")
         case .cloneTrustedAtAnyAddress:
             Trial([52], "declared", seeds: 200, "a clone asks to join as the successor of its original")
         case .liveMemberReplaced:

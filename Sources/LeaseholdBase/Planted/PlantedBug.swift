@@ -236,6 +236,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case delayedReportIsRollback = "delayed-report-is-rollback"
     case rolledBackNodeVotesAgain = "rolled-back-node-votes-again"
     case divergedNodeStays = "diverged-node-stays"
+    case voteBeforeObjections = "vote-before-objections"
     case cloneTrustedAtAnyAddress = "clone-trusted-at-any-address"
     case liveMemberReplaced = "live-member-replaced"
     case removalByOwnList = "removal-by-own-list"

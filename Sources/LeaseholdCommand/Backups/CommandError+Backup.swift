@@ -32,7 +32,7 @@ extension CommandError {
                 code,
                 "\(path): \(error.description); nothing was saved: save from another node, or restore an earlier "
                     + "backup")
-        case .journal, .state, .unknownCommand: self.init(code, "\(path): \(error.description)")
+        case .journal, .state, .unknownCommand, .stateDiverged: self.init(code, "\(path): \(error.description)")
         }
     }
 

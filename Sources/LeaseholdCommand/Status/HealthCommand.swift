@@ -89,6 +89,7 @@ package struct NodeHealth: Sendable {
                 ?? "it knows no leader"
         case .catchingUp: return "its state or its disk is behind the leader; leasehold status says why"
         case .stopping: return "it is stopping"
+        case .suspended: return "its data conflicts with that of another node; leasehold status says which"
         case nil: return "it does not report that it is ready; use the same version of leasehold as the node"
         }
     }

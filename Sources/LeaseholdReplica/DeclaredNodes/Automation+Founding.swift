@@ -53,6 +53,7 @@ extension Automation {
             guard let entry = try createFirstEntry(seed: random.next(), context) else {
                 return (.wait("the declared nodes report invalid addresses; check --nodes and --node-name"), nil)
             }
+            objections.skipStartWait()
             return (.founding(entry.membership.clusterID), adopt(entry, &output))
         } catch {
             let problem = error == .unset ? "has never been set" : "would give tokens above 2^52"

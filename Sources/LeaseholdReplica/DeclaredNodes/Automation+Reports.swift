@@ -42,8 +42,10 @@ extension Automation {
         }
     }
 
-    /// The newest report of each name.
-    var trustedReports: [NodeReport] { discovery.contacts.map(\.report) }
+    /// The newest report of each name, except those of processes that this node has found rolled back.
+    var trustedReports: [NodeReport] {
+        discovery.contacts.map(\.report).filter { !objections.copies.contains($0.process) }
+    }
 
     // MARK: Connections
 
@@ -61,9 +63,9 @@ extension Automation {
         discovery.recordRequest(sequence, on: connection, now: context.now)
     }
 
-    mutating func handleDialFailure(of name: String, _ error: LinkError?) {
-        _ = discovery.recordDial(of: name, nil)
-        if let error { discovery.recordError(error, of: name) }
+    mutating func handleDialFailure(of name: String, at address: String, _ error: LinkError, now: MonotonicTime) {
+        discovery.recordDialFailure(of: name, at: address, error)
+        if objections.isStarting { nextCheck = now }
     }
 
     /// Handles the end of a dialed connection.
@@ -98,13 +100,18 @@ extension Automation {
     }
 
     private mutating func sendReport(
-        to name: String, on connection: ConnectionID, isFirst: Bool = false, isRolledBack: Bool = false,
+        to name: String, on connection: ConnectionID, isFirst: Bool = false, answering: Incarnation? = nil,
         _ context: AutomationContext,
         _ output: inout TurnOutput
     ) {
         sequence += 1
         var report = ownReport(context)
-        (report.sequence, report.isReceiverRolledBack) = (sequence, isRolledBack)
+        report.sequence = sequence
+        if let receiver = answering ?? discovery.contact(named: name)?.report.process,
+            objections.copies.contains(receiver)
+        {
+            report.rolledBackProcess = receiver
+        }
         if !isFirst, context.isInitialized {
             (report.condition, report.checkpoints) = (context.condition, context.checkpoints)
         }
@@ -145,6 +152,8 @@ extension Automation {
         let name = report.peerAddress
         let link = peers.index(withEvidenceOf: report)
         let verdict = link.flatMap { peers[$0].evidence?.recordRequest(report.progress, now: context.now) }
+        if let verdict { objections.recordVerdict(on: report.process, isRolledBack: verdict == .rolledBack) }
+        recordObjection(in: report, context)
         let isSecondProcess = verdict == .undecided && peers.connection(to: report.identity.node) != nil
         let mayBeCopy = verdict == .rolledBack || isSecondProcess || Self.countsOnlyAtName(report)
         // A node that was removed may be compromised. It can read the answer, and keep an empty node from a bootstrap.
@@ -155,18 +164,20 @@ extension Automation {
             discovery.record(report, now: context.now)
             if let address = session.sourceAddress(ofPeerAt: name) { discovery.learnAddress(address, of: name) }
         }
-        sendReport(to: name, on: session.connection, isRolledBack: verdict == .rolledBack, context, &output)
+        sendReport(to: name, on: session.connection, answering: report.process, context, &output)
     }
 
     /// Handles the response of a declared node.
     /// - Returns: False if the connection must be closed.
     /// - Throws: If a member reports that this node was rolled back.
     mutating func handleReportResponse(
-        _ report: NodeReport, on connection: ConnectionID, isBlocked: Bool, _ context: AutomationContext,
+        _ report: NodeReport, on connection: ConnectionID, _ context: AutomationContext,
         _ peers: inout Peers, _ output: inout TurnOutput
     ) throws(StopReason) -> Bool {
+        if discovery.name(of: connection) == report.peerAddress { recordObjection(in: report, context) }
+        // Blocks are otherwise checked only for accepted connections.
+        let (isAtName, isBlocked) = (discovery.isDialedAtName(connection), context.isBlocked(report.peerAddress))
         // After a connection to a learned address, the next dial goes to the name.
-        let isAtName = discovery.isDialedAtName(connection)
         if Self.countsOnlyAtName(report), !isAtName { return false }
         guard !isBlocked, discovery.recordResponse(report, on: connection, now: context.now) else {
             let refusal = isBlocked ? "is blocked; see leasehold rule list" : "calls itself \(report.peerAddress)"
@@ -182,7 +193,7 @@ extension Automation {
         for hint in report.hints where isMember && hint.isIPAddress && discovery.contact(named: hint.name) == nil {
             discovery.learnAddress(hint.address, of: hint.name)
         }
-        if awaitsReports(context) { nextCheck = context.now }
+        if awaitsReports(context) || objections.isStarting { nextCheck = context.now }
         if let link = peers.index(withEvidenceOf: report),
             let answered = discovery.contact(named: report.peerAddress)?.answered,
             peers[link].evidence?.recordResponse(report.progress, requestedAt: answered.sentAt, isAtName: isAtName)
@@ -191,7 +202,17 @@ extension Automation {
             guard isAtName else { return false }
             peers[link].redialPrimary(now: context.now)
         }
-        guard report.isReceiverRolledBack, fault == nil, enrollment(context).isCurrentMember(report) else {
+        if let link = peers.index(withEvidenceOf: report),
+            let verdict = peers[link].evidence?.verdict(on: report.progress)
+        {
+            let isNews = verdict == .rolledBack && !objections.copies.contains(report.process)
+            objections.recordVerdict(on: report.process, isRolledBack: verdict == .rolledBack)
+            // The copy may not declare this node, and then learns of the objection only by a request.
+            if isNews { requestReports(olderThan: .zero, context, &output) }
+        }
+        guard report.rolledBackProcess == process, fault == nil, !objections.copies.contains(report.process),
+            enrollment(context).isCurrentMember(report)
+        else {
             return true
         }
         output.hit(.rolledBackWithdrawn)
@@ -202,6 +223,12 @@ extension Automation {
         throw .withdraw(.rolledBack, context.identity.incarnation)
     }
 
+    private mutating func recordObjection(in report: NodeReport, _ context: AutomationContext) {
+        let count = objections.received.count
+        objections.record(report, process: process, isDeclared: declaration.list.contains(report.peerAddress), context)
+        if objections.received.count != count { nextCheck = context.now }
+    }
+
     /// Whether a report could displace or stop a member. A clone has the name and the certificate of its original, and only
     /// a dial of that name tells them apart.
     private static func countsOnlyAtName(_ report: NodeReport) -> Bool {
@@ -209,7 +236,7 @@ extension Automation {
         if planted(.cloneTrustedAtAnyAddress) { return false }
         #endif
         let isReturning = report.cluster != .uninitialized && report.joinRequest == report.cluster
-        return report.fault != nil || report.isReceiverRolledBack || isReturning
+        return report.fault != nil || report.rolledBackProcess != .unknown || isReturning
     }
 }
 

@@ -26,6 +26,7 @@ struct Automation: Sendable {
     var discovery: Discovery
     var timers = MemberTimers()
     var voterCheck = VoterCheck()
+    var objections = Objections()
     /// The members whose state differs from this node's.
     var differingStates: [NodeID] = []
     var mismatchLog = Throttle(interval: AutomationTimes.logInterval)
@@ -104,7 +105,8 @@ struct Automation: Sendable {
     func enrollment(_ context: AutomationContext) -> Enrollment {
         Enrollment(
             declaration: declaration, own: ownReport(context), uptime: context.now - startedAt,
-            leaderless: context.leaderless, discovery: discovery, now: context.now, hasDivergedBefore: hasDivergedBefore
+            leaderless: context.leaderless, discovery: discovery, now: context.now,
+            hasDivergedBefore: hasDivergedBefore, copies: objections.copies
         )
     }
 
@@ -112,7 +114,6 @@ struct Automation: Sendable {
     mutating func decide(
         _ context: AutomationContext, _ raft: inout RaftNode, _ random: inout RandomSource, _ output: inout TurnOutput
     ) -> AutomationAction? {
-        nextCheck = context.now + declaration.checkInterval
         guard firstEntry == nil else { return nil }
         if compareStates(context, &output) { return .withdraw(.stateDiverged) }
         updateTimers(raft, context)

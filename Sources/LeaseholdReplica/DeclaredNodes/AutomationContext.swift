@@ -31,8 +31,14 @@ struct AutomationContext {
     let isMembershipChanging: Bool
     let condition: NodeCondition
     let checkpoints: [StateCheckpoint]
+    let rights: ClusterRights
 
     var now: MonotonicTime { time.monotonic }
+
+    /// Whether the certificate of the node with a name is blocked.
+    func isBlocked(_ name: String) -> Bool {
+        Identity(nodeAt: name).map { unsafe rights.isBlocked($0.bytes.span.bytes) } ?? false
+    }
 }
 
 /// A decision of ``Automation`` that changes the journal, the log or the process.

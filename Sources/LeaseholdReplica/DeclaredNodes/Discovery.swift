@@ -34,6 +34,10 @@ struct Discovery: Sendable {
         var dialsLearnedAddress = false
         /// Why the last connection was refused, as the rest of a sentence about the node.
         var refusal: String?
+        /// Whether the node has ever answered, or a connection to its name has ended.
+        var isHeard = false
+        /// Whether a dial of the name, and one of a learned address, has failed since the last connection.
+        var hasFailed = (atName: false, elsewhere: false)
     }
 
     /// With this many reports, those of further undeclared nodes are ignored.
@@ -75,7 +79,7 @@ struct Discovery: Sendable {
         for index in links.indices {
             if let request = links[index].request, now - request.sentAt > lifetime { close(index, &sessions, &output) }
             guard links[index].connection == nil, links[index].dialsInProgress < PeerLink.maxDials,
-                links[index].attemptedAt.map({ now - $0 >= AutomationTimes.dialInterval }) ?? true
+                links[index].attemptedAt.map({ now - $0 >= dialInterval(of: links[index]) }) ?? true
             else { continue }
             let link = links[index]
             let address = link.dialsLearnedAddress ? link.learnedAddress ?? link.name : link.name
@@ -86,13 +90,29 @@ struct Discovery: Sendable {
         }
     }
 
+    /// A machine that refuses connections may be restarting, and must hear an objection before its first election.
+    private func dialInterval(of link: Link) -> Nanoseconds {
+        link.hasFailed.atName && link.dialsInProgress == 0
+            ? AutomationTimes.checkInterval / 2 : AutomationTimes.dialInterval
+    }
+
+    /// Whether each declared name has answered or failed.
+    var hasHeardAll: Bool {
+        links.allSatisfy { $0.isHeard || $0.hasFailed.atName && ($0.hasFailed.elsewhere || $0.learnedAddress == nil) }
+    }
+
+    /// The name that a connection was dialed for.
+    func name(of connection: ConnectionID) -> String? { links.first { $0.connection == connection }?.name }
+
     /// Records the result of a dial.
     /// - Returns: False if its connection is not needed.
     mutating func recordDial(of name: String, _ connection: ConnectionID?, isAtName: Bool = true) -> Bool {
         guard let index = links.firstIndex(where: { $0.name == name }) else { return false }
         links[index].dialsInProgress = max(0, links[index].dialsInProgress - 1)
         guard let connection, links[index].connection == nil else { return false }
-        (links[index].connection, links[index].isAtName) = (connection, isAtName)
+        (links[index].connection, links[index].isAtName, links[index].hasFailed) = (
+            connection, isAtName, (false, false)
+        )
         return true
     }
 
@@ -100,9 +120,12 @@ struct Discovery: Sendable {
         links.contains { $0.connection == connection && $0.isAtName }
     }
 
-    /// Records why the dial of a name has failed.
-    mutating func recordError(_ error: LinkError, of name: String) {
-        guard let index = links.firstIndex(where: { $0.name == name }) else { return }
+    /// Records a failed dial. Its error counts only at the name, because other addresses may be out of date.
+    mutating func recordDialFailure(of name: String, at address: String, _ error: LinkError) {
+        _ = recordDial(of: name, nil)
+        guard let index = links.firstIndex(where: { $0.name == name }), links[index].connection == nil else { return }
+        guard address == name else { return links[index].hasFailed.elsewhere = true }
+        links[index].hasFailed.atName = true
         // The errors of a lost machine alternate, and a message is logged only if it lasts.
         links[index].refusal = error.kind == .silent ? nil : "does not answer (\(error.text))"
     }
@@ -111,6 +134,7 @@ struct Discovery: Sendable {
     mutating func recordLoss(of connection: ConnectionID, refusal: String? = nil) {
         guard let index = links.firstIndex(where: { $0.connection == connection }) else { return }
         (links[index].connection, links[index].request, links[index].refusal) = (nil, nil, refusal)
+        if links[index].isAtName { links[index].isHeard = true }
     }
 
     /// Records an address of a name, and dials it next.
@@ -154,7 +178,7 @@ struct Discovery: Sendable {
             links[index].response.process != report.process || links[index].response.sequence < report.sequence,
             let request = links[index].request.take()
         else { return false }
-        links[index].refusal = nil
+        (links[index].refusal, links[index].isHeard) = (nil, true)
         links[index].response = (report.process, report.sequence)
         if let position = record(report, now: now) { contacts[position].answered = request }
         return true

@@ -33,6 +33,8 @@ struct Enrollment {
     let discovery: Discovery
     let now: MonotonicTime
     var hasDivergedBefore = false
+    /// See ``Objections/copies``.
+    var copies: [Incarnation] = []
 
     /// How old the responses may be from which a cluster is founded. A directory may be wiped at any time.
     static let maxConfirmationAge = Nanoseconds.seconds(2)
@@ -61,7 +63,7 @@ struct Enrollment {
     /// The reports of declared nodes that belong to a cluster. Any other node may be a removed one that is compromised.
     private var clusterReports: [NodeReport] {
         discovery.contacts.map(\.report).filter {
-            $0.cluster != .uninitialized && declaration.list.contains($0.peerAddress)
+            $0.cluster != .uninitialized && declaration.list.contains($0.peerAddress) && !copies.contains($0.process)
         }
     }
 
@@ -227,7 +229,7 @@ struct Enrollment {
         let id = own.identity.node
         func proves(_ report: NodeReport) -> Bool {
             guard report.cluster == own.cluster, let membership = report.membership else { return false }
-            return id <= membership.highestID && membership.member(id) == nil
+            return membership.hasRemoved(id)
         }
         // No other node can make a member give up its directory while a leader replicates to it.
         return proves(own) || !own.hasLeader && leaderless >= Self.minLeaderless && reports.contains(where: proves)

@@ -46,14 +46,22 @@ extension Replica {
             membershipIndex: raft.newestMembershipIndex, committedMembership: raft.committedMembership,
             firstEntry: bootstrap.payload ?? [], isPaused: isAutomationPaused, isLevelChanging: isLevelChanging,
             isMembershipChanging: raft.membershipChangeInProgress != nil || operations.change != nil,
-            condition: SelfCheck.condition(of: self, now: now), checkpoints: health.integrity.checkpoints(of: machine))
+            condition: SelfCheck.condition(of: self, now: now), checkpoints: health.integrity.checkpoints(of: machine),
+            rights: machine.rights)
     }
 
     /// Does the periodic work of a declared node. Each step can change the context of the next one.
     mutating func runAutomation(now: TimeReading) {
         guard automation.value.nextCheck <= now.monotonic, stopState == .running else { return }
         var context = automationContext(at: now)
+        automation.value.nextCheck = now.monotonic + configuration.declaration.checkInterval
         automation.value.maintainLinks(context, &peers, &sessions, &output)
+        automation.value.checkObjections(context, &output)
+        if raft.isAbstaining != automation.value.objections.abstains {
+            raft.step(.abstain(!raft.isAbstaining), now: now, into: &turn.raftEffects)
+            processRaftEffects(now: now)
+            context = automationContext(at: now)
+        }
         switch automation.value.decide(context, &raft, &random, &output) {
         case .storeFirstEntry(let entry): storeBootstrapEntry(entry)
         case .startOver(let next): return terminate(.startOver(next))
@@ -78,11 +86,9 @@ extension Replica {
         let connection = session.connection
         let (report, context) = (try NodeReport(decoding: body), automationContext(at: now))
         if case .discoveryLink = session.role {
-            // Blocks are otherwise checked only for accepted connections.
-            let isBlocked = Identity(nodeAt: report.peerAddress).map(isBlocked) ?? false
             do throws(StopReason) {
                 let isAccepted = try automation.value.handleReportResponse(
-                    report, on: connection, isBlocked: isBlocked, context, &peers, &output)
+                    report, on: connection, context, &peers, &output)
                 if !isAccepted { closeConnection(connection) }
             } catch { terminate(error) }
         } else if session.identity.mayBeNode(at: report.peerAddress) {

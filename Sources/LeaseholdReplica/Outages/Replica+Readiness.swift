@@ -10,7 +10,8 @@ extension Replica {
     /// Another thread can compare it with the clock. It then needs no further turn to see that the node is no longer
     /// ready.
     package var readyUntil: MonotonicTime {
-        stopState == .running && isVoter && storesInTime ? health.readiness.readyUntil(applied: appliedIndex) : .zero
+        stopState == .running && isVoter && storesInTime && !isSuspended
+            ? health.readiness.readyUntil(applied: appliedIndex) : .zero
     }
 
     /// Which voters count. Nil unless this node leads.
@@ -29,6 +30,7 @@ extension Replica {
         if now < readyUntil { return .ready }
         guard stopState == .running else { return .stopping }
         guard isVoter else { return .notVoter }
+        guard !isSuspended else { return .suspended }
         return now < health.readiness.reachableUntil ? .catchingUp : .noRoundTrip
     }
 
@@ -39,6 +41,8 @@ extension Replica {
         health.readiness.mustStore = .zero
         health.readiness.recordRoundTrip(begunAt: time, leaderApplied: committedIndex, ownApplied: appliedIndex)
     }
+
+    private var isSuspended: Bool { raft.isAbstaining && !automation.value.objections.isStarting }
 
     private var isVoter: Bool { raft.membership.isVoter(configuration.id) }
 }

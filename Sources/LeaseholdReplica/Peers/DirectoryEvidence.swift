@@ -83,7 +83,7 @@ struct DirectoryEvidence: Sendable {
         return !isConfirmed
     }
 
-    private func verdict(on progress: DirectoryProgress) -> Verdict {
+    func verdict(on progress: DirectoryProgress) -> Verdict {
         if refused.contains(progress.process) { return .rolledBack }
         #if PLANTED_BUGS
         if planted(.delayedReportIsRollback), progress.syncedBatch < batch { return .rolledBack }

@@ -32,7 +32,7 @@ extension Replica {
         _ target: DialTarget, at address: String = "", with error: LinkError = .noAnswer, now: TimeReading
     ) {
         switch target {
-        case .declared(let name): automation.value.handleDialFailure(of: name, address == name ? error : nil)
+        case .declared(let name): automation.value.handleDialFailure(of: name, at: address, error, now: now.monotonic)
         case .member(let node):
             if peers[node]?.addresses.primary == address { health.outages.recordError(error, of: node) }
             guard let index = peers.index(of: node), peers[index].recordDialFailure(now: now.monotonic, random: &random)

@@ -132,6 +132,7 @@ extension Automation {
             let cause = "it was asked to stop, and serves while the majority needs it"
             problems.append(Problem(.stopWaiting, cause, next: "start the missing voters"))
         }
+        if let objection = objections.current { problems.append(objection.problem) }
         switch fault {
         case .rolledBack:
             let next =

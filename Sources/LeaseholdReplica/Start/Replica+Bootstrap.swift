@@ -21,6 +21,8 @@ extension Replica {
         let number = PersistNumber(1)
         bootstrap.persist = number
         journal.setCluster(entry.membership.clusterID)
+        // Objections against this directory count from now on.
+        automation.value.nextCheck = turn.endedAt
         journal.beginAppend(
             number: number, issuedIn: entry.header.term,
             hardState: (entry.hardState.term, entry.hardState.votedFor), truncateAfter: nil, commitIndex: .zero)
@@ -39,6 +41,7 @@ extension Replica {
         raft = RaftNode(
             configuration: configuration.raftConfiguration(incarnation: identity.incarnation), recovery: recovery,
             seed: random.next(), now: now)
+        raft.step(.abstain(automation.value.objections.abstains), now: now, into: &turn.raftEffects)
         raft.campaignSoonIfSoleVoter()
         bootstrap.complete(payload: entry.payload)
         log(

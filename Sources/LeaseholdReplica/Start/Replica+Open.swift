@@ -122,7 +122,9 @@ extension Replica {
         #if PLANTED_BUGS
         if planted(.rolledBackNodeVotesAgain) { peers.isWithdrawn = false }
         #endif
-        if peers.isWithdrawn { raft.step(.stop, now: now, into: &turn.raftEffects) }
+        raft.step(
+            peers.isWithdrawn ? .stop : .abstain(automation.value.objections.abstains), now: now,
+            into: &turn.raftEffects)
         updateLinks()
         automation.value.start(&sessions, &output)
     }

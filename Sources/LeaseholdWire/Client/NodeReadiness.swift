@@ -14,6 +14,8 @@ package enum NodeReadiness: UInt8, Hashable, Sendable {
     case catchingUp = 4
     /// The node was asked to stop.
     case stopping = 5
+    /// Another node objects to this one's data, or another cluster prolongs the quarantine of this one.
+    case suspended = 6
 
     /// For how long a round trip counts, from its beginning.
     package static let timeout: Nanoseconds = .seconds(2)

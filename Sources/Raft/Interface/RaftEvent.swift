@@ -17,6 +17,9 @@ public enum RaftEvent: Sendable {
     /// (``Membership/clockStatus(of:comparedWith:)``). Without voters, it is not, or no longer. A leader with such a
     /// clock gives up leadership, and the node skips some elections.
     case clockChecked(differingFrom: [NodeID])
+    /// Whether this node stays out of elections, because it may have forgotten votes or entries. It then neither votes
+    /// nor leads, but still follows a leader.
+    case abstain(Bool)
     /// Transfer leadership to this voter; without one, to the most caught-up voter.
     case transferLeadership(to: NodeID?)
     /// The result of a ``RaftEffect/readEntries(for:from:maxBytes:)``. Empty if the entries could not be read.

@@ -15,7 +15,8 @@ package struct MemberTimer: Hashable, Sendable {
 ///
 ///     | protocols | peer address | client address | progress | sequence u64 | identity | cluster | levels |
 ///     | fault u8 | rolled-back process u64 | committed index u64 | its term u64 |
-///     | count u8 | declared addresses | join request | seen cluster | 3 flags | stop stage u8 | newest membership u64 |
+///     | count u8 | declared addresses | join request | seen cluster | 4 flags | rival u8 | stop stage u8 |
+///     | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
 ///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition |
 ///     | count u8 | hints: name, address | count u8 | checkpoints | optional fields |
@@ -27,6 +28,16 @@ package struct NodeReport: Hashable, Sendable {
         case waiting
         /// It no longer waits.
         case exiting
+    }
+
+    /// Whether a declared node belongs to another cluster that has a leader.
+    package enum Rival: UInt8, Sendable, Comparable {
+        case absent
+        /// That cluster was restored, and has granted nothing.
+        case unused
+        case mayHaveGranted
+
+        package static func < (left: Rival, right: Rival) -> Bool { left.rawValue < right.rawValue }
     }
 
     /// The most nodes that can be declared.
@@ -65,6 +76,10 @@ package struct NodeReport: Hashable, Sendable {
     package var hasLeader = false
     /// Whether the sender is a voter that keeps up with a leader.
     package var isReady = false
+    /// False if the sender's cluster was restored, and has granted no lease since.
+    package var mayHaveGranted = true
+    /// What the sender sees itself. Its leader may not reach that node.
+    package var rival = Rival.absent
     package var stopStage = StopStage.running
     /// The index of the newest membership in the sender's log, committed or not.
     package var newestMembershipIndex = LogIndex.zero
@@ -107,7 +122,8 @@ package struct NodeReport: Hashable, Sendable {
         for name in names { bytes.append(shortText: name) }
         bytes.append(cluster: joinRequest)
         bytes.append(cluster: seenCluster)
-        for flag in [mayBootstrap, hasLeader, isReady] { bytes.append(flag: flag) }
+        for flag in [mayBootstrap, hasLeader, isReady, mayHaveGranted] { bytes.append(flag: flag) }
+        bytes.append(rival.rawValue)
         bytes.append(stopStage.rawValue)
         bytes.append(uint64: newestMembershipIndex.rawValue)
         bytes.append(flag: membership != nil)
@@ -158,6 +174,8 @@ package struct NodeReport: Hashable, Sendable {
         joinRequest = try reader.cluster()
         seenCluster = try reader.cluster()
         (mayBootstrap, hasLeader, isReady) = (try reader.flag(), try reader.flag(), try reader.flag())
+        mayHaveGranted = try reader.flag()
+        rival = Rival(rawValue: try reader.byte()) ?? .mayHaveGranted
         guard let stopStage = StopStage(rawValue: try reader.byte()) else { throw .unsupported }
         self.stopStage = stopStage
         newestMembershipIndex = LogIndex(try reader.uint64())

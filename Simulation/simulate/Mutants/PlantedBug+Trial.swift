@@ -469,6 +469,8 @@ extension PlantedBug {
             Trial(
                 [54], "sequences", seeds: 1000,
                 "a node votes and leads although another one has seen a later state of it")
+        case .rivalIgnored:
+            Trial([54], "sequences", seeds: 100, "a quarantine ends although a declared node leads another cluster")
         case .cloneTrustedAtAnyAddress:
             Trial([52], "declared", seeds: 200, "a clone asks to join as the successor of its original")
         case .liveMemberReplaced:

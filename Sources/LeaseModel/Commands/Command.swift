@@ -46,6 +46,9 @@ package struct Command: Hashable, Sendable {
         case writeRecord(RecordWrite)
         /// Removes what the cluster remembers about a scheduled job. Encoded as the name with a two-byte length.
         case forgetJob(name: String)
+        /// Keeps a restored cluster in its quarantine for a few seconds, because another cluster is alive. If that one may
+        /// have granted leases, the whole quarantine begins again. Only a leader proposes it. Encoded as one byte.
+        case holdQuarantine(restarts: Bool)
     }
 
     /// The format version that this build reads and writes.
@@ -110,6 +113,7 @@ extension Command.Operation {
         case .changeCredentials: .changeCredentials
         case .writeRecord: .writeRecord
         case .forgetJob: .forgetJob
+        case .holdQuarantine: .holdQuarantine
         }
     }
 
@@ -142,6 +146,7 @@ extension Command.Operation {
         case .changeCredentials(let change): change.encode(into: &bytes)
         case .writeRecord(let write): write.encode(into: &bytes)
         case .forgetJob(let name): bytes.append(prefixedText: name)
+        case .holdQuarantine(let restarts): bytes.append(restarts ? 1 : 0)
         }
     }
 
@@ -162,6 +167,7 @@ extension Command.Operation {
         case .changeCredentials(let change): self = .changeCredentials(CredentialChange(change))
         case .writeRecord(let write): self = .writeRecord(RecordWrite(write))
         case .forgetJob(let job): self = .forgetJob(name: Text.string(job.name))
+        case .holdQuarantine(let restarts): self = .holdQuarantine(restarts: restarts)
         }
     }
 }

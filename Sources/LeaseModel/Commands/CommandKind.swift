@@ -17,6 +17,7 @@ package enum CommandKind: UInt8, Sendable, CaseIterable {
     case changeCredentials = 14
     case writeRecord = 15
     case forgetJob = 16
+    case holdQuarantine = 17
 
     /// Whether a ``RequestHeader`` precedes the operation.
     package var hasHeader: Bool { CommandTraits(self).deduplication != .never }
@@ -80,7 +81,7 @@ package struct CommandTraits: Sendable {
         case .writeRecord: self.init(action.renewsOrReleases ? .urgent : .normal, .toName(.hold), .always)
         case .forceEnd: self.init(.normal, .toClaim(.manage), .ifRoom)
         case .forgetJob: self.init(.normal, .toName(.manage), .always)
-        case .settings: self.init(.normal, .administer, .withReserve)
+        case .settings, .holdQuarantine: self.init(.normal, .administer, .withReserve)
         case .quota, .endQuarantine: self.init(.normal, .administer, .always)
         case .changeRights: self.init(.urgent, .administratorCertificate, .withReserve)
         case .changeCredentials: self.init(.urgent, .administer, .withReserve)

@@ -75,6 +75,7 @@ package struct CommandView: ~Escapable {
         case .quota(let quota): quota.prefix.leaseNameError
         case .complete(let claim): claim.validationError
         case .endQuarantine: nil
+        case .holdQuarantine: header.request.instance.isReserved ? nil : .malformed
         case .changeRights(let change): change.validationError
         case .changeCredentials(let change): change.validationError
         case .writeRecord(let write): write.validationError(under: settings)
@@ -101,6 +102,7 @@ package enum OperationView: ~Escapable {
     case writeRecord(RecordWriteView)
     /// The view has only a name.
     case forgetJob(ClaimView)
+    case holdQuarantine(restarts: Bool)
 
     @_lifetime(copy reader)
     fileprivate init(_ kind: CommandKind, _ reader: inout ByteReader) throws(ByteDecodingError) {
@@ -116,6 +118,7 @@ package enum OperationView: ~Escapable {
         case .quota: self = .quota(try QuotaView(&reader))
         case .complete: self = .complete(try ClaimView(&reader))
         case .endQuarantine: self = .endQuarantine
+        case .holdQuarantine: self = .holdQuarantine(restarts: try reader.byte() != 0)
         case .changeRights: self = .changeRights(try RightsChangeView(&reader))
         case .changeCredentials: self = .changeCredentials(try CredentialChangeView(&reader))
         case .writeRecord: self = .writeRecord(try RecordWriteView(&reader))

@@ -41,6 +41,12 @@ package struct StateMachine: Sendable {
     }
     /// The end of the quarantine after a restore. Nothing is granted earlier.
     package internal(set) var quarantineUntil: LogTime = .zero
+    /// The quarantine that the operator has chosen for the restore.
+    var quarantineLength = Nanoseconds.zero
+    /// No command ends the quarantine before this time, because another cluster was seen.
+    var quarantineHeldUntil = LogTime.zero
+    /// Whether this cluster was restored, and has created no claim since.
+    package internal(set) var isUnusedSinceRestore = false
     /// Requests of clients that had last seen an earlier log time are refused, because their outcomes may already have
     /// been removed. Never decreases, even if the retention grows.
     var retentionFloor: LogTime = .zero
@@ -146,6 +152,9 @@ package struct StateMachine: Sendable {
         position.add(retentionFloor.rawValue)
         position.add(restoredThrough.rawValue)
         position.add(quarantineUntil.rawValue)
+        position.add(UInt64(bitPattern: quarantineLength.rawValue))
+        position.add(quarantineHeldUntil.rawValue)
+        position.add(isUnusedSinceRestore ? 1 : 0)
         position.add(UInt64(bitPattern: longestHold.current.rawValue))
         position.add(UInt64(bitPattern: longestHold.previous.rawValue))
         position.add(longestHold.since.rawValue)
@@ -256,6 +265,7 @@ package struct StateMachine: Sendable {
         case .quota(let quota): return setQuota(quota)
         case .complete(let claim): return complete(claim, by: identity, into: &output)
         case .endQuarantine: return endQuarantine()
+        case .holdQuarantine(let restarts): return holdQuarantine(restarting: restarts, into: &output)
         case .changeRights(let change): return changeRights(change, into: &output)
         case .changeCredentials(let change): return changeCredentials(change, by: identity, into: &output)
         case .writeRecord(let write): return writeRecord(write, command.header, into: &output)

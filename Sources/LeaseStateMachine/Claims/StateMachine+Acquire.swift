@@ -125,6 +125,7 @@ extension StateMachine {
         nameHash: UInt64
     ) -> ClaimSlot {
         let ttl = command.ttl
+        isUnusedSinceRestore = false
         var claim = ClaimRow(
             id: ClaimID(appliedIndex.rawValue), deadline: logTime + ttl, ttl: ttl, request: header.request)
         let isMember = command.capacity == Limits.unlimited

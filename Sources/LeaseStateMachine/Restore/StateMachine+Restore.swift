@@ -56,13 +56,16 @@ extension StateMachine {
         guard clock >= wallTime else { throw .clockBehind(snapshot: wallTime, clock: clock) }
         guard let base = Self.baseIndex(after: appliedIndex, of: wallTime, at: clock) else { throw .exhausted }
         abandonSnapshot()
-        endWaiters()
+        var output = ApplyOutput()
+        endWaiters(into: &output)
         appliedIndex = base
         wallTime = clock
         restoredThrough = ClaimID(base.rawValue)
         claimStore.budgetStore.markAllChanged()
         _ = updatePendingGrants()
-        quarantineUntil = quarantine > .zero ? logTime + min(quarantine, Limits.ttl.upperBound) : .zero
+        quarantineLength = min(max(quarantine, .zero), Limits.ttl.upperBound)
+        quarantineUntil = quarantine > .zero ? logTime + quarantineLength : .zero
+        (quarantineHeldUntil, isUnusedSinceRestore) = (.zero, true)
         #if PLANTED_BUGS
         if planted(.quarantineSkipped) { quarantineUntil = .zero }
         #endif
@@ -104,19 +107,17 @@ extension StateMachine {
 }
 
 extension StateMachine {
-    /// Ends all waiting claims in the order of their IDs. Nobody would notify these clients of a grant, so they must
-    /// acquire again.
-    private mutating func endWaiters() {
+    /// Ends all waiting claims in the order of their IDs. A quarantine has no waiters, so it only refuses acquires.
+    private mutating func endWaiters(into output: inout ApplyOutput) {
+        guard waiterCount > 0 else { return }
         var waiters: [ClaimID] = []
         for slot in claimStore.claims.allSlots
         where claimStore.claims[slot].id.rawValue > 0 && claimStore.claims[slot].phase == .waiting {
             waiters.append(claimStore.claims[slot].id)
         }
         waiters.sort()
-        var output = ApplyOutput()
         for id in waiters {
             if let slot = claimStore.claim(id) { endClaim(slot, .restored, into: &output) }
-            output.removeAll()
         }
     }
 
@@ -130,9 +131,28 @@ extension StateMachine {
     /// The remaining quarantine after a restore; zero if there is none.
     package var quarantineRemaining: Nanoseconds { logTime < quarantineUntil ? quarantineUntil - logTime : .zero }
 
+    /// Whether this cluster was restored from a backup.
+    package var isRestored: Bool { restoredThrough.rawValue > 0 }
+
+    /// Whether another cluster was seen in the last seconds, so that the quarantine cannot end.
+    package var isQuarantineHeld: Bool { logTime < quarantineHeldUntil }
+
+    /// How long one command holds the quarantine. That outlasts an election in the other cluster.
+    private static var holdTime: Nanoseconds { .seconds(5) }
+
+    /// Prolongs the quarantine of a restored cluster, or begins it again. Holders keep their leases.
+    mutating func holdQuarantine(restarting restarts: Bool, into output: inout ApplyOutput) -> Outcome {
+        guard isRestored else { return .refused(.malformed) }
+        endWaiters(into: &output)
+        quarantineHeldUntil = logTime + Self.holdTime
+        quarantineUntil = max(quarantineUntil, quarantineHeldUntil, restarts ? logTime + quarantineLength : .zero)
+        return .settingsChanged
+    }
+
     /// Ends the quarantine, when an operator knows that no client of the old cluster still relies on a lease.
     mutating func endQuarantine() -> Outcome {
         let remaining = quarantineRemaining
+        guard !isQuarantineHeld else { return .refused(.quarantined(remaining: remaining)) }
         if remaining > .zero { marks.hit(.quarantineEnded) }
         quarantineUntil = min(quarantineUntil, logTime)
         return .quarantineEnded(remaining: remaining)

@@ -25,7 +25,8 @@ internal import LeaseholdBase
 ///     position   index 8, log time 8, retention floor 8, wall-clock time 8, digest 16, restored through 8,
 ///                quarantine until 8, counts of leases 8, claims 8, instances 8, requests 8, ended claims 8, tenures 8,
 ///                longest hold time 8, that of the previous window 8, start of the window 8, number of periods without a
-///                leader 1, each with index 8, log time 8, duration 8
+///                leader 1, each with index 8, log time 8, duration 8; length of the quarantine 8, held until 8,
+///                unused since the restore 1
 ///     setting    key 2, value 8; all settings in the order of their keys
 ///     quota      limit 8, whether existing claims are still being counted 1, name length 1, last name counted,
 ///                prefix length 1, prefix; in the byte order of prefixes, after the settings

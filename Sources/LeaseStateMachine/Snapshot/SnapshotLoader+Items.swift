@@ -53,11 +53,15 @@ extension SnapshotLoader {
         for _ in 0..<6 { counts.append(Int(clamping: try body.uint64())) }
         machine.longestHold = try readLongestHold(&body)
         try machine.historyStore.leaderlessPeriods.load(&body)
+        machine.quarantineLength = Nanoseconds(Int64(clamping: try body.uint64()))
+        machine.quarantineHeldUntil = LogTime(try body.uint64())
+        machine.isUnusedSinceRestore = try body.byte() != 0
         guard machine.retentionFloor <= machine.logTime else {
             throw SnapshotItemError("retention floor is in the future")
         }
         guard machine.restoredThrough.rawValue <= machine.appliedIndex.rawValue,
-            machine.quarantineUntil <= machine.logTime + Limits.ttl.upperBound
+            machine.quarantineUntil <= machine.logTime + Limits.ttl.upperBound,
+            machine.quarantineLength <= Limits.ttl.upperBound, machine.quarantineHeldUntil <= machine.quarantineUntil
         else { throw SnapshotItemError("invalid restore") }
         manifest = SnapshotManifest(
             position: SnapshotPosition(

@@ -39,6 +39,7 @@ extension StateMachine {
                 (recordStore.count + Int(pending.claims) + Int(clamping: settings.expirationsPerEntry)) * Work.reorder
         case .changeRights(.setRules(let rules, _)): work = rules.count * Work.rule
         case .forgetJob: work = Work.jobRun
+        case .holdQuarantine: work = waiterCount == 0 ? 0 : claimCount * Work.visit + waiterCount * Work.claimChange
         case .settings, .endQuarantine, .changeRights, .changeCredentials: work = 0
         }
         return Work.entry + work

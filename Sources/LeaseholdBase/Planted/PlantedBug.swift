@@ -237,6 +237,7 @@ public enum PlantedBug: String, CaseIterable, Sendable {
     case rolledBackNodeVotesAgain = "rolled-back-node-votes-again"
     case divergedNodeStays = "diverged-node-stays"
     case voteBeforeObjections = "vote-before-objections"
+    case rivalIgnored = "rival-ignored"
     case cloneTrustedAtAnyAddress = "clone-trusted-at-any-address"
     case liveMemberReplaced = "live-member-replaced"
     case removalByOwnList = "removal-by-own-list"

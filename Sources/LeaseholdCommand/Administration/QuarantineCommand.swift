@@ -16,6 +16,8 @@ extension Subcommand {
             End the quarantine early if all clients of the old cluster have stopped, or if their longest TTL has passed
             since the old cluster stopped. Otherwise two clients may hold the same lease, and only resources that check
             fencing tokens are protected.
+
+            The command is refused while a declared node belongs to another cluster that has a leader.
             """,
         prerequisite: "while leasehold dev runs",
         example: "leasehold backup end-quarantine --force"
@@ -30,6 +32,12 @@ extension Subcommand {
         session.verificationCommand = "leasehold status"
         let answer = try session.perform { (core, now) throws(SubmissionError) in
             try core.submit(.endQuarantine, now: now)
+        }
+        if case .outcome(.refused(.quarantined)) = answer {
+            throw CommandError(
+                .wrongCluster,
+                "nothing was done: a declared node belongs to another cluster that has a leader; leasehold status says "
+                    + "which nodes to stop or empty")
         }
         guard case .outcome(.quarantineEnded(let remaining)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)

@@ -138,6 +138,7 @@ package enum JournalFormatter {
                 + (write.version.map { " version \($0)" } ?? "") + " claim \(write.claim)"
         case .forgetJob(let name): "forget the job \(name)"
         case .endQuarantine: "end the quarantine"
+        case .holdQuarantine(let restarts): restarts ? "restart the quarantine" : "hold the quarantine"
         case .changeRights(.setRules(let rules, _)): "set \(rules.count) rules"
         case .changeRights(.block(let identity)): "block \(identity)"
         case .changeRights(.unblock(let identity)): "unblock \(identity)"

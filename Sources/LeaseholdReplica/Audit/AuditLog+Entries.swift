@@ -86,6 +86,8 @@ extension AuditLog {
         case .quota(let quota):
             write(change, "set_quota", name: quota.prefix, outcome: quota.maxClaims.map { "\($0)" } ?? "unlimited")
         case .endQuarantine: write(change, "end_quarantine")
+        // A leader repeats it every second, and the log of the node has the reason.
+        case .holdQuarantine: break
         case .forgetJob(let name): write(change, "forget_job", name: name)
         case .changeRights(.setRules(let rules, _)):
             let replaced = output.replacedRules ?? []

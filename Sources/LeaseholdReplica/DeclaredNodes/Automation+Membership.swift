@@ -37,8 +37,7 @@ extension Automation {
             output.log(
                 .error, "restore_conflict",
                 "cluster \(old) still works, although this cluster was restored from its backup. Its nodes will not join "
-                    + "this one, and both may grant leases: stop this cluster before its quarantine ends. If it has ended, "
-                    + "\(Enrollment.divergenceAdvice)")
+                    + "this one. If both have granted leases, \(Enrollment.divergenceAdvice)")
             return nil
         }
         let steps = planner.steps

@@ -93,6 +93,9 @@ extension Automation {
         // A power loss can undo a first entry that is not durable. Nodes that had seen its cluster would refuse another.
         guard context.isInitialized else { return report }
         (report.cluster, report.timers) = (context.cluster, timers.timers)
+        // A node without a state does not know. Its leader reports it.
+        report.mayHaveGranted = context.restore?.isUnused != true && !context.checkpoints.isEmpty
+        report.rival = rival(of: context.cluster)
         report.hasLeader = context.leader != nil && context.leaderless <= reportLifetime
         (report.isReady, report.newestMembershipIndex) = (context.isReady, context.membershipIndex)
         if !context.committedMembership.members.isEmpty { report.membership = context.committedMembership }
@@ -226,7 +229,8 @@ extension Automation {
     private mutating func recordObjection(in report: NodeReport, _ context: AutomationContext) {
         let count = objections.received.count
         objections.record(report, process: process, isDeclared: declaration.list.contains(report.peerAddress), context)
-        if objections.received.count != count { nextCheck = context.now }
+        let mayBeRival = report.hasLeader && report.cluster != context.cluster && context.restore != nil
+        if objections.received.count != count || mayBeRival { nextCheck = context.now }
     }
 
     /// Whether a report could displace or stop a member. A clone has the name and the certificate of its original, and only

@@ -27,6 +27,9 @@ struct Automation: Sendable {
     var timers = MemberTimers()
     var voterCheck = VoterCheck()
     var objections = Objections()
+    /// What a leader proposes regularly, because its restored cluster has a rival.
+    var quarantineHold: Command.Operation?
+    var rivalLog = Throttle(interval: AutomationTimes.logInterval)
     /// The members whose state differs from this node's.
     var differingStates: [NodeID] = []
     var mismatchLog = Throttle(interval: AutomationTimes.logInterval)
@@ -116,6 +119,7 @@ struct Automation: Sendable {
     ) -> AutomationAction? {
         guard firstEntry == nil else { return nil }
         if compareStates(context, &output) { return .withdraw(.stateDiverged) }
+        checkRivals(context, &output)
         updateTimers(raft, context)
         let (enrollment, previousRequest) = (enrollment(context), joinRequest.take())
         mayBootstrap = enrollment.mayBootstrap

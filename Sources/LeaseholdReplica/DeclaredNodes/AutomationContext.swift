@@ -32,6 +32,8 @@ struct AutomationContext {
     let condition: NodeCondition
     let checkpoints: [StateCheckpoint]
     let rights: ClusterRights
+    /// Nil unless the cluster was restored from a backup.
+    let restore: (isUnused: Bool, isInQuarantine: Bool)?
 
     var now: MonotonicTime { time.monotonic }
 

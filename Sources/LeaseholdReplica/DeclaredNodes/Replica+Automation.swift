@@ -47,7 +47,8 @@ extension Replica {
             firstEntry: bootstrap.payload ?? [], isPaused: isAutomationPaused, isLevelChanging: isLevelChanging,
             isMembershipChanging: raft.membershipChangeInProgress != nil || operations.change != nil,
             condition: SelfCheck.condition(of: self, now: now), checkpoints: health.integrity.checkpoints(of: machine),
-            rights: machine.rights)
+            rights: machine.rights,
+            restore: machine.isRestored ? (machine.isUnusedSinceRestore, machine.quarantineRemaining > .zero) : nil)
     }
 
     /// Does the periodic work of a declared node. Each step can change the context of the next one.
@@ -73,6 +74,7 @@ extension Replica {
             automation.value.propose(confirmed, to: &raft, context, &output)
         case nil: break
         }
+        proposals.holdQuarantine(automation.value.quarantineHold, &raft, now: now)
         context = automationContext(at: now)
         if automation.value.checkStopWait(context, &output) {
             beginStop(now: now)

@@ -42,7 +42,9 @@ extension Replica {
         health.readiness.recordRoundTrip(begunAt: time, leaderApplied: committedIndex, ownApplied: appliedIndex)
     }
 
-    private var isSuspended: Bool { raft.isAbstaining && !automation.value.objections.isStarting }
+    private var isSuspended: Bool {
+        machine.isQuarantineHeld || raft.isAbstaining && !automation.value.objections.isStarting
+    }
 
     private var isVoter: Bool { raft.membership.isVoter(configuration.id) }
 }

@@ -83,7 +83,7 @@ package enum SelfCheck {
         if replica.clockStatus.isOutlier {
             add(.clockWrong, "its clock runs \(replica.clockStatus.name)", next: "repair its clock source")
         }
-        if replica.isLeader, replica.machine.quarantineRemaining > .zero {
+        if replica.isLeader, replica.machine.quarantineRemaining > .zero, !replica.machine.isQuarantineHeld {
             let remaining = formatRemaining(replica.machine.quarantineRemaining)
             add(
                 .quarantine, "no leases are granted for another \(remaining): the cluster was restored from a backup",
@@ -152,6 +152,7 @@ extension Automation {
                 Problem(.stateDiverged, "its state differs from the majority's, so it does not serve", next: next))
         case nil: break
         }
+        if let problem = rivalProblem(in: cluster, givesWay: quarantineHold != nil) { problems.append(problem) }
         guard let leader else { return problems }
         guard leader.peerAddress == declaration.own.peerAddress else {
             if let list = discovery.contact(named: leader.peerAddress)?.report.declared, list != declaration.list.names
@@ -162,12 +163,7 @@ extension Automation {
             }
             return problems
         }
-        if let other = discovery.contacts.first(where: { $0.report.cluster != cluster && $0.report.hasLeader })?.report
-        {
-            let cause = "\(other.peerAddress) belongs to cluster \(other.cluster), and both may grant leases"
-            problems.append(
-                Problem(.restoreConflict, cause, next: "see the manual: operate/backup-and-restore.md"))
-        }
+
         if state == .waiting {
             problems.append(
                 Problem(

@@ -29,6 +29,8 @@ struct Proposals: Sendable {
     var levelRaise = Internal()
     /// Raises of the minimum TTL. Only its `earliest` is used: the state machine shows when one was applied.
     var minimumTTLRaise = Internal()
+    /// The last hold of the quarantine that this node has proposed.
+    var lastHold: (hold: Command.Operation, term: Term, at: MonotonicTime)?
 
     /// The last entry in which this leader has proposed a change of credentials.
     var lastCredentialChange = LogIndex.zero

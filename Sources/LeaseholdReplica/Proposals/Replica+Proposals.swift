@@ -90,6 +90,7 @@ extension Replica {
         guard let ticket = admit(requester, as: identity, to: .proposals, units: work, isUrgent: isUrgent) else {
             return
         }
+        if machine.isRestored { proposals.holdQuarantine(automation.value.quarantineHold, &raft, now: now) }
         // A release or a block must not overtake the renewals of an earlier turn.
         if proposals.renewals.isDeferred { proposeRenewalBatch(now: now) }
         switch raft.propose(.command, payload: bytes, now: now) {

@@ -278,7 +278,8 @@ extension ModelRun {
         case .writeRecord(var write):
             write.flags += 1
             return Command(header, .writeRecord(write))
-        case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .changeRights, .changeCredentials, .forgetJob:
+        case .renew, .forceEnd, .transfer, .quota, .endQuarantine, .holdQuarantine, .changeRights, .changeCredentials,
+            .forgetJob:
             return command
         }
     }

@@ -41,7 +41,7 @@ extension ReferenceModel {
             return isUnknown ? need(.manage, "") : need(.manage, end.claim)
         case .writeRecord(let write): return validationError(of: write) == nil ? need(.hold, write.name) : nil
         case .forgetJob(let name): return need(.manage, name)
-        case .settings, .quota, .endQuarantine, .changeCredentials: return need(.administer, "")
+        case .settings, .quota, .endQuarantine, .holdQuarantine, .changeCredentials: return need(.administer, "")
         case .changeRights:
             let isAdministrator = who.hasPrefix("admin/") && !rights.blocked.contains(who)
             return isAdministrator ? nil : .denied(identity: who, .administer, name: "")

@@ -97,7 +97,7 @@ extension ReferenceModel {
         case .update, .transfer: return reserveLimit
         case .renew, .release, .complete, .cancel: return stateLimit
         case .forgetJob: return administers ? .max : reserveLimit
-        case .forceEnd, .settings, .quota, .endQuarantine, .changeRights, .changeCredentials:
+        case .forceEnd, .settings, .quota, .endQuarantine, .holdQuarantine, .changeRights, .changeCredentials:
             return administers ? .max : stateLimit
         case .writeRecord(let write):
             if write.content == nil { return renewalLimit }

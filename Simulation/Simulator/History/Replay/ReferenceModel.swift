@@ -222,6 +222,8 @@ struct ReferenceModel {
         case .release(let claim): return release(claim, header)
         case .complete(let claim): return complete(claim, header)
         case .endQuarantine: return endQuarantine()
+        // The model follows one cluster, and only a second one causes this command.
+        case .holdQuarantine: return .refused(.malformed)
         case .changeRights(let change): return changeRights(change)
         case .changeCredentials(let change): return changeCredentials(change, by: command.header.identity)
         case .cancel(let request): return cancel(request, header)
@@ -397,7 +399,7 @@ extension Command {
     fileprivate var endsClaim: Bool {
         switch operation {
         case .release, .complete, .cancel, .forceEnd: true
-        case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .changeRights,
+        case .acquire, .renew, .update, .settings, .transfer, .quota, .endQuarantine, .holdQuarantine, .changeRights,
             .changeCredentials, .writeRecord, .forgetJob:
             false
         }

@@ -1,0 +1,62 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdPeerWire
+internal import LeaseholdWire
+internal import Raft
+
+/// Two clusters must not both grant. A *rival* is another cluster with a leader, at a declared name.
+///
+/// The restored cluster gives way: its leader holds the quarantine while there is a rival, and begins it again if the rival
+/// may have granted leases. A cluster that already grants leases ignores a rival that has granted none. That rival holds
+/// its own quarantine, and one mistaken restore must not stop a healthy cluster.
+extension Automation {
+    /// The reports of declared nodes that belong to a rival.
+    func rivals(of cluster: ClusterID) -> [NodeReport] {
+        guard cluster != .uninitialized else { return [] }
+        return trustedReports.filter {
+            $0.cluster != cluster && $0.hasLeader && declaration.list.contains($0.peerAddress)
+        }
+    }
+
+    /// What this node sees itself.
+    func rival(of cluster: ClusterID) -> NodeReport.Rival {
+        rivals(of: cluster).map { $0.mayHaveGranted ? .mayHaveGranted : .unused }.max() ?? .absent
+    }
+
+    /// Decides what the leader of a restored cluster proposes, and logs a conflict.
+    mutating func checkRivals(_ context: AutomationContext, _ output: inout TurnOutput) {
+        quarantineHold = nil
+        guard let restore = context.restore else { return }
+        #if PLANTED_BUGS
+        if planted(.rivalIgnored) { return }
+        #endif
+        let members = trustedReports.filter {
+            $0.cluster == context.cluster && context.membership.member($0.identity.node)?.peerAddress == $0.peerAddress
+        }
+        let rival = members.reduce(rival(of: context.cluster)) { max($0, $1.rival) }
+        guard rival == .mayHaveGranted || rival == .unused && (restore.isUnused || restore.isInQuarantine) else {
+            return
+        }
+        quarantineHold = .holdQuarantine(restarts: rival == .mayHaveGranted)
+        guard let problem = rivalProblem(in: context.cluster, givesWay: true), rivalLog.allow(now: context.now) else {
+            return
+        }
+        output.log(.error, "restore_conflict", "\(problem.cause); \(problem.nextStep)")
+    }
+
+    /// - Parameter givesWay: Whether this cluster holds its quarantine.
+    func rivalProblem(in cluster: ClusterID, givesWay: Bool) -> Problem? {
+        let rivals = rivals(of: cluster)
+        guard !rivals.isEmpty else { return nil }
+        let names = rivals.map(\.peerAddress).joined(separator: ", ")
+        let effect =
+            givesWay
+            ? "so this restored cluster grants no leases"
+            : rivals.contains(where: \.mayHaveGranted)
+                ? "and both may grant leases" : "which is restored and grants nothing"
+        return Problem(
+            .restoreConflict, "another cluster has a leader at \(names), \(effect)",
+            next: "choose the cluster to keep; stop the nodes of the other, and start them with empty directories "
+                + "(manual: operate/backup-and-restore.md)")
+    }
+}

@@ -306,20 +306,25 @@ int32_t leasehold_remote_is_local(int32_t descriptor) {
     return leasehold_address_is_local(&address);
 }
 
+static int32_t write_address(const struct sockaddr *name, socklen_t length, char *buffer, size_t capacity) {
+    char host[64], port[8];
+    if (getnameinfo(name, length, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) != 0) return -1;
+    snprintf(buffer, capacity, name->sa_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
+    return 0;
+}
+
+int32_t leasehold_address_text(const leasehold_address *address, char *buffer, size_t capacity) {
+    return write_address(raw(address), address->length, buffer, capacity);
+}
+
 void leasehold_remote_address(int32_t descriptor, char *buffer, size_t capacity) {
     struct sockaddr_storage name = {0};
     socklen_t length = sizeof name;
-    char host[64], port[8];
     if (peer_name(descriptor, &name, &length) < 0) {
         snprintf(buffer, capacity, "an unknown address");
     } else if (name.ss_family != AF_INET && name.ss_family != AF_INET6) {
         snprintf(buffer, capacity, "this machine");
-    } else if (
-        getnameinfo(
-            (const struct sockaddr *)&name, length, host, sizeof host, port, sizeof port,
-            NI_NUMERICHOST | NI_NUMERICSERV) == 0) {
-        snprintf(buffer, capacity, name.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host, port);
-    } else {
+    } else if (write_address((const struct sockaddr *)&name, length, buffer, capacity) < 0) {
         snprintf(buffer, capacity, "an unknown address");
     }
 }

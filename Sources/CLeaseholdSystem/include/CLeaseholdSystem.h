@@ -58,6 +58,8 @@ int32_t leasehold_address_is_any(const leasehold_address *address);
 int32_t leasehold_address_is_local(const leasehold_address *address);
 // Whether a network interface of this machine has the IP address.
 int32_t leasehold_address_is_assigned(const leasehold_address *address);
+// Writes an IP address with its port, IPv6 in brackets. Returns 0, or -1 for another kind of address.
+int32_t leasehold_address_text(const leasehold_address *address, char *buffer, size_t capacity);
 int32_t leasehold_address_unix(const char *path, leasehold_address *address);
 // Resolves a name, which may wait for a name server. Returns the number of addresses, or -1 with a reason.
 int32_t leasehold_resolve(

@@ -13,6 +13,8 @@ package struct ClusterInitializer: Sendable {
         case seen(ClusterID, by: String)
         /// The endpoints belong to several clusters, or would found several.
         case ambiguous
+        /// Several nodes have this declared name.
+        case sharedName(String)
         /// No cluster was founded, for this reason. Nil if no node has answered.
         case notFounded(String?)
         /// A cluster may have been founded. Another run finds it, or founds it.
@@ -38,8 +40,17 @@ package struct ClusterInitializer: Sendable {
     package var outcomeAtTimeout: Outcome { mayHaveFounded ? .unknown : .notFounded(obstacle) }
 
     /// Records the responses of a round.
+    /// - Parameter responders: The nodes that have answered at any address of the endpoints.
     /// - Returns: Nil if another round follows.
-    package mutating func record(_ responses: [InitializeResponse]) -> Outcome? {
+    package mutating func record(_ responses: [InitializeResponse], from responders: [InitializeResponder] = [])
+        -> Outcome?
+    {
+        // A ticket has been sent only after a round without such a name.
+        if request.ticket == nil, founded == nil,
+            let shared = responders.first(where: { one in responders.contains { $0.name == one.name && $0 != one } })
+        {
+            return .sharedName(shared.name)
+        }
         let sent = request.ticket.take()
         var (clusters, tickets) = ([ClusterID](), [InitializeRequest.Ticket]())
         var (isReady, refusal, reason) = (false, Outcome?.none, String?.none)

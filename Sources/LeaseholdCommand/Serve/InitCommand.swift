@@ -87,6 +87,11 @@ func initializeCluster(
     case .ambiguous:
         throw CommandError(
             .wrongCluster, "the endpoints belong to different clusters or lists of nodes; give those of one cluster")
+    case .sharedName(let name):
+        throw CommandError(
+            .wrongCluster,
+            "no cluster was founded: several nodes call themselves \(name). Give each node a name of its own, and list "
+                + "all names in --nodes")
     case .notFounded(let reason?):
         throw CommandError(.notReady, "no cluster was founded: \(reason). Correct that, and repeat this command")
     case .notFounded(nil):
@@ -110,7 +115,7 @@ extension ClusterInitializer {
                 let probe = try ClusterProbe.ask(
                     .initialize(request), at: endpoints.compactMap { Endpoint($0) },
                     within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), certificates: certificates)
-                if let outcome = record(probe.initializeResponses) { return outcome }
+                if let outcome = record(probe.initializeResponses, from: probe.initializeResponders) { return outcome }
                 identityError = probe.identityError ?? probe.endpointError(areDefault: false)
             } catch { throw CommandError(error) }
             // A proxy closes connections during the TLS handshake until its node has started.

@@ -32,6 +32,9 @@ package struct ClusterProbe: ~Copyable {
         /// The status, also of nodes that a node reports.
         case statusOfMembers
         case initialize(InitializeRequest)
+
+        /// Whether it goes to each address of a name, because different nodes may answer there.
+        var asksAllAddresses: Bool { self != .status && self != .statusOfMembers }
     }
 
     private struct Target {
@@ -51,6 +54,7 @@ package struct ClusterProbe: ~Copyable {
     private(set) var clusters: [(endpoint: Endpoint, cluster: ClusterID)] = []
     /// The responses to ``Question/initialize(_:)``.
     private(set) var initializeResponses: [InitializeResponse] = []
+    private(set) var initializeResponders: [InitializeResponder] = []
     /// Nodes that are running but report no status: their cluster is not bootstrapped, or they are stopping.
     private(set) var refusals: [Endpoint] = []
     /// Nodes that closed the connection: they accept no more clients, or are stopping.
@@ -114,6 +118,10 @@ package struct ClusterProbe: ~Copyable {
         while let end = probe.waitEnd, SystemClocks.monotonic < end {
             try probe.loop.wait(until: end, into: &probe.events)
             for index in probe.events.indices { probe.handle(probe.events[index]) }
+            guard question.asksAllAddresses else { continue }
+            for address in probe.loop.addresses(behind: endpoints.map(\.description)).compactMap({ Endpoint($0) }) {
+                probe.dial(address, isNamed: false)
+            }
         }
         return probe
     }
@@ -145,7 +153,7 @@ package struct ClusterProbe: ~Copyable {
         targets.append(
             Target(
                 endpoint: endpoint, isNamed: isNamed, connection: connection, dialedAt: now,
-                answerDeadline: now + Self.connectTimeout))
+                answerDeadline: clusters.isEmpty ? now + Self.connectTimeout : targets[0].answerDeadline))
     }
 
     private mutating func handle(_ event: LoopEvent) {
@@ -212,7 +220,7 @@ extension ClusterProbe {
         case hello(ClusterID, byteCount: Int)
         case leaderNotice(byteCount: Int)
         case status(NodeStatus)
-        case initialization(InitializeResponse)
+        case initialization(InitializeResponder, InitializeResponse)
         case refusal(Refusal)
         case connectionError(ConnectionErrorMessage)
         case http
@@ -237,7 +245,9 @@ extension ClusterProbe {
                 let response = try ClientResponseView(decoding: body)
                 switch response.header.kind {
                 case .status: self = .status(try NodeStatus(decoding: response.body))
-                case .initialization: self = .initialization(try InitializeResponse(decoding: response.body))
+                case .initialization:
+                    let (responder, result) = try InitializeResponder.decode(response.body)
+                    self = .initialization(responder, result)
                 case .refused: self = .refusal(try Refusal(decoding: response.body))
                 default: self = .invalid
                 }
@@ -258,8 +268,9 @@ extension ClusterProbe {
             case .status(let status):
                 finish(index)
                 record(status, from: targets[index])
-            case .initialization(let response):
-                initializeResponses.append(response)
+            case .initialization(let responder, let response):
+                if targets[index].isNamed { initializeResponses.append(response) }
+                initializeResponders.append(responder)
                 finish(index)
             case .refusal(let refusal):
                 if refusal.code == .denied { identityError = CommandError(.denied, refusal.message) }

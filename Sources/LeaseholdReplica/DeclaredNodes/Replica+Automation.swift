@@ -116,7 +116,8 @@ extension Replica {
             return refuseRequest(requester, with: Refusal(.denied, message: message))
         }
         let (header, response) = (responseHeader(for: requester, .initialization), initialize(request, now: now))
-        output.send(to: requester.connection) { response.encodeFrame(header, into: &$0) }
+        let responder = InitializeResponder(name: peers.addresses.peerAddress, process: process)
+        output.send(to: requester.connection) { response.encodeFrame(header, from: responder, into: &$0) }
     }
 
     /// Handles one request of `leasehold init`, whose caller is authorized.

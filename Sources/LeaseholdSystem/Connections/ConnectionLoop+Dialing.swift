@@ -47,6 +47,13 @@ extension ConnectionLoop {
         }
     }
 
+    /// The IP addresses, with their ports, of those endpoints whose last lookup has found several. A dial of such a name
+    /// reaches only one of them.
+    package func addresses(behind endpoints: [String]) -> [String] {
+        endpoints.compactMap { Endpoint($0).flatMap(addressCache.knownAddresses) }.filter { $0.count > 1 }
+            .flatMap { $0.compactMap(\.text) }
+    }
+
     /// Continues a dial without its lookup. Returns false if no addresses are known.
     mutating func connectToKnownAddresses(_ slot: Int, _ events: inout [LoopEvent]) -> Bool {
         guard keepsAddresses, let endpoint = table[slot].dial?.endpoint,

@@ -4,6 +4,12 @@ internal import LeaseholdBase
 /// A socket address in the form of the kernel.
 struct SocketAddress: Sendable {
     var raw: leasehold_address
+
+    /// Such as `10.0.0.1:7401` or `[::1]:7401`. Nil if it is no IP address.
+    var text: String? {
+        var (address, buffer) = (raw, [CChar](repeating: 0, count: 80))
+        return unsafe leasehold_address_text(&address, &buffer, buffer.count) == 0 ? decodeCString(buffer) : nil
+    }
 }
 
 /// Why an endpoint could not be resolved.

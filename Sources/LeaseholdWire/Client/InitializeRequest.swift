@@ -43,6 +43,23 @@ package struct InitializeRequest: Hashable, Sendable {
     }
 }
 
+/// The node that responds to an ``InitializeRequest``. It precedes the response in its frame.
+package struct InitializeResponder: Hashable, Sendable {
+    /// Its declared name.
+    package var name: String
+    package var process: Incarnation
+
+    package init(name: String, process: Incarnation) { (self.name, self.process) = (name, process) }
+
+    /// Decodes the body of a response frame.
+    package static func decode(_ body: RawSpan) throws(ByteDecodingError) -> (InitializeResponder, InitializeResponse) {
+        var reader = ByteReader(body)
+        let name = try reader.shortText(upTo: WireLimits.addressBytes)
+        let responder = InitializeResponder(name: name, process: Incarnation(try reader.uint64()))
+        return (responder, try InitializeResponse(decoding: try reader.slice(reader.remaining)))
+    }
+}
+
 /// The response to an ``InitializeRequest``.
 package enum InitializeResponse: Hashable, Sendable {
     /// This node or a declared one belongs to a cluster.
@@ -84,8 +101,10 @@ package enum InitializeResponse: Hashable, Sendable {
         bytes.appendNoOptionalFields()
     }
 
-    package func encodeFrame(_ header: ResponseHeader, into bytes: inout [UInt8]) {
+    package func encodeFrame(_ header: ResponseHeader, from responder: InitializeResponder, into bytes: inout [UInt8]) {
         let start = header.begin(in: &bytes)
+        bytes.append(shortText: responder.name)
+        bytes.append(uint64: responder.process.rawValue)
         encode(into: &bytes)
         FrameWriter.finish(at: start, in: &bytes)
     }

@@ -5,12 +5,14 @@ internal import LeaseholdWire
 ///
 ///     request   | correlation u64 | requests disk space u8 |
 ///     response  | correlation u64 | requests disk space u8 | clock u64 | applied u64 | disk is low u8 |
-///               | must store u64 | count u8 | links u64 … |
+///               | date u64 | must store u64 | count u8 | links u64 … |
 package struct PeerPing: Hashable, Sendable {
     /// The status of a node when it answers a ping.
     package struct Report: Hashable, Sendable {
         /// A reading of the node's monotonic clock.
         package var clock: MonotonicTime
+        /// A reading of its wall clock. Zero if it does not tell.
+        package var date: WallTime
         /// The last entry that the node has applied, or knows as committed and is about to apply.
         package var applied: LogIndex
         /// Whether the node has no disk space for new leases.
@@ -22,10 +24,12 @@ package struct PeerPing: Hashable, Sendable {
         package var links: [NodeID]
 
         package init(
-            clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool = false, mustStore: LogIndex = .zero,
+            clock: MonotonicTime, applied: LogIndex, isDiskLow: Bool = false, date: WallTime = .zero,
+            mustStore: LogIndex = .zero,
             links: [NodeID] = []
         ) {
             self.clock = clock
+            self.date = date
             self.applied = applied
             self.isDiskLow = isDiskLow
             self.mustStore = mustStore
@@ -58,6 +62,7 @@ package struct PeerPing: Hashable, Sendable {
             bytes.append(uint64: report.clock.rawValue)
             bytes.append(uint64: report.applied.rawValue)
             bytes.append(flag: report.isDiskLow)
+            bytes.append(uint64: report.date.rawValue)
             bytes.append(uint64: report.mustStore.rawValue)
             bytes.append(nodes: report.links)
         }
@@ -71,7 +76,8 @@ package struct PeerPing: Hashable, Sendable {
         if reader.remaining > 0 {
             report = Report(
                 clock: MonotonicTime(try reader.uint64()), applied: LogIndex(try reader.uint64()),
-                isDiskLow: try reader.flag(), mustStore: LogIndex(try reader.uint64()), links: try reader.nodes())
+                isDiskLow: try reader.flag(), date: WallTime(try reader.uint64()),
+                mustStore: LogIndex(try reader.uint64()), links: try reader.nodes())
         }
         try reader.expectEnd()
     }

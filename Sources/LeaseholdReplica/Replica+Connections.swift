@@ -216,7 +216,7 @@ extension Replica {
 
     /// Closes the connections whose handshake, frame or responses have taken too long, or whose credential has expired.
     mutating func closeTimedOutConnections(now: TimeReading) {
-        if sessions.credentialClock.advance(to: now.wall) { enforceProofs() }
+        if sessions.credentialClock.advance(to: now.wall + health.date.correction) { enforceProofs() }
         guard now.monotonic >= sessions.nextCheck else { return }
         var late = sessions.checkTimeouts(now: now.monotonic)
         if let connection = reads.connectionPaused(before: now.monotonic - ReplicaLimits.pausedReadTimeout) {

@@ -37,6 +37,8 @@ extension Replica {
     package var linkCount: Int { peers.links.count }
     /// This node's ID and incarnation, as it names them in its messages.
     package var directory: NodeIdentity { identity }
+    /// The date of the majority minus this node's, if they are far apart.
+    package var dateCorrection: Nanoseconds { health.date.correction }
     /// The random number of this start, as other nodes know it.
     package var process: Incarnation { automation.value.process }
     /// The highest batch that this node has seen of each other member's directory.

@@ -228,9 +228,10 @@ package final class SimulatedNode: SimulatedProcess {
 
     /// Ends the replica's turn and starts to carry out its effects.
     private func endTurn(_ now: TimeReading, _ world: World) {
-        (wallTime, highestWallTime) = (now.wall, max(highestWallTime, now.wall))
         replaceConnections(now, world)
         running?.replica.endTurn(now: now)
+        wallTime = now.wall + (running?.inPlace { $0.dateCorrection } ?? .zero)
+        highestWallTime = max(highestWallTime, now.wall, wallTime)
         if isStopRequested, running?.inPlace({ $0.acceptsConnections }) == false { isListening = false }
         processor?.chargeTurn(appliedThrough: running?.inPlace { $0.appliedIndex } ?? .zero, world)
         world.checks.checkTurn(of: self, world)

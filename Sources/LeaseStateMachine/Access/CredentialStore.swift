@@ -104,15 +104,13 @@ package struct CredentialStore: Sendable {
         return true
     }
 
-    /// Removes the credentials that have expired. Returns whether there were any.
-    /// - Complexity: O(n log n).
-    mutating func removeExpired(at time: WallTime) -> Bool {
-        let expired = entries.filter { $0.credential.expiresAt <= time }
-        guard !expired.isEmpty else { return false }
-        for entry in expired { digest &-= entry.digest }
-        entries.removeAll { $0.credential.expiresAt <= time }
-        keys = keys.filter { position(of: $0.id) != nil }
-        return true
+    /// Whether no credential can be added.
+    package var isFull: Bool { entries.count >= Limits.credentials }
+
+    /// The credential that has expired first, if any has.
+    /// - Complexity: O(n).
+    func firstExpired(at time: WallTime) -> CredentialID? {
+        entries.lazy.map(\.credential).filter { $0.expiresAt <= time }.min { $0.expiresAt < $1.expiresAt }?.id
     }
 
     mutating func removeAll() { self = CredentialStore() }

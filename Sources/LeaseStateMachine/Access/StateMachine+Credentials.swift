@@ -18,7 +18,10 @@ extension StateMachine {
             if let known = credentials.credential(withHash: hash) {
                 return known.identity == credential.identity ? .credential(.created(known.id)) : .refused(.malformed)
             }
-            output.hasRemovedCredentials = credentials.removeExpired(at: wallTime)
+            // One wrong date must delete nothing. So only a full table does, and a leader checks its date before that.
+            if credentials.isFull, let expired = credentials.firstExpired(at: wallTime) {
+                output.hasRemovedCredentials = credentials.remove(expired)
+            }
             guard let allowing = rightsAfterCreation(of: credential), credentials.add(credential, hash: hash) else {
                 return .credential(.limitReached)
             }

@@ -3,7 +3,7 @@ package import LeaseholdBase
 
 /// Why a state cannot be restored.
 package enum RestoreError: Error, Hashable, Sendable, CustomStringConvertible {
-    /// The clock is behind the wall-clock time of the state, so the new cluster could reuse tokens.
+    /// The clock has never been set, and is behind the state. The new cluster could reuse tokens.
     case clockBehind(snapshot: WallTime, clock: WallTime)
     /// The first index of the new cluster would be above 2⁵².
     case exhausted
@@ -40,6 +40,9 @@ extension StateMachine {
     /// hour is more than the clocks of machines usually differ. Two restores of the same backup are as many ticks apart
     /// as the time between them.
     ///
+    /// Either of the two dates may be wrong if the state is from the future, so the base is above both. If they are more
+    /// than an hour apart, it also grows with the clock, so that a second restore of the state begins higher.
+    ///
     /// **Claims.** Old claims keep their slots until their deadlines. Renewals of them are answered with
     /// `ended(restored)`. Nothing is granted until the quarantine has passed on the log clock. After a quarantine of
     /// the longest TTL that any setting allows, every claim that was granted or renewed after the backup has expired.
@@ -53,7 +56,7 @@ extension StateMachine {
     ///   - quarantine: How long nothing is granted. With zero, only fencing tokens protect resources.
     /// - Returns: The new ``appliedIndex``. The first entry of the new cluster has the next index.
     package mutating func restore(at clock: WallTime, quarantine: Nanoseconds) throws(RestoreError) -> LogIndex {
-        guard clock >= wallTime else { throw .clockBehind(snapshot: wallTime, clock: clock) }
+        guard clock >= wallTime || !clock.isUnset else { throw .clockBehind(snapshot: wallTime, clock: clock) }
         guard let base = Self.baseIndex(after: appliedIndex, of: wallTime, at: clock) else { throw .exhausted }
         abandonSnapshot()
         var output = ApplyOutput()
@@ -98,7 +101,8 @@ extension StateMachine {
         let (then, now) = (LogIndex(ticksAt: wallTime).rawValue, LogIndex(ticksAt: clock).rawValue)
         let elapsed = now - min(now, then)
         let isOnTheClock = !clock.isUnset && last.rawValue <= then + maxSkewTicks
-        let base = max(LogIndex(now), max(last.next, last + elapsed + (isOnTheClock ? 0 : 1 << 40)))
+        var base = max(LogIndex(max(now, then)), max(last.next, last + elapsed + (isOnTheClock ? 0 : 1 << 40)))
+        if then > now + maxSkewTicks { base = base + (now - min(now, last.rawValue)) }
         return base < .maxFirst ? base : nil
     }
 

@@ -38,7 +38,7 @@ extension Subcommand {
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
             Stop all nodes of the old cluster first. Its clients learn that their leases have ended (restored). The
-            clock of this machine must be right: the command fails if it is behind the backup.
+            clock of this machine must be right. Tokens continue above both its date and that of the backup.
 
             A backup does not contain the leases that were granted after it was saved. So the new cluster grants none
             until these must have expired: after 24h, the longest possible TTL, unless you give --quarantine. The
@@ -290,7 +290,13 @@ package struct RestoredNode {
         let advice =
             proposal.duration < plan.quarantine
             ? "\n\(proposal.advice)\n" : proposal.duration > plan.quarantine ? "\n\(proposal.warning)\n" : ""
-        return fieldTable(rows.map { (key: $0.0, value: $0.1) }) + advice + rightsText + nextSteps
+        return fieldTable(rows.map { (key: $0.0, value: $0.1) }) + advice + dateWarning + rightsText + nextSteps
+    }
+
+    private var dateWarning: String {
+        guard backup.header.wallTime > plan.header.wallTime else { return "" }
+        return "\nThe backup is from the future: this machine's clock says \(calendarTime(plan.header.wallTime)) UTC. "
+            + "The new tokens are above both dates.\nIf this clock is wrong, correct it, and restore again.\n"
     }
 
     private var nextSteps: String {

@@ -39,7 +39,7 @@ package struct Restoration: Sendable {
     /// - Parameters:
     ///   - backup: The backup.
     ///   - node: The ID and addresses of the new node. The old cluster may have used the ID.
-    ///   - clock: The wall clock. A clock behind the backup is refused.
+    ///   - clock: The wall clock.
     ///   - quarantine: How long no leases are granted. With zero, only fencing tokens protect against holders in the
     ///     old cluster.
     ///   - seed: A random number, another one for each restore. The cluster ID and the incarnation are derived from it.

@@ -10,6 +10,7 @@ struct NodeHealth: Sendable {
     var outages: OutageMonitor
     var diskSpace = DiskSpaceState()
     var integrity = StateIntegrity()
+    var date = DateStatus()
     var commitStallLog = Throttle(interval: .seconds(10))
     /// The bytes that problems have added to the last status. The next one is admitted at that size.
     var statusTextBytes = 0

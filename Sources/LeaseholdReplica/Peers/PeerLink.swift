@@ -104,6 +104,8 @@ struct PeerLink: Sendable {
     private(set) var reportedLinks: (nodes: [NodeID], at: MonotonicTime)?
     /// The other node's clock, compared with this node's.
     var clock: ClockComparison
+    /// The other node's wall clock, and when that reading arrived.
+    var date: (reading: WallTime, at: MonotonicTime)?
     /// Nil until the first handshake is complete.
     var evidence: DirectoryEvidence?
     /// The batch in the evidence when the last handshake was sent.

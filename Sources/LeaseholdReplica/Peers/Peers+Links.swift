@@ -90,6 +90,8 @@ extension Peers {
         warnIfDistant(index, &output)
         guard let report = response.report else { return nil }
         self[index].clock.recordExchange(sentAt: probe.at, reading: report.clock, receivedAt: now)
+        // A response that has waited for a paused process would show a date in the past.
+        if now - probe.at < DateComparison.maxRoundTrip, report.date != .zero { self[index].date = (report.date, now) }
         return (probe.at, report.applied)
     }
 

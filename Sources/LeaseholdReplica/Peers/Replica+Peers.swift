@@ -149,6 +149,15 @@ extension Replica {
             processRaftEffects(now: now)
         }
         if raft.isLeader { peers.logClockVerdicts(&output) }
+        guard health.date.update(peers, raft.membership, now: now, &output), !health.date.outvoting.isEmpty,
+            stopState == .running, !raft.isTransferring,
+            let target = verdict?.bestSuccessor(
+                of: raft, where: { $0.isCaughtUp && health.date.outvoting.contains($0.id) }),
+            health.date.transfers.allow(now: now.monotonic)
+        else { return }
+        log(.info, "clock_transfer", "transferring leadership to node \(target), which has the date of the majority")
+        startTransfer(to: target, now: now)
+        processRaftEffects(now: now)
     }
 
     // MARK: Messages
@@ -176,7 +185,7 @@ extension Replica {
         throws(ByteDecodingError)
     {
         var ping = try PeerPing(decoding: body)
-        ping.report = pingReport(for: sender, now: now.monotonic)
+        ping.report = pingReport(for: sender, now: now.monotonic, date: now.wall)
         if ping.requestsDiskSpace {
             journal.requestSpaceCheck()
             ping.requestsDiskSpace = false
@@ -184,10 +193,10 @@ extension Replica {
         output.send(to: session.connection) { ping.encodeFrame(into: &$0) }
     }
 
-    func pingReport(for receiver: NodeID?, now: MonotonicTime) -> PeerPing.Report {
+    func pingReport(for receiver: NodeID?, now: MonotonicTime, date: WallTime = .zero) -> PeerPing.Report {
         let isLagging = receiver != nil && raft.peers.contains { $0.id == receiver && $0.isLagging }
         return PeerPing.Report(
-            clock: now, applied: max(appliedIndex, committedIndex), isDiskLow: journal.isDiskLow,
+            clock: now, applied: max(appliedIndex, committedIndex), isDiskLow: journal.isDiskLow, date: date,
             mustStore: isLagging ? raft.lastIndex : .zero, links: peers.connected)
     }
 

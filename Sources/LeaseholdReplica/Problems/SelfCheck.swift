@@ -83,6 +83,7 @@ package enum SelfCheck {
         if replica.clockStatus.isOutlier {
             add(.clockWrong, "its clock runs \(replica.clockStatus.name)", next: "repair its clock source")
         }
+        if let problem = replica.health.date.problem { add(problem.code, problem.cause, next: problem.nextStep) }
         if replica.isLeader, replica.machine.quarantineRemaining > .zero, !replica.machine.isQuarantineHeld {
             let remaining = formatRemaining(replica.machine.quarantineRemaining)
             add(

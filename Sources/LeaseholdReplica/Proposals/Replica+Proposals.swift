@@ -53,6 +53,13 @@ extension Replica {
             refuseRequest(requester, with: refusal)
         } else if changesRights, let refusal = blockRefusal(bytes) {
             refuseRequest(requester, with: refusal)
+        } else if view.kind == .changeCredentials, machine.credentials.isFull,
+            case .changeCredentials(.create) = view.operation,
+            !DateComparison(peers, raft.membership, now: now).isConfirmed
+        {
+            let message = "no majority confirms the leader's date, by which it would delete an expired credential"
+            refuseRequest(
+                requester, with: Refusal(.notReady, scope: .request, retryAfter: .seconds(1), message: message))
         } else if view.header.request.instance >= .clusterTiming {
             // Higher instances are reserved for the cluster's own commands.
             refuseInvalidRequest(requester, with: .malformed)

@@ -90,7 +90,8 @@ extension ReferenceModel {
             }
             let second = wallTime.rawValue / 1_000_000_000
             let lastSecond = ttl.map { (wallTime + $0).rawValue / 1_000_000_000 } ?? .max
-            credentials.removeAll { $0.lastSecond < second }
+            let expired = credentials.filter { $0.lastSecond < second }.min { $0.lastSecond < $1.lastSecond }
+            if credentials.count == Limits.credentials { credentials.removeAll { $0.id == expired?.id } }
             guard credentials.count < Limits.credentials else { return .credential(.limitReached) }
             let rule = RightsRule(identity: identity, right: .hold, prefix: "")
             if creator.isEmpty, rights.version == 0, !rights.rules.contains(rule) { rights.rules.append(rule) }

@@ -18,6 +18,7 @@ extension PlantedBug {
             Self.readersAndWriters(plan)
         case .partialSnapshotKept: Self.interruptedSnapshot(plan)
         case .removalWithoutMajority: Self.listOfDeadNodes(plan)
+        case .stoppingVoterCounted: Self.simultaneousStops(plan)
         case .fullLeaderRefuses: Self.fullDiskOfLeader(plan)
         case .waiterExtendedByRetry: Self.lostAnswersOfWaiters(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
@@ -64,6 +65,16 @@ extension PlantedBug {
         declared.changes = (0..<5).map { DeclaredPlan.ListChange(at: 30_000, node: $0, list: [2, 3, 4]) }
         plan.declared = declared
         plan.faults.append(fault(plan, .crash, at: 10_000, lasts: 45_000, .processIndices([3, 4])))
+        return plan
+    }
+
+    /// All voters are asked to stop at once.
+    private static func simultaneousStops(_ plan: Plan) -> Plan {
+        var (plan, declared) = (plain(plan, nodes: 3), DeclaredPlan(list: Array(0..<3), nodes: 3))
+        declared.stopWait = 5_000
+        (plan.declared, plan.faultDuration) = (declared, 20_000)
+        (plan.network.latencyAtLeast, plan.network.latencyAtMost) = (2_000, 4_000)
+        plan.faults.append(fault(plan, .gracefulStop, at: 10_000, lasts: 8_000, .processIndices([0, 1, 2])))
         return plan
     }
 

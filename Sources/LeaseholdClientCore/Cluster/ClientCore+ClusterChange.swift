@@ -6,12 +6,14 @@ import LeaseholdWire
 extension ClientCore {
     /// Records that a node belongs to another cluster, and moves there if nothing ties the client to its own.
     /// - Returns: Whether the client has moved.
-    mutating func changeCluster(to other: ClusterID, reportedBy index: Int) -> Bool {
+    mutating func changeCluster(after welcome: ServerHello, from index: Int) -> Bool {
+        let other = welcome.cluster
         connections.recordCluster(other, of: index, isOwn: false, now: context.now)
-        guard configuration.clusterID == .uninitialized else { return false }
+        guard configuration.clusterID == .uninitialized, welcome.leader.node != nil else { return false }
         context.marks.hit(.otherClusterSeen)
         guard let since = cluster.recordOtherCluster(other, now: context.now), managedLeaseCount == 0,
-            connections.allReport(other, since: since)
+            connections.wereAllTried(since: since),
+            welcome.predecessor == cluster.id || connections.isReportedByMajority(other, since: since)
         else { return false }
         moveToCluster(other, of: index)
         return true

@@ -6,11 +6,10 @@ import LeaseholdWire
 ///
 /// A cluster that was restored from a backup has a new ID, usually at the same addresses. A client without a configured
 /// cluster ID stays with the first cluster that it reached. It moves to another one only when it holds no lease, and
-/// when all endpoints that it reaches have reported the same other cluster for longer than requests last.
+/// when that one has been the only cluster with a leader at its endpoints for longer than requests last.
 ///
-/// This is slow on purpose. A single node of another cluster, reached through a wrong address or DNS record, must not
-/// attract clients. A client does move if its addresses lead only to a wrong cluster for that long. It then competes
-/// with the clients there, under valid tokens of that cluster. A configured cluster ID prevents this.
+/// One endpoint is enough if the other cluster names the client's as its predecessor. Any other cluster needs a majority of
+/// the endpoints, so that one wrong address or DNS record attracts no client. A configured cluster ID prevents any move.
 struct ClusterView: Sendable {
     /// Another cluster that endpoints report instead of this one.
     private struct Replacement {
@@ -24,6 +23,8 @@ struct ClusterView: Sendable {
 
     private let configuration: ClientConfiguration
     private(set) var id: ClusterID
+    /// The cluster from whose backup this one was restored, or uninitialized.
+    private(set) var predecessor = ClusterID.uninitialized
     /// The strictest rule that was configured or reported.
     private(set) var validityRule: ValidityRule
     private(set) var limits = AdvertisedLimits()
@@ -49,6 +50,7 @@ struct ClusterView: Sendable {
     mutating func apply(_ welcome: ServerHello) {
         validityRule = validityRule.strictest(with: welcome.validityRule)
         limits = welcome.limits
+        predecessor = welcome.predecessor
         recordLogTime(welcome.logTime)
     }
 
@@ -86,10 +88,10 @@ struct ClusterView: Sendable {
         replacement.map { now - $0.searchingSince < changeDelay * 2 } ?? false
     }
 
-    /// Records that a node belongs to the client's cluster, which therefore still exists.
-    mutating func recordOwnCluster() { replacement = nil }
+    /// Records that the client's cluster has a leader.
+    mutating func recordOwnLeader() { replacement = nil }
 
-    /// Records that a node belongs to another cluster.
+    /// Records that a node belongs to another cluster, which has a leader.
     /// - Returns: Since when all endpoints must have agreed for the client to move there, or nil if it is too early.
     mutating func recordOtherCluster(_ other: ClusterID, now: MonotonicTime) -> MonotonicTime? {
         let known = replacement.flatMap { now - $0.reportedAt < changeDelay ? $0 : nil }

@@ -197,6 +197,7 @@ extension ClientCore {
     /// Handles a node's report about the leader.
     mutating func handleLeaderReport(_ hint: LeaderHint, from index: Int) {
         recordLeaderKnown(hint.node != nil, at: index)
+        if hint.node != nil { cluster.recordOwnLeader() }
         let (formerLeader, formerTerm) = (connections.reportedLeader, connections.reportedTerm)
         defer {
             // A node that reports its successor is running, and answers its requests itself.

@@ -79,8 +79,8 @@ extension ClientCore {
         cluster.adopt(welcome.cluster)
         if welcome.cluster == cluster.id {
             connections.recordCluster(cluster.id, of: index, isOwn: true, now: context.now)
-            cluster.recordOwnCluster()
-        } else if welcome.cluster != .uninitialized, !changeCluster(to: welcome.cluster, reportedBy: index) {
+
+        } else if welcome.cluster != .uninitialized, !changeCluster(after: welcome, from: index) {
             connections.recordError(.wrongCluster)
             recordFailure(.unconfirmed, at: index, "the node belongs to another cluster")
             disconnect(index, at: context.now)

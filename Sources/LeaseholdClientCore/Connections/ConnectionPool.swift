@@ -530,16 +530,23 @@ struct ConnectionPool: Sendable {
 
     // MARK: Clusters
 
-    /// Whether every endpoint was tried since a time, and either reported this cluster or could not be reached.
-    func allReport(_ cluster: ClusterID, since time: MonotonicTime) -> Bool {
+    /// Whether every endpoint is connected, or was tried since a time.
+    func wereAllTried(since time: MonotonicTime) -> Bool {
         endpoints.allSatisfy { endpoint in
-            guard endpoint.openConnection == nil else { return false }
             switch endpoint.clusterReport {
-            case .unknown: return false
-            case .unreachable(let reportedAt): return reportedAt >= time
-            case .reported(let reported, let reportedAt): return reported == cluster && reportedAt >= time
+            case .unknown: false
+            case .unreachable(let at), .reported(_, let at): at >= time || endpoint.openConnection != nil
             }
         }
+    }
+
+    /// Whether most of the configured endpoints have reported a cluster since a time.
+    func isReportedByMajority(_ cluster: ClusterID, since time: MonotonicTime) -> Bool {
+        let configured = endpoints.filter { !$0.isDiscovered }
+        let count = configured.count {
+            if case .reported(cluster, let at) = $0.clusterReport { at >= time } else { false }
+        }
+        return count > configured.count / 2
     }
 
     /// Whether the last report of an endpoint named another cluster than this one.

@@ -100,9 +100,13 @@ struct APICall: HTTPCall {
         _ answer: RequestAnswer, _ core: inout ClientCore, _ now: MonotonicTime
     ) throws(HTTPError) -> HTTPResponse? {
         switch (request, answer) {
-        case (.cluster, .status):
-            let logTime = JSON.decimalString(core.newestLogTime.rawValue)
-            return HTTPResponse(.object([("cluster", .string(core.clusterID.description)), ("log_time", logTime)]))
+        case (.cluster, .status(let status)):
+            return HTTPResponse(
+                .object([
+                    ("cluster", .string(core.clusterID.description)),
+                    ("log_time", .decimalString(core.newestLogTime.rawValue)),
+                    ("has_leader", .bool(status.leader != nil)),
+                ]))
         case (.records(let read), .records(let found)): return try response(to: read, found.page)
         case (.writeRecord(let write), .outcome(.recordWritten(let version, _, _))):
             var response = HTTPResponse(.recordWritten(write.name, version: version))

@@ -146,7 +146,7 @@ enum APISchema: String, CaseIterable {
                 "roll_call": .one(.decimal), "version": .one(.decimal), "index": .integer,
             ])
 
-        case .cluster: .object(["cluster": .one(.clusterID), "log_time": .one(.decimal)])
+        case .cluster: .object(["cluster": .one(.clusterID), "log_time": .one(.decimal), "has_leader": .boolean])
         case .clusterStatus:
             .object([
                 "cluster": .one(.clusterID), "quorum": .boolean, "leader": .integer.orNull, "voters": .integer,
@@ -181,6 +181,7 @@ enum APISchema: String, CaseIterable {
                     "remaining_ms": .integer.orNull, "reason": .one(.endReason), "version": .one(.decimal),
                     "partition_count": .integer, "occurrence": .string, "attempts": .integer, "claim": .one(.claimID),
                     "granted_at_ms": .integer, "ended_at_ms": .integer, "newest": .nullable(.token),
+                    "has_leader": .boolean, "predecessor": .nullable(.clusterID),
                 ])
         }
     }

@@ -132,10 +132,15 @@ struct ClusterCheckedCall: HTTPCall {
     }
 
     private func failure(_ result: RequestResult, _ core: borrowing ClientCore) -> HTTPError {
-        do throws(HTTPError) { _ = try channel.answer(result) } catch { return error }
+        let answer: RequestAnswer
+        do throws(HTTPError) { answer = try channel.answer(result) } catch { return error }
+        let hasLeader = if case .status(let status) = answer { status.leader != nil } else { false }
+        let predecessor = core.predecessorID == .uninitialized ? JSON.null : .string(core.predecessorID.description)
         return HTTPError(
-            .wrongCluster,
-            "nothing was done: this server belongs to cluster \(core.clusterID), not to \(cluster); check the address")
+            ErrorReport(
+                .wrongCluster,
+                "nothing was done: this server belongs to cluster \(core.clusterID), not to \(cluster); check the address",
+                details: [("has_leader", .bool(hasLeader)), ("predecessor", predecessor)]))
     }
 
     func undo(_ core: inout ClientCore, now: MonotonicTime) { call.undo(&core, now: now) }

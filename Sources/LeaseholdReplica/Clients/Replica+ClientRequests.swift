@@ -38,7 +38,7 @@ extension Replica {
             output.hit(.channelIdentified)
             output.channels.endHandshake(of: connection)
         }
-        let serverHello = ServerHello(
+        var serverHello = ServerHello(
             protocolVersion: handshake.protocolVersion,
             // A power loss may undo a bootstrap that is not durable. A client that had learned the cluster ID would be
             // refused by the cluster that is bootstrapped next.
@@ -51,6 +51,7 @@ extension Replica {
             limits: AdvertisedLimits(
                 shortestTTL: machine.settings.ttlMinimum, longestTTL: machine.settings.ttlMaximum),
             logTime: appliedLogTime, leader: leaderHint, identity: session.identity.description)
+        serverHello.predecessor = raft.membership.predecessor ?? .uninitialized
         output.send(to: connection) { serverHello.encodeFrame(into: &$0) }
     }
 

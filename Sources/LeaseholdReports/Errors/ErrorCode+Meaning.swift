@@ -209,6 +209,7 @@ extension ErrorCode {
         case .staleToken: "`name` `token` `newest`"
         case .unhealthy: "`problems`"
         case .versionMismatch: "`version`, if it is known"
+        case .wrongCluster: "over HTTP: `has_leader` `predecessor`"
         default: ""
         }
     }

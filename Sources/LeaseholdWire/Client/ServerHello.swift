@@ -82,6 +82,8 @@ package struct ServerHello: Hashable, Sendable {
     /// The client's identity, as the node has verified it. Empty without an identity. The client names it in its
     /// commands.
     package var identity: String
+    /// The cluster from whose backup this one was restored, or uninitialized.
+    package var predecessor = ClusterID.uninitialized
 
     package init(
         protocolVersion: UInt16 = ProtocolRange.current.newest, cluster: ClusterID,
@@ -114,6 +116,7 @@ package struct ServerHello: Hashable, Sendable {
         bytes.append(uint64: logTime.rawValue)
         leader.encode(into: &bytes)
         bytes.append(shortText: identity)
+        bytes.append(cluster: predecessor)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -136,6 +139,7 @@ package struct ServerHello: Hashable, Sendable {
         logTime = LogTime(try reader.uint64())
         leader = try LeaderHint(decoding: &reader)
         identity = try reader.shortText(upTo: Identity.maxBytes)
+        predecessor = try reader.cluster()
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

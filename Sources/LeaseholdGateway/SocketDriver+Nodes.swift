@@ -22,6 +22,7 @@ extension SocketDriver {
     }
 
     private func runClients(_ now: MonotonicTime, hasPolled: Bool) {
+        if !clients.hasSurveyed { clients.surveyAddresses = loop.addresses(behind: configuration.settings.endpoints) }
         clients.run(now: now, hasPolled: hasPolled)
         var next = 0
         while next < clients.effects.count {

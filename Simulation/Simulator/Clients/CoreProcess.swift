@@ -31,6 +31,7 @@ class CoreProcess: SimulatedProcess {
     private static func makeCore(_ index: Int, key: Int, _ clock: SimulatedClock, _ world: World) -> ClientCore {
         var configuration = ClientConfiguration(endpoints: world.nodes.map(\.listing.clientAddress))
         configuration.keepsSpareConnection = world.plan.usesTLS
+        configuration.surveysEndpoints = true
         var seeds = world.choices.randomSource(.seed, index, key)
         return ClientCore(
             configuration: configuration, instance: ClientInstance(max(1, seeds.next())), seed: seeds.next(),

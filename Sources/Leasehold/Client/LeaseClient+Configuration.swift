@@ -54,6 +54,7 @@ extension LeaseClient {
             core.connectsEagerly = connectsEagerly
             core.keepsSpareConnection = tls != nil
             core.failsWhenRefused = true
+            core.surveysEndpoints = true
             return core
         }
 

@@ -183,6 +183,9 @@ package struct ClientLoop: ~Copyable {
     private mutating func endTurns(now: MonotonicTime) {
         schedule.scheduleDue(now: now)
         while let core = schedule.takeNext() {
+            if cores[core].isSurveying {
+                cores[core].surveyAddresses(loop.addresses(behind: cores[core].configuredAddresses))
+            }
             cores[core].endTurn(now: now)
             schedule.setDeadline(cores[core].deadline, of: core)
             performEffects(of: core, now: now)

@@ -131,6 +131,8 @@ extension LeaseholdError.NotDoneReason {
     package init(unreachable code: ConnectionErrorCode?, message: String, _ failure: TLSFailure?) {
         if code == .authentication {
             self = .unauthenticated(message)
+        } else if code == .wrongCluster {
+            self = .wrongCluster
         } else if code == .handshakeExpected {
             self = .unreachable("a port is wrong; \(SettingsRefusal.wrongPortAdvice)")
         } else if code == .notReady {

@@ -134,6 +134,7 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
         case .notReady: .notReady
         case .quarantined: .quarantined
         case .clusterRolledBack: .clusterRolledBack
+        case .wrongCluster: .wrongCluster
         case .diskLow: .diskLow
         case .stateFull: .stateFull
         case .denied: .denied
@@ -165,6 +166,9 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
                 + "\(formatRemaining(Nanoseconds(remaining))), because clients of the old cluster may still hold some"
         case .clusterRolledBack(let token, let earlier):
             Rollback(token: FencingToken(token.rawValue), earlierToken: FencingToken(earlier.rawValue)).description
+        case .wrongCluster:
+            "the endpoints belong to different clusters, or to another one than this client uses; give those of one "
+                + "cluster, and see leasehold status"
         case .diskLow: "the disk space reserved for the journal is nearly used up"
         case .stateFull:
             "the cluster's state, or this identity's half of it, is full: release leases, delete records, or raise "

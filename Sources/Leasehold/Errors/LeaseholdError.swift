@@ -103,6 +103,8 @@ internal import LeaseholdBase
         /// The cluster has lost committed writes: it granted this client a token that is not above an earlier one. The
         /// client accepts no more leases from it. An operator must restore it with `leasehold backup restore`.
         case clusterRolledBack(token: Lease.Token, earlierToken: Lease.Token)
+        /// The endpoints belong to different clusters, or to another one than the client's. Each would grant the same lease.
+        case wrongCluster
         /// The disk space for the cluster's journal is almost used up. New leases are refused.
         case diskLow
         /// The state of the cluster has reached the setting `state-bytes`, or this identity its half of that.

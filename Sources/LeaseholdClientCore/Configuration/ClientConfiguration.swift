@@ -34,6 +34,8 @@ package struct ClientConfiguration: Sendable {
     package var prefersLeader = false
     /// Whether the first dial goes to the first endpoint, instead of a random one.
     package var beginsAtFirstEndpoint = false
+    /// Whether the first acquire waits for a ``ClusterSurvey``. A client with a ``clusterID`` needs none.
+    package var surveysEndpoints = false
     /// Keeps a connection to a second node while there are leases. After a failure of its node, the first renewal
     /// then needs no new connection, which takes long with TLS.
     package var keepsSpareConnection = false

@@ -4,7 +4,9 @@ package import LeaseholdWire
 /// Connections: the driver's reports, timeouts, and the search for the leader.
 extension ClientCore {
     /// Whether the client still waits for the result of a dial.
-    package func isDialing(_ endpoint: EndpointID) -> Bool { connections.dialingEndpoint(endpoint) != nil }
+    package func isDialing(_ endpoint: EndpointID) -> Bool {
+        connections.dialingEndpoint(endpoint) != nil || survey.isDialing(endpoint)
+    }
 
     /// Reports that a dial has succeeded. If the client no longer needs the connection, it closes it.
     /// - Parameter proof: How the client authenticates. Nil: by its certificate, if it has one.
@@ -12,6 +14,9 @@ extension ClientCore {
         _ endpoint: EndpointID, _ connection: ConnectionID, proof: IdentityProof? = nil, now: MonotonicTime
     ) {
         advance(to: now)
+        if survey.isDialing(endpoint) {
+            return survey.handleDial(endpoint, connection, as: instance, proof: proof, &context)
+        }
         guard let index = connections.dialingEndpoint(endpoint) else {
             context.effects.append(.close(connection))
             return
@@ -28,7 +33,7 @@ extension ClientCore {
         _ endpoint: EndpointID, refusal: SettingsRefusal? = nil, error: String = "no connection", now: MonotonicTime
     ) {
         advance(to: now)
-        guard let index = connections.dialingEndpoint(endpoint) else { return }
+        guard let index = connections.dialingEndpoint(endpoint) else { return survey.handleDialFailure(endpoint) }
         recordFailure(.unreachable, at: index, error)
         handleDisconnection(index, at: context.now, refusal: refusal)
     }
@@ -36,7 +41,9 @@ extension ClientCore {
     /// Reports that a connection has ended. Requests in flight on it will not be answered.
     package mutating func closed(_ connection: ConnectionID, now: MonotonicTime) {
         advance(to: now)
-        guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else { return }
+        guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else {
+            return survey.handleEnd(of: connection)
+        }
         recordFailure(.unreachable, at: index, "the connection was closed")
         handleDisconnection(index, at: context.now)
     }

@@ -9,7 +9,7 @@ extension ClientCore {
     package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: MonotonicTime) -> Int {
         advance(to: now)
         guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else {
-            return bytes.byteCount
+            return survey.uses(connection) ? survey.receive(bytes, on: connection, &context) : bytes.byteCount
         }
         var consumed = 0
         while consumed < bytes.byteCount {

@@ -34,6 +34,7 @@ package struct ClientCore: Sendable {
     /// on an element of an array copies the whole core.
     package internal(set) var context: ClientContext
     var cluster: ClusterView
+    var survey: ClusterSurvey
     var connections: ConnectionPool
     var refusals = SettingsRefusals()
     var requests: RequestTable
@@ -53,6 +54,7 @@ package struct ClientCore: Sendable {
         self.instance = instance
         context = ClientContext(seed: seed, now: now)
         cluster = ClusterView(configuration)
+        survey = ClusterSurvey(configuration)
         connections = ConnectionPool(configuration, instance: instance, &context.random)
         requests = RequestTable(configuration, now: now)
         watches = WatchTable(configuration)
@@ -73,8 +75,11 @@ package struct ClientCore: Sendable {
             maintainConnections()
             if context.now < requests.nextDeadline, context.now < leases.nextDeadline { break }
         }
+        if survey.deadline <= context.now { survey.closeProbes(&context) }
         sendRequests()
         maintainQuietConnections()
+        // After the client's own first dial, whose endpoint needs no second connection.
+        if survey.isWanted { survey.maintain(connections, &context) }
         let handledUntil = watchBacklog.first?.arrival.time ?? context.now
         if let endpoint = watches.maintain(handledUntil: handledUntil, &connections, &context) {
             disconnect(endpoint, at: context.now)
@@ -85,7 +90,7 @@ package struct ClientCore: Sendable {
 
     private var nextDeadline: MonotonicTime {
         guard watchBacklog.isEmpty else { return context.now }
-        var next = Swift.min(requests.nextDeadline, leases.nextDeadline)
+        var next = Swift.min(requests.nextDeadline, leases.nextDeadline, survey.deadline)
         if hasWork {
             let hasReadyRequests = requests.hasReadyRequests
             next = Swift.min(
@@ -129,6 +134,7 @@ package struct ClientCore: Sendable {
             }
         }
         connections.closeAll(&context)
+        survey.closeProbes(&context)
         watches.removeAll()
         watchBacklog = WatchBacklog()
         requests.stopTimers()

@@ -22,6 +22,16 @@ extension ClientCore {
     /// Sends an attempt of a request. Returns false if the request has to wait.
     private mutating func send(_ index: Int) -> Bool {
         recordDemand(of: index)
+        if !survey.hasPassed, requests[index].mayCreateClaim {
+            survey.isWanted = true
+            guard connections.hasRoute(now: context.now),
+                let isSingle = survey.verdict(for: cluster.id, connections, &context)
+            else { return false }
+            guard isSingle else {
+                completeUnanswered(index, .unreachable(.wrongCluster))
+                return true
+            }
+        }
         guard let (endpoint, isForwarded) = route(index), requests.canNumber(index) else { return false }
         if requests[index].isManaged, requests[index].firstSentAt == nil {
             if let rollback = cluster.rollbackDetector.rollback {

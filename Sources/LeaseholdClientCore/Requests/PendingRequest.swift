@@ -117,6 +117,12 @@ struct PendingRequest: Sendable {
     /// Whether the command carries a request ID, under which the cluster executes it once.
     var hasRequestID: Bool { traits.map { $0.deduplication != .never } ?? false }
 
+    /// Whether the command asks for a lease.
+    var mayCreateClaim: Bool {
+        guard case .writeRecord(let write) = command else { return kind == .acquire }
+        return write.claim.kind == .acquire || write.claim.kind == .lock
+    }
+
     /// Whether the request is an urgent command. It is sent to any node while no leader is known.
     var isUrgentCommand: Bool { kind == .keepAlive || traits?.priority == .urgent }
 

@@ -49,6 +49,7 @@ struct FleetLoad: ~Copyable {
         var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
         configuration.requestTimeout = plan.timeout
         configuration.keepsSpareConnection = loop.certificates != nil
+        configuration.surveysEndpoints = true
         for _ in 0..<plan.connections {
             _ = loop.add(
                 ClientCore(

@@ -38,20 +38,23 @@ package struct ClientSession: ~Copyable {
     package init(_ arguments: Arguments) throws(CommandError) {
         let endpoints = try arguments.endpoints()
         let timeout = try arguments.timeout()
-        try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: arguments.hasDefaultEndpoints, within: timeout)
-        try self.init(endpoints, timeout)
+        let first = try ClusterProbe.requireSingleCluster(
+            at: endpoints, areDefault: arguments.hasDefaultEndpoints, within: timeout)
+        try self.init(endpoints, timeout, beginningAt: first)
     }
 
     /// Creates a client of the cluster at these endpoints.
-    init(_ endpoints: [Endpoint], _ timeout: Nanoseconds) throws(CommandError) {
-        do throws(SystemError) { try self.init(dialing: endpoints, timeout) } catch {
+    init(_ endpoints: [Endpoint], _ timeout: Nanoseconds, beginningAt first: Endpoint? = nil) throws(CommandError) {
+        do throws(SystemError) { try self.init(dialing: endpoints, timeout, first) } catch {
             throw CommandError(error)
         }
     }
 
-    private init(dialing endpoints: [Endpoint], _ timeout: Nanoseconds) throws(SystemError) {
+    private init(dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ first: Endpoint?) throws(SystemError) {
         let certificates: DialCertificates? = try .required()
-        var configuration = ClientConfiguration(endpoints: endpoints.map(\.description))
+        let ordered = first.map { first in [first] + endpoints.filter { $0 != first } } ?? endpoints
+        var configuration = ClientConfiguration(endpoints: ordered.map(\.description))
+        configuration.beginsAtFirstEndpoint = first != nil
         configuration.requestTimeout = timeout
         configuration.keepsSpareConnection = certificates != nil
         let core = ClientCore(

@@ -73,20 +73,30 @@ extension ClusterProbe {
         if let error { throw error }
     }
 
-    /// Throws if the endpoints belong to different clusters, as far as they answer soon.
+    /// Throws if the endpoints belong to different clusters with leaders, as far as they answer soon. This is the rule of
+    /// ``ClusterSurvey``, for every command.
+    /// - Returns: The endpoint to begin with, if others belong to a cluster without a leader.
     static func requireSingleCluster(at endpoints: [Endpoint], areDefault: Bool, within timeout: Nanoseconds)
-        throws(CommandError)
+        throws(CommandError) -> Endpoint?
     {
-        guard endpoints.count > 1 else { return }
-        var identityError: CommandError?
-        let found: [(endpoint: Endpoint, cluster: ClusterID)]
+        guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return nil }
+        let probe: ClusterProbe
         do throws(SystemError) {
-            found = try clusters(at: endpoints, areDefault: areDefault, within: min(timeout, firstClusterTimeout)) {
-                identityError = $0
-            }
-        } catch { throw CommandError(error) }
-        if found.isEmpty, let identityError { throw identityError }
-        try requireSingleCluster(found)
+            probe = try ask(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
+        } catch {
+            throw CommandError(error)
+        }
+        // One name may lead to a load balancer, and its next node may accept the identity.
+        if probe.clusters.isEmpty, endpoints.count > 1,
+            let error = probe.identityError ?? probe.endpointError(areDefault: areDefault)
+        {
+            throw error
+        }
+        try requireSingleCluster(probe.clustersWithLeaders)
+        guard let leading = probe.clustersWithLeaders.first,
+            probe.clusters.contains(where: { $0.cluster != leading.cluster && $0.cluster != .uninitialized })
+        else { return nil }
+        return leading.endpoint
     }
 
     /// Throws if there are different clusters. Nodes that belong to none yet are ignored.

@@ -52,6 +52,8 @@ package struct ClusterProbe: ~Copyable {
     private(set) var nodes: [FoundNode] = []
     /// The clusters of the nodes that completed the handshake, for ``Question/cluster``.
     private(set) var clusters: [(endpoint: Endpoint, cluster: ClusterID)] = []
+    /// Those of them that know a leader.
+    private(set) var clustersWithLeaders: [(endpoint: Endpoint, cluster: ClusterID)] = []
     /// The responses to ``Question/initialize(_:)``.
     private(set) var initializeResponses: [InitializeResponse] = []
     private(set) var initializeResponders: [InitializeResponder] = []
@@ -83,8 +85,6 @@ package struct ClusterProbe: ~Copyable {
     private static var connectTimeout: Nanoseconds { .milliseconds(600) }
     /// How long a connected node may take to answer, in addition to the round trips. A suspended process never does.
     private static var answerTimeout: Nanoseconds { .milliseconds(250) }
-    /// How long to wait for the clusters of the other nodes once one has answered. Every command waits that long.
-    private static var clusterTimeout: Nanoseconds { .milliseconds(100) }
 
     private init(
         _ question: Question, deadline: MonotonicTime, instance: ClientInstance, certificates: DialCertificates?,
@@ -217,7 +217,7 @@ package struct ClusterProbe: ~Copyable {
 extension ClusterProbe {
     private enum Message {
         case incomplete
-        case hello(ClusterID, byteCount: Int)
+        case hello(ServerHello, byteCount: Int)
         case leaderNotice(byteCount: Int)
         case status(NodeStatus)
         case initialization(InitializeResponder, InitializeResponse)
@@ -239,7 +239,7 @@ extension ClusterProbe {
 
         private init(_ kind: FrameKind, _ body: RawSpan, _ byteCount: Int) throws(ByteDecodingError) {
             switch kind {
-            case .serverHello: self = .hello(try ServerHello(decoding: body).cluster, byteCount: byteCount)
+            case .serverHello: self = .hello(try ServerHello(decoding: body), byteCount: byteCount)
             case .leaderNotice: self = .leaderNotice(byteCount: byteCount)
             case .response:
                 let response = try ClientResponseView(decoding: body)
@@ -261,9 +261,9 @@ extension ClusterProbe {
         while let index = index(of: connection), !targets[index].isDone {
             switch Message(loop.input(of: connection)) {
             case .incomplete: return
-            case .hello(let cluster, let byteCount):
+            case .hello(let hello, let byteCount):
                 loop.consume(byteCount, of: connection)
-                if question == .cluster { recordCluster(cluster, index) } else { sendRequest(connection) }
+                if question == .cluster { recordCluster(hello, index) } else { sendRequest(connection) }
             case .leaderNotice(let byteCount): loop.consume(byteCount, of: connection)
             case .status(let status):
                 finish(index)
@@ -295,11 +295,12 @@ extension ClusterProbe {
         }
     }
 
-    private mutating func recordCluster(_ cluster: ClusterID, _ index: Int) {
+    private mutating func recordCluster(_ hello: ServerHello, _ index: Int) {
         finish(index)
-        clusters.append((targets[index].endpoint, cluster))
+        clusters.append((targets[index].endpoint, hello.cluster))
+        if hello.leader.node != nil { clustersWithLeaders.append((targets[index].endpoint, hello.cluster)) }
         guard clusters.count == 1 else { return }
-        let end = SystemClocks.monotonic + Self.clusterTimeout
+        let end = SystemClocks.monotonic + ClusterSurvey.timeout
         for other in targets.indices { targets[other].answerDeadline = end }
     }
 

@@ -40,6 +40,7 @@ package struct GatewaySettings: Sendable {
         // Events can grow sixfold in JSON, and others need the thread too.
         client.watchedBytesPerTurn = HTTPLimits.workPerTurn / 8
         client.prefersLeader = true
+        client.surveysEndpoints = true
         // That is its own node, which announces the successor of a frozen leader.
         client.beginsAtFirstEndpoint = isInNode
         client.callerTTL = HTTPLimits.survivingTTL

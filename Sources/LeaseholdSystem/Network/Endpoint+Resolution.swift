@@ -36,6 +36,9 @@ extension Endpoint {
         return result == 0 ? SocketAddress(raw: address) : nil
     }
 
+    /// Whether the endpoint needs name resolution, and so may have several addresses.
+    package var isName: Bool { numericAddress == nil }
+
     /// Whether other machines can connect to this endpoint. Wildcard addresses (`0.0.0.0`, `[::]`) and port zero are
     /// only valid for listening. Names are not resolved.
     package var isAdvertisable: Bool {

@@ -73,6 +73,10 @@ package struct ClientMultiplexer {
     var channels: [Channel] = []
     var freeChannels: [Int] = []
     var lastDialTag: UInt64 = 0
+    /// Whether a client has passed its survey. That counts for all, because they share their connections.
+    package private(set) var hasSurveyed = false
+    /// See ``ClientCore/surveyAddresses(_:)``. The driver updates them until ``hasSurveyed`` is true.
+    package var surveyAddresses: [String] = []
     private var ownDials: [(tag: UInt64, endpoint: EndpointID)] = []
     private var ownConnections: [ConnectionID] = []
     private static var own: Int { GatewayCore.ownClient }
@@ -125,7 +129,9 @@ package struct ClientMultiplexer {
         // The second pass sends the hellos of the channels that the first one has asked for.
         for _ in 0..<2 {
             while let client = schedule.takeNext() {
+                if hasSurveyed { cores[client].skipSurvey() } else { cores[client].surveyAddresses(surveyAddresses) }
                 cores[client].endTurn(now: now)
+                hasSurveyed = cores[client].hasSurveyed
                 schedule.setDeadline(cores[client].deadline, of: client)
                 performEffects(of: client, now)
                 usedClients.append(client)

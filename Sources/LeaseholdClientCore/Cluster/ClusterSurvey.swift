@@ -1,0 +1,155 @@
+package import LeaseholdBase
+internal import LeaseholdWire
+
+/// Asks all endpoints for their cluster, once, before the client's first acquire.
+///
+/// A client stays with the first cluster that it reaches. If its endpoints belong to several, clients would spread over
+/// them, and each cluster would grant the same lease. The survey has connections of its own, which end with the hello.
+package struct ClusterSurvey: Sendable {
+    private struct Probe: Sendable {
+        let id: EndpointID
+        var connection: ConnectionID?
+    }
+
+    private struct Round: Sendable {
+        let startedAt: MonotonicTime
+        /// When the open probes are given up.
+        var endsAt: MonotonicTime
+        /// The addresses that were dialed, or that the client had a connection to.
+        var asked: [String] = []
+        /// The clusters that have a leader.
+        var clusters: [ClusterID] = []
+        /// Whether it has dialed in an outage, and no answer has shown a leader since.
+        var isBlind = false
+    }
+
+    /// How long other endpoints may take after the first answer.
+    package static var timeout: Nanoseconds { .milliseconds(100) }
+    /// How long all may take without any answer.
+    private static var silenceTimeout: Nanoseconds { .seconds(1) }
+    /// After this time, a round that has not passed is repeated.
+    private static var lifetime: Nanoseconds { .seconds(2) }
+    /// Tells the dials of a survey from those of the endpoints.
+    private static var slot: UInt32 { .max }
+
+    private(set) var hasPassed: Bool
+    /// Whether an acquire has waited for the survey since its last verdict.
+    var isWanted = false
+    /// The addresses behind names that have several.
+    var addresses: [String] = []
+    private var round: Round?
+    private var probes: [Probe] = []
+    private var dialCount: UInt32 = 0
+
+    init(_ configuration: ClientConfiguration) {
+        hasPassed = !configuration.surveysEndpoints || configuration.clusterID != .uninitialized
+    }
+
+    var deadline: MonotonicTime { probes.isEmpty ? .never : round?.endsAt ?? .never }
+
+    mutating func skip() { hasPassed = true }
+
+    // MARK: Rounds
+
+    /// Begins a round if an acquire waits, dials the addresses that are new, and gives up those that are late.
+    mutating func maintain(_ pool: borrowing ConnectionPool, _ context: inout ClientContext) {
+        if let round, context.now >= round.endsAt || hasPassed { return closeProbes(&context) }
+        guard isWanted, !hasPassed else { return }
+        var current = round ?? Round(startedAt: context.now, endsAt: context.now + Self.silenceTimeout)
+        if round == nil { current.asked = pool.endpoints.filter { !$0.isIdle }.map(\.address) }
+        for address in pool.configuration.endpoints + addresses
+        where !current.asked.contains(address) && current.asked.count < ClientLimits.endpoints {
+            dialCount &+= 1
+            let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount))
+            probes.append(probe)
+            current.asked.append(address)
+            current.isBlind = current.clusters.isEmpty && !pool.hasRoute(now: context.now)
+            context.effects.append(.dial(probe.id, address: address))
+        }
+        round = current
+    }
+
+    /// Decides whether an acquire may be sent to the client's cluster, which has a leader.
+    /// - Returns: Nil while answers are missing.
+    mutating func verdict(for own: ClusterID, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) -> Bool?
+    {
+        if let round, probes.isEmpty, round.isBlind || context.now - round.startedAt >= Self.lifetime {
+            self.round = nil
+        }
+        maintain(pool, &context)
+        recordAnswer(now: context.now)
+        guard probes.isEmpty, let round else { return nil }
+        (isWanted, hasPassed) = (false, round.clusters.allSatisfy { $0 == own })
+        return hasPassed
+    }
+
+    private mutating func recordAnswer(now: MonotonicTime) {
+        if let end = round?.endsAt { round?.endsAt = min(end, now + Self.timeout) }
+    }
+
+    mutating func closeProbes(_ context: inout ClientContext) {
+        for probe in exchange(&probes, with: []) {
+            context.effects.append(probe.connection.map { .close($0) } ?? .cancelDial(probe.id))
+        }
+    }
+
+    // MARK: Events of the driver
+
+    func isDialing(_ id: EndpointID) -> Bool { probes.contains { $0.id == id && $0.connection == nil } }
+
+    func uses(_ connection: ConnectionID) -> Bool { probes.contains { $0.connection == connection } }
+
+    /// Sends the hello of a probe. It names no cluster, so that any node answers.
+    mutating func handleDial(
+        _ id: EndpointID, _ connection: ConnectionID, as instance: ClientInstance, proof: IdentityProof?,
+        _ context: inout ClientContext
+    ) {
+        guard let index = probes.firstIndex(where: { $0.id == id }) else { return }
+        probes[index].connection = connection
+        let start = context.outgoing.count
+        // With the client's own instance, this connection would get the notices of its grants.
+        ClientHello(instance: ClientInstance(mix64(instance.rawValue) >> 1 | 1), proof: proof).encodeFrame(
+            into: &context.outgoing)
+        context.effects.append(.send(connection, start..<context.outgoing.count))
+    }
+
+    mutating func handleDialFailure(_ id: EndpointID) { probes.removeAll { $0.id == id } }
+
+    mutating func handleEnd(of connection: ConnectionID) { probes.removeAll { $0.connection == connection } }
+
+    /// Handles the first frame of a probe, and returns how many bytes were consumed.
+    mutating func receive(_ bytes: RawSpan, on connection: ConnectionID, _ context: inout ClientContext) -> Int {
+        switch FrameParser.next(in: bytes) {
+        case .incomplete: return 0
+        case .invalid: break
+        case .frame(let header, let body, _):
+            guard header.kind == .serverHello, let hello = try? ServerHello(decoding: bytes.extracting(body)) else {
+                break
+            }
+            recordAnswer(now: context.now)
+            guard hello.leader.node != nil else { break }
+            round?.clusters.append(hello.cluster)
+            round?.isBlind = false
+        }
+        handleEnd(of: connection)
+        context.effects.append(.close(connection))
+        return bytes.byteCount
+    }
+}
+
+extension ClientCore {
+    /// Whether the driver should call ``surveyAddresses(_:)`` before the turn.
+    package var isSurveying: Bool { !survey.hasPassed && requests.count > 0 }
+
+    /// Whether the endpoints were found to belong to one cluster, or need no survey.
+    package var hasSurveyed: Bool { survey.hasPassed }
+
+    /// Reports all addresses of the configured names that have several.
+    package mutating func surveyAddresses(_ addresses: [String]) { survey.addresses = addresses }
+
+    /// The addresses that the client was given.
+    package var configuredAddresses: [String] { configuration.endpoints }
+
+    /// Ends the survey, because another client of the same process and endpoints has passed it.
+    package mutating func skipSurvey() { survey.skip() }
+}

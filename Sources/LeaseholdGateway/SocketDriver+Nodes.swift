@@ -23,7 +23,7 @@ extension SocketDriver {
 
     private func runClients(_ now: MonotonicTime, hasPolled: Bool) {
         if !clients.hasSurveyed { clients.surveyAddresses = loop.addresses(behind: configuration.settings.endpoints) }
-        clients.run(now: now, hasPolled: hasPolled)
+        clients.run(now: now, hasPolled: hasPolled) { (try? SystemRandom.next()) ?? now.rawValue }
         var next = 0
         while next < clients.effects.count {
             perform(clients.effects[next], now)

@@ -186,6 +186,9 @@ package struct ClientLoop: ~Copyable {
             if cores[core].isSurveying {
                 cores[core].surveyAddresses(loop.addresses(behind: cores[core].configuredAddresses))
             }
+            if cores[core].needsNonce, environment == nil {
+                cores[core].setNonce((try? SystemRandom.next()) ?? now.rawValue)
+            }
             cores[core].endTurn(now: now)
             schedule.setDeadline(cores[core].deadline, of: core)
             performEffects(of: core, now: now)

@@ -150,6 +150,6 @@ extension ClientCore {
     /// The addresses that the client was given.
     package var configuredAddresses: [String] { configuration.endpoints }
 
-    /// Ends the survey, because another client of the same process and endpoints has passed it.
+    /// Ends the survey, because the process has made one of its own for the same endpoints.
     package mutating func skipSurvey() { survey.skip() }
 }

@@ -27,7 +27,8 @@ struct ConnectionPool: Sendable {
     private static let maxRecordedChanges = 64
 
     let configuration: ClientConfiguration
-    let instance: ClientInstance
+    /// The instance for the next hello.
+    var instance: ClientInstance
     private(set) var endpoints: [Endpoint]
     /// The endpoint that gets requests for the leader, while the leader is known.
     private(set) var leader: Int?

@@ -24,8 +24,11 @@ package import LeaseholdBase
 package struct ClientCore: Sendable {
     /// When the next turn is due, as of the last ``endTurn(now:)``.
     package internal(set) var deadline = MonotonicTime.never
-    /// Identifies this run of the client to the cluster.
-    package let instance: ClientInstance
+    /// Identifies this run of the client to the cluster. It changes if a copy of the process uses it too.
+    package internal(set) var instance: ClientInstance
+    /// Whether an acquire was submitted since the last ``setNonce(_:)``.
+    package internal(set) var needsNonce = false
+    var nonce: UInt64 = 0
     /// What has kept the client from the leader since the last outcome of a command, if anything.
     package internal(set) var lastFailure: AttemptFailure?
 
@@ -101,6 +104,12 @@ package struct ClientCore: Sendable {
         next = Swift.min(next, watches.nextDeadline(connections, now: context.now))
         return hasUnsentRequests ? Swift.min(next, context.now + .milliseconds(1)) : next
     }
+
+    /// Gives the client a number from the system's random source, for the acquires that it sends next.
+    ///
+    /// Everything in memory may be copied with the process, as in the snapshot of a serverless function. So only a number
+    /// that is drawn after an acquire has begun tells the copies apart.
+    package mutating func setNonce(_ nonce: UInt64) { (self.nonce, needsNonce) = (nonce, false) }
 
     /// Tells the client the time, without any other event.
     package mutating func tick(now: MonotonicTime) { advance(to: now) }

@@ -215,6 +215,7 @@ extension ClientCore {
     // MARK: Outcomes of commands
 
     private mutating func handleOutcome(_ outcome: Outcome, of index: Int, _ attempt: Attempt) {
+        if case .refused(let error) = outcome, isCausedByCopy(error, of: index) { return repeatAsNewInstance(index) }
         if case .refused(let error) = outcome, error.isAttemptSpecific, requests[index].kind != .keepAlive {
             return handleRefusedAttempt(error, of: index)
         }
@@ -234,6 +235,31 @@ extension ClientCore {
             }
             complete(index, with: .done(.renewed(start..<context.renewedClaims.count)))
         default: complete(index, with: .done(.outcome(outcome)))
+        }
+    }
+
+    /// Whether a refusal shows that a copy of this process has used the number of a request, or has passed it.
+    private func isCausedByCopy(_ error: LeaseError, of index: Int) -> Bool {
+        guard nonce != 0, requests[index].ownSequence != nil, !requests[index].isCancelled, !requests[index].hasMetCopy
+        else { return false }
+        // The number has another content, so no attempt of this request was executed. For the first expiration, a new log
+        // time is the more likely remedy.
+        return error == .requestReused
+            || error == .requestExpired && requests[index].isRenumbered && requests[index].areAttemptsResolved
+    }
+
+    private mutating func repeatAsNewInstance(_ index: Int) {
+        let isShared = requests[index].instance == instance
+        requests.releaseNumber(index)
+        requests[index].forgetAttempts()
+        requests[index].hasMetCopy = true
+        requests.makeReady(index)
+        guard isShared else { return }
+        instance = ClientInstance(mix64(instance.rawValue ^ nonce) >> 1 | 1)
+        connections.instance = instance
+        // A node sends the notices of grants to the connection whose hello has named the instance.
+        for endpoint in connections.endpoints.indices where connections.endpoints[endpoint].connection != nil {
+            disconnect(endpoint, at: context.now)
         }
     }
 
@@ -269,9 +295,7 @@ extension ClientCore {
     private mutating func handleGrant(
         of claim: ClaimID, _ status: ClaimStatus, to index: Int, _ attempt: Attempt
     ) {
-        guard case .acquire(let acquire) = requests[index].command, let sequence = requests[index].sequence
-        else { return }
-        let request = RequestID(instance: instance, sequence: sequence)
+        guard case .acquire(let acquire) = requests[index].command, let request = requests[index].id else { return }
         let waitsHere = acquire.wait != .none && !requests[index].completesInQueue
         let isCancelled = requests[index].isCancelled
         var (status, mustCancel) = (status, false)
@@ -360,12 +384,12 @@ extension ClientCore {
         context.effects.append(.completed(requests.handle(index), result))
         if requests[index].isManaged { leases.cancelReservation() }
         guard case .unknown = result, !isShutDown, case .acquire(let acquire) = requests[index].command,
-            let sequence = requests[index].sequence
+            let target = requests[index].id
         else { return requests.complete(index) }
         // The caller may have got the lease through another client.
         guard requests[index].callerID == nil else {
             #if PLANTED_BUGS
-            if planted(.keyedAcquireCancelled), let target = requests[index].callerID?.request {
+            if planted(.keyedAcquireCancelled) {
                 undo(.cancel(Cancel(target: target, name: acquire.name)), ttl: acquire.ttl)
             }
             #endif
@@ -376,7 +400,7 @@ extension ClientCore {
         #endif
         context.marks.hit(.acquireUndone)
         requests.replaceByCancel(
-            index, of: acquire, RequestID(instance: instance, sequence: sequence), deadline: undoDeadline(acquire.ttl))
+            index, of: acquire, target, deadline: undoDeadline(acquire.ttl))
     }
 
     /// Sends a command that ends a claim which nobody uses (trap 66). It has no effect if the claim has already ended.

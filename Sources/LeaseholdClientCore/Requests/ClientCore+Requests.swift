@@ -55,6 +55,7 @@ extension ClientCore {
         requests[index].responseTimeout = requests[index].deadline - now
         requests[index].command = .acquire(acquire)
         requests[index].isManaged = isManaged
+        needsNonce = true
         if isManaged { leases.reserve() }
         if let previous, isManaged, previous.name == acquire.name, previous.clusterID == cluster.id,
             acquire.capacity == Limits.unlimited, requests.queuedCount < ClientLimits.queuedAcquires
@@ -156,9 +157,10 @@ extension ClientCore {
         for lease in leases.indices where leases[lease].isActive && leases[lease].details.requestID == cancel.target {
             endLocally(lease, .cancelled)
         }
-        guard cancel.target.instance == instance else { return requests.handle(index) }
         for other in requests.indices where requests.isActive(other) && requests[other].kind == .acquire {
-            if requests[other].ownSequence == cancel.target.sequence { requests[other].isCancelled = true }
+            if requests[other].callerID == nil, requests[other].id == cancel.target {
+                requests[other].isCancelled = true
+            }
         }
         return requests.handle(index)
     }
@@ -183,8 +185,7 @@ extension ClientCore {
 
     /// Returns the ID of a request in the log, after it was sent.
     package func requestID(of request: RequestHandle) -> RequestID? {
-        guard let index = requests.index(of: request), let sequence = requests[index].sequence else { return nil }
-        return requests[index].callerID?.request ?? RequestID(instance: instance, sequence: sequence)
+        requests.index(of: request).flatMap { requests[$0].id }
     }
 
     /// Sends a command under its caller's ID. Call this in the turn that has submitted the command.

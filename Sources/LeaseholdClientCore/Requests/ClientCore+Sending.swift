@@ -44,7 +44,8 @@ extension ClientCore {
         }
         let kind = requests[index].kind
         let identity = connections.endpoints[endpoint].identity
-        requests.encode(index, instance: instance, identity: identity, newestLogTime: cluster.newestLogTime)
+        requests.encode(
+            index, instance: instance, nonce: nonce, identity: identity, newestLogTime: cluster.newestLogTime)
         if !requests[index].isExemptFromLimits, requests[index].pinnedEndpoint < 0 {
             guard connections.endpoints[endpoint].breaker.wouldAdmit(now: context.now) else {
                 context.marks.hit(.breakerBlockedRequest)

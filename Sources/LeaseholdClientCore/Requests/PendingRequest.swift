@@ -48,6 +48,8 @@ struct PendingRequest: Sendable {
     /// The encoded body, the same for all attempts (trap 24).
     var body: [UInt8] = []
     var sequence: RequestSequence?
+    /// The instance under which it has got that number.
+    var instance = ClientInstance(0)
     /// The ID that the caller has chosen for this command. ``sequence`` is then not one of the client's numbers.
     var callerID: CallerRequestID?
     /// The number of the acquire that this request cancels. It counts as unanswered until the cancel is answered.
@@ -74,6 +76,8 @@ struct PendingRequest: Sendable {
     var usesRetryBudget = false
     /// The request got a new number after the cluster had refused its only attempt as expired.
     var isRenumbered = false
+    /// The request got a new instance, because a copy of the process uses the old one.
+    var hasMetCopy = false
 
     // Acquires and transfers.
     /// The client renews the lease after the grant.
@@ -130,6 +134,9 @@ struct PendingRequest: Sendable {
     var isExemptFromLimits: Bool {
         operation == .command ? isUrgentCommand : unsafe operation.isUrgent(body.span.bytes)
     }
+
+    /// The ID of the command, once it was sent.
+    var id: RequestID? { sequence.map { RequestID(instance: instance, sequence: $0) } }
 
     /// The client's own number of the command, if it has one.
     var ownSequence: RequestSequence? { callerID == nil ? sequence : nil }

@@ -221,7 +221,9 @@ struct RequestTable: Sendable {
     /// cluster could refuse the request for what it remembers of this client, and always would.
     /// - Parameter identity: The client's identity at the node that gets the first attempt. If another node verifies
     ///   another one, it refuses the command, whose claim would not belong to the client.
-    mutating func encode(_ index: Int, instance: ClientInstance, identity: String, newestLogTime: LogTime) {
+    mutating func encode(
+        _ index: Int, instance: ClientInstance, nonce: UInt64 = 0, identity: String, newestLogTime: LogTime
+    ) {
         guard slots[index].hasRequestID else { return encodeRenewal(index, identity: identity) }
         let callerID = slots[index].callerID
         if slots[index].sequence != nil {
@@ -229,7 +231,7 @@ struct RequestTable: Sendable {
             return Command.setLowestUnanswered(sequences.lowestUnanswered, in: &slots[index].body)
         }
         guard let sequence = callerID?.request.sequence ?? sequences.allocate() else { return }
-        slots[index].sequence = sequence
+        (slots[index].instance, slots[index].sequence) = (callerID?.request.instance ?? instance, sequence)
         let header = RequestHeader(
             request: callerID?.request ?? RequestID(instance: instance, sequence: sequence),
             lowestUnanswered: callerID?.lowestUnanswered ?? sequences.lowestUnanswered,
@@ -238,6 +240,11 @@ struct RequestTable: Sendable {
         if case .forceEnd(var end) = operation, end.by.isEmpty {
             end.by = identity
             operation = .forceEnd(end)
+        }
+        // A caller with its own ID may repeat the acquire through another client.
+        if nonce != 0, callerID == nil, case .acquire(var acquire) = operation {
+            acquire.nonce = nonce
+            operation = .acquire(acquire)
         }
         Command(header, operation).encode(into: &slots[index].body)
     }

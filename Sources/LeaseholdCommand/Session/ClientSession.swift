@@ -38,9 +38,10 @@ package struct ClientSession: ~Copyable {
     package init(_ arguments: Arguments) throws(CommandError) {
         let endpoints = try arguments.endpoints()
         let timeout = try arguments.timeout()
-        let first = try ClusterProbe.requireSingleCluster(
+        let survey = try ClusterProbe.requireSingleCluster(
             at: endpoints, areDefault: arguments.hasDefaultEndpoints, within: timeout)
-        try self.init(endpoints, timeout, beginningAt: first)
+        try self.init(endpoints, timeout, beginningAt: survey.first)
+        if survey.hasLeader { loop.cores[coreIndex].skipSurvey() }
     }
 
     /// Creates a client of the cluster at these endpoints.
@@ -55,6 +56,7 @@ package struct ClientSession: ~Copyable {
         let ordered = first.map { first in [first] + endpoints.filter { $0 != first } } ?? endpoints
         var configuration = ClientConfiguration(endpoints: ordered.map(\.description))
         configuration.beginsAtFirstEndpoint = first != nil
+        configuration.surveysEndpoints = true
         configuration.requestTimeout = timeout
         configuration.keepsSpareConnection = certificates != nil
         let core = ClientCore(

@@ -75,11 +75,11 @@ extension ClusterProbe {
 
     /// Throws if the endpoints belong to different clusters with leaders, as far as they answer soon. This is the rule of
     /// ``ClusterSurvey``, for every command.
-    /// - Returns: The endpoint to begin with, if others belong to a cluster without a leader.
+    /// - Returns: Whether one has a leader, and the endpoint to begin with if others belong to a cluster without one.
     static func requireSingleCluster(at endpoints: [Endpoint], areDefault: Bool, within timeout: Nanoseconds)
-        throws(CommandError) -> Endpoint?
+        throws(CommandError) -> (hasLeader: Bool, first: Endpoint?)
     {
-        guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return nil }
+        guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return (false, nil) }
         let probe: ClusterProbe
         do throws(SystemError) {
             probe = try ask(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
@@ -93,10 +93,9 @@ extension ClusterProbe {
             throw error
         }
         try requireSingleCluster(probe.clustersWithLeaders)
-        guard let leading = probe.clustersWithLeaders.first,
-            probe.clusters.contains(where: { $0.cluster != leading.cluster && $0.cluster != .uninitialized })
-        else { return nil }
-        return leading.endpoint
+        guard let leading = probe.clustersWithLeaders.first else { return (false, nil) }
+        let isMixed = probe.clusters.contains { $0.cluster != leading.cluster && $0.cluster != .uninitialized }
+        return (true, isMixed ? leading.endpoint : nil)
     }
 
     /// Throws if there are different clusters. Nodes that belong to none yet are ignored.

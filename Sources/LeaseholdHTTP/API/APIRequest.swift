@@ -54,6 +54,7 @@ package enum APIRequest: Hashable, Sendable {
             let blocks = arguments.value("block") == nil ? true : try arguments.boolean("block")
             var acquire = try Self.acquire(name, arguments, caller: caller)
             acquire.worker = try Self.worker(of: acquire, arguments)
+            acquire.nonce = try arguments.identifier("nonce") ?? 0
             self = .acquire(acquire, blocks: blocks)
         case .renew: self = .renew(RenewRequest([reference], isList: false, wait: try arguments.duration("wait")))
         case .renewBatch:

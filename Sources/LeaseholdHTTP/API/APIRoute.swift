@@ -104,6 +104,8 @@ package struct APIRoute: Sendable {
                 APIParameter(
                     "max_attempts", .number(1...Int(UInt16.max)), "with occurrence: refuse after this many failures"),
                 APIParameter("force", .boolean, "with occurrence: run in any case, and do not complete it"),
+                APIParameter(
+                    "nonce", .identifier, "a random number, which tells copies of a process with one request ID apart"),
                 APIParameter("worker", .identifier, "for GROUP/workers and GROUP/NUMBER: the worker's own random ID"),
                 APIParameter(
                     "partition_count", .number(1...Limits.partitionsPerGroup), "with worker: the size of its group"),

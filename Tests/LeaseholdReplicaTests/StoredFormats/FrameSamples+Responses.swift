@@ -234,7 +234,10 @@ extension FrameSamples {
             .exists(cluster, isReady: true), .founding(cluster), .confirm(ticket), .redirect(clientAddress: "a:1"),
             .wait("é"), .seen(cluster, by: "b:2"),
         ]
-        response(.initialization, foundings, frame: { $0.encodeFrame($1, into: &$2) }, { try .init(decoding: $0) })
+        let responder = InitializeResponder(name: "a:1", process: Incarnation(7))
+        response(
+            .initialization, foundings, frame: { $0.encodeFrame($1, from: responder, into: &$2) },
+            { try InitializeResponder.decode($0).1 })
         tag(at: Self.responseBody)
     }
 }

@@ -48,6 +48,9 @@ package struct Acquire: Hashable, Sendable {
     /// The worker of a partition group that registers, or acquires a partition. Such a claim has no lock-delay, budget
     /// or job, and a registration does not wait.
     package var worker: GroupWorker?
+    /// A random number that was drawn for this acquire, or zero. Copies of one process use the same request IDs. With
+    /// different numbers, one gets ``LeaseError/requestReused`` instead of the other's grant.
+    package var nonce: UInt64 = 0
 
     package init(
         name: String, holder: String, ttl: Nanoseconds, value: [UInt8] = [], capacity: UInt32 = 1,
@@ -84,11 +87,14 @@ package struct AcquireView: ~Escapable {
     /// The occurrence of the job, or empty.
     package let occurrence: RawSpan
     package var worker: GroupWorker?
+    package var nonce: UInt64 = 0
 
     /// The bit of the options that announces a job.
     fileprivate static var hasJob: UInt8 { 0x80 }
     /// The bit of the options that announces a worker.
     fileprivate static var hasWorker: UInt8 { 0x40 }
+    /// The bit of the options that announces a nonce.
+    fileprivate static var hasNonce: UInt8 { 0x20 }
 
     @_lifetime(copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
@@ -102,13 +108,14 @@ package struct AcquireView: ~Escapable {
         name = try reader.slice(nameBytes)
         holder = try reader.slice(holderBytes)
         value = try reader.slice(valueBytes)
-        let budgetKind = options & ~(Self.hasJob | Self.hasWorker)
+        let budgetKind = options & ~(Self.hasJob | Self.hasWorker | Self.hasNonce)
         if budgetKind > 0 { budget = try PackedBudgetRule(budgetKind, &reader) }
         service = try reader.slice(budgetKind > 0 ? Int(try reader.uint16()) : 0)
         if options & Self.hasWorker != 0 { worker = try GroupWorker(decoding: &reader) }
         let isRun = options & Self.hasJob != 0
         if isRun { job = try JobTerms(decoding: &reader) }
         occurrence = try reader.slice(isRun ? Int(try reader.uint16()) : 0)
+        if options & Self.hasNonce != 0 { nonce = try reader.uint64() }
     }
 
     /// Creates the acquire that is part of the write of a record: with capacity 1, without waiting.
@@ -147,9 +154,9 @@ package struct AcquireView: ~Escapable {
 }
 
 /// Layout: TTL 8, wait 8, lock-delay 8, capacity 4, options 1, name length 2, holder length 2, value length 4, name,
-/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 64 with a worker and 128 with a job. A
+/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 32 with a nonce, 64 with a worker and 128 with a job. A
 /// budget adds amount 4, member 8, service length 2, service. A worker adds ID 8, count 2. A job adds ``JobTerms``,
-/// occurrence length 2, occurrence.
+/// occurrence length 2, occurrence. The nonce comes last, with 8 bytes.
 extension Acquire {
     init(_ view: borrowing AcquireView, wantsRecord: Bool) {
         self.init(
@@ -158,7 +165,7 @@ extension Acquire {
             budget: view.budget.map { BudgetRule($0, of: Text.string(view.service)) },
             job: view.job.map { JobRequest(Text.string(view.occurrence), terms: $0) })
         self.wantsRecord = wantsRecord
-        worker = view.worker
+        (worker, nonce) = (view.worker, view.nonce)
     }
 
     func encode(into bytes: inout [UInt8]) {
@@ -171,6 +178,7 @@ extension Acquire {
         var options = terms?.kind.rawValue ?? 0
         if worker != nil { options |= AcquireView.hasWorker }
         if job != nil { options |= AcquireView.hasJob }
+        if nonce != 0 { options |= AcquireView.hasNonce }
         bytes.append(options)
         bytes.append(uint16: UInt16(clamping: name.utf8.count))
         bytes.append(uint16: UInt16(clamping: holder.utf8.count))
@@ -187,5 +195,6 @@ extension Acquire {
             job.terms.encode(into: &bytes)
             bytes.append(prefixedText: job.occurrence)
         }
+        if nonce != 0 { bytes.append(uint64: nonce) }
     }
 }

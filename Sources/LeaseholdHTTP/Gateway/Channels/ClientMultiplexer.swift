@@ -124,12 +124,14 @@ package struct ClientMultiplexer {
     /// Runs the clients that are scheduled or due, and maintains the shared connections.
     /// - Parameter hasPolled: Whether the driver has just reported its sockets. Otherwise no shared connection times out,
     ///   because its answer may have arrived while this process was stalled.
-    package mutating func run(now: MonotonicTime, hasPolled: Bool) {
+    /// - Parameter nonce: Draws a number for ``ClientCore/setNonce(_:)``.
+    package mutating func run(now: MonotonicTime, hasPolled: Bool, nonce: () -> UInt64 = { 0 }) {
         schedule.scheduleDue(now: now)
         // The second pass sends the hellos of the channels that the first one has asked for.
         for _ in 0..<2 {
             while let client = schedule.takeNext() {
                 if hasSurveyed { cores[client].skipSurvey() } else { cores[client].surveyAddresses(surveyAddresses) }
+                if cores[client].needsNonce { cores[client].setNonce(nonce()) }
                 cores[client].endTurn(now: now)
                 hasSurveyed = cores[client].hasSurveyed
                 schedule.setDeadline(cores[client].deadline, of: client)

@@ -97,6 +97,7 @@ struct DispatcherTests {
         #expect(
             Profile.supported == [
                 .smoke, .swarm, .clocks, .disks, .membership, .declared, .http, .flood, .failover, .slowdown, .lasting,
+                .mistakes, .sequences,
                 .quiet,
             ])
         #expect(Dispatcher(commands: Subcommand.all).run(["run", "1", "--profile", "restores"]) == 1)

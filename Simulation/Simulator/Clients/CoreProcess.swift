@@ -15,21 +15,26 @@ class CoreProcess: SimulatedProcess {
     }
 
     var core: ClientCore
+    private let endpoints: [String]
     private var dials: [Dial] = []
     private var lastDialTag: UInt64 = 0
     /// Received bytes that are not consumed, for each connection that the core knows.
     private var unread = ConnectionMap<[UInt8]>()
 
     /// Creates the process that the world adds next.
-    init(label: String, _ world: World) {
+    /// - Parameter endpoints: By default, all nodes.
+    init(label: String, endpoints: [String]? = nil, _ world: World) {
+        self.endpoints = endpoints ?? world.nodes.map(\.listing.clientAddress)
         let index = world.processes.count
         let clock = world.clock(of: index)
-        core = Self.makeCore(index, key: 0, clock, world)
+        core = Self.makeCore(index, key: 0, self.endpoints, clock, world)
         super.init(processIndex: index, label: label, clock: clock)
     }
 
-    private static func makeCore(_ index: Int, key: Int, _ clock: SimulatedClock, _ world: World) -> ClientCore {
-        var configuration = ClientConfiguration(endpoints: world.nodes.map(\.listing.clientAddress))
+    private static func makeCore(_ index: Int, key: Int, _ endpoints: [String], _ clock: SimulatedClock, _ world: World)
+        -> ClientCore
+    {
+        var configuration = ClientConfiguration(endpoints: endpoints)
         configuration.keepsSpareConnection = world.plan.usesTLS
         configuration.surveysEndpoints = true
         var seeds = world.choices.randomSource(.seed, index, key)
@@ -50,7 +55,9 @@ class CoreProcess: SimulatedProcess {
     func restart(_ world: World) {
         terminate(world)
         world.prepareStart(of: self)
-        (core, dials, unread) = (Self.makeCore(processIndex, key: choiceKey, clock, world), [], ConnectionMap())
+        (core, dials, unread) = (
+            Self.makeCore(processIndex, key: choiceKey, endpoints, clock, world), [], ConnectionMap()
+        )
         world.scheduleTurn(self)
     }
 

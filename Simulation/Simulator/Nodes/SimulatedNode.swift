@@ -112,7 +112,7 @@ package final class SimulatedNode: SimulatedProcess {
         world.installProgram(on: self)
         configuration.knownLevel = knownLevel
         configuration.hasSmallTokens = world.plan.clocks.wallError == nil
-        configuration.auditPosition = world.checks.audit.end(ofFile: processIndex)
+        if world.plan.mistakes == nil { configuration.auditPosition = world.checks.audit.end(ofFile: processIndex) }
         world.plan.snapshots?.apply(to: &configuration)
         if let watching = world.plan.watching {
             configuration.eventLogBytes = watching.eventBytes

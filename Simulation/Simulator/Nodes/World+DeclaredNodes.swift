@@ -55,7 +55,7 @@ struct DeclaredProcess {
 extension World {
     func schedule(_ plan: DeclaredPlan) {
         for node in nodes { node.declared.list = plan.lists[node.processIndex] }
-        clusterOperator = SimulatedOperator(self)
+        if self.plan.mistakes == nil { clusterOperator = SimulatedOperator(self) }
         for change in plan.changes {
             schedule(after: .milliseconds(Int64(change.at))) { [unowned self] in
                 // A founder that gets another list before the first entry may give up the directory that the entry names.
@@ -175,7 +175,7 @@ extension World {
             violate(52, by: node.label, "withdraws as \(fault)", "its disk has lost no synced write")
         }
         // Damage to the last batch is a rollback too. Such a node is outside the core, so it stays down.
-        guard node.declared.runsOnCopy else { return statistics.detectedDamage += 1 }
+        guard node.declared.runsOnCopy || plan.mistakes != nil else { return statistics.detectedDamage += 1 }
         node.declared.hasWithdrawn = (try? fault.record(for: incarnation, on: &node.disk)) != nil
         node.scheduleRestart(self)
     }

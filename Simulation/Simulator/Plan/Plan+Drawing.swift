@@ -19,6 +19,10 @@ extension Plan {
             self.init(lastingSeed: seed)
             return
         }
+        guard profile != .mistakes, profile != .sequences else {
+            self = profile == .mistakes ? Plan(mistakeSeed: seed) : Plan(sequenceSeed: seed)
+            return
+        }
         guard profile != .flood else {
             self.init(profile: mix64(seed) % 2 == 0 ? .swarm : .http, seed: seed, faultDuration: faultDuration)
             self.profile = profile

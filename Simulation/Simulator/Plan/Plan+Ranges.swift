@@ -29,6 +29,7 @@ extension Plan {
         }
         if let message = slowdown?.rangeChecks.firstError { return message }
         if let message = lasting?.rangeChecks(nodes: nodes).firstError { return message }
+        if let message = mistakes?.rangeChecks(nodes: nodes).firstError { return message }
         if usesTLS, failover == nil { return "processor.usesTLS needs failover: other clients have no handshakes" }
         if failover != nil, clients > 0 || http != nil { return "a plan with failover has no other clients" }
         guard Set(faults.map(\.number)).count == faults.count else { return "two faults have the same number" }

@@ -62,6 +62,8 @@ package struct Plan: Codable, Hashable, Sendable {
     package var slowdown: SlowdownPlan?
     /// Faults that do not end, instead of a recovery. Nil means that the cluster is healed.
     package var lasting: LastingPlan?
+    /// The mistakes of an operator, instead of the other clients and checks. Nil means none.
+    package var mistakes: MistakePlan?
     /// The processor time of nodes. Nil means that their work takes no time.
     package var processor: ProcessorPlan?
     /// The commands of operators that change members or the leader, in order of time.

@@ -23,6 +23,10 @@ package enum Profile: String, Codable, CaseIterable, Hashable, Sendable {
     case slowdown
     /// One combination of faults that do not end, and leave a healthy majority. See ``Enumeration``.
     case lasting
+    /// An operator rolls back, clones, wipes and restores disks, and changes lists, beside ordinary faults.
+    case mistakes
+    /// One short sequence of such mistakes, without other faults. See ``MistakeSequences``.
+    case sequences
     /// No faults. Any disturbance is a bug of the program.
     case quiet
 }

@@ -88,6 +88,8 @@ package struct RunStatistics: Codable, Hashable, Sendable {
     package var driftingLeaderWatchTime: UInt64 = 0
     /// Overlapping holds that a wrong clock explains.
     package var excusedOverlaps: UInt64 = 0
+    /// Runs that lost a guarantee in a case that the manual lists as not guaranteed.
+    package var excusedMistakes: UInt64 = 0
 
     /// How often each of ``Property/counters`` was evaluated, by its number.
     package var evaluations = [UInt64](repeating: 0, count: Property.counterCount)
@@ -143,5 +145,6 @@ package struct RunStatistics: Codable, Hashable, Sendable {
         checkedClockEvidence += other.checkedClockEvidence
         driftingLeaderWatchTime = max(driftingLeaderWatchTime, other.driftingLeaderWatchTime)
         excusedOverlaps += other.excusedOverlaps
+        excusedMistakes += other.excusedMistakes
     }
 }

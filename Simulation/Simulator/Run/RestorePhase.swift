@@ -125,12 +125,12 @@ extension World {
 }
 
 extension SimulatedNode {
-    /// Records whether the node runs with data from before the restore, or with a copy.
+    /// Records whether the node runs with data from before the restore, with a copy, or under an operator who errs.
     func updateCluster(_ world: World) {
         let isFormer = world.formerCluster.map { former in
             running?.inPlace { $0.journal.identity.cluster == former } ?? true
         }
-        isOutsideCluster = isFormer == true || declared.runsOnCopy
+        isOutsideCluster = isFormer == true || declared.runsOnCopy || world.plan.mistakes != nil
         if isOutsideCluster { declared.belongsToCluster = false }
     }
 }

@@ -41,12 +41,17 @@ package struct Run {
     package func runWithHistory(recorder: TraceRecorder? = nil) -> (report: Report, history: History) {
         let world = World(plan)
         world.recorder = recorder
-        world.findings = Findings(disabled: disabledProperties)
+        let others = Property.all.map(\.number).filter { $0 != 0 && $0 != MistakeScene.property }
+        world.findings = Findings(disabled: disabledProperties.union(plan.mistakes == nil ? [] : others))
         world.abort = abort
-        world.startAll()
+        // Its clients refer to it until the end.
+        let mistakes = plan.mistakes.map { MistakeScene($0, world) }
+        if let mistakes { mistakes.run() } else { world.startAll() }
         world.failover?.run(in: world, progress: progress)
         if let lasting = plan.lasting { LastingScene(world).run(lasting) }
-        let report = report(of: world, stuck: world.failover == nil && plan.lasting == nil ? runPhases(in: world) : [])
+        let hasPhases = world.failover == nil && plan.lasting == nil && mistakes == nil
+        var report = report(of: world, stuck: hasPhases ? runPhases(in: world) : [])
+        if mistakes?.isExcused == true { report.statistics.excusedMistakes = 1 }
         world.discardEvents()
         return (report, world.history)
     }

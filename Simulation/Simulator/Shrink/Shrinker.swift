@@ -44,6 +44,7 @@ package struct Shrinker {
         var before: Plan
         repeat {
             before = smallest
+            dropMistakes()
             dropFaults()
             weakenFaults()
             reduceNodes()
@@ -115,7 +116,9 @@ package struct Shrinker {
 
     private mutating func reduceNodes() {
         // If nodes join later, the members depend on what the operators do.
-        guard smallest.members == nil, smallest.declared?.isFixed != false, smallest.lasting == nil else { return }
+        guard smallest.members == nil, smallest.declared?.isFixed != false, smallest.lasting == nil,
+            smallest.mistakes == nil
+        else { return }
         for nodes in [1, 3] where nodes < smallest.nodes { if step("fewer nodes", { $0.keepNodes(nodes) }) { return } }
     }
 
@@ -234,5 +237,13 @@ extension Plan {
             kept.append(fault)
         }
         faults = kept
+    }
+}
+
+extension Shrinker {
+    private mutating func dropMistakes() {
+        for index in (smallest.mistakes?.steps ?? []).indices.reversed() {
+            step("a mistake") { $0.mistakes?.steps.remove(at: index) }
+        }
     }
 }

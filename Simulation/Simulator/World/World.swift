@@ -92,6 +92,8 @@ package final class World {
     var formerCluster: ClusterID?
     /// Where the run ends early, or nil.
     var abort: Run.Abort?
+    /// Called when a node has recovered its disk, before its first turn.
+    var onStart: ((SimulatedNode) -> Void)?
     /// Coverage marks of processes that have ended.
     var endedProcessCoverage = Coverage()
 
@@ -243,6 +245,7 @@ package final class World {
         // Recovery takes time before the first turn. The kernel accepts connections meanwhile.
         if node.isUp {
             stall(node, for: node.disk.durationOfCalls(at: now))
+            onStart?(node)
             http?.gateway(in: node)?.start()
         } else {
             record(.ended, node.processIndex) { node.exitReason ?? "" }

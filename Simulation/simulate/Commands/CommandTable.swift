@@ -5,7 +5,7 @@ extension Subcommand {
     package static let all: [Subcommand] = [
         .run, .fleet, .enumeration, .failover, .replay, .shrink, .verifyDeterminism, .crashStates, .history, .check,
         .plan, .view,
-        .trace,
+        .trace, .stories,
         .mutants,
     ]
 }

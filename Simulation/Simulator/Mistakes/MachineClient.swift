@@ -1,0 +1,68 @@
+internal import LeaseModel
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+
+/// The worst client: it knows only one machine, and uses whichever cluster answers there.
+///
+/// It tries to hold one lease that all such clients want, and acquires a new one from time to time, for its token.
+final class MachineClient: CoreProcess {
+    static let ttl = Nanoseconds.seconds(4)
+    private static let pause = Nanoseconds.milliseconds(300)
+
+    private unowned let scene: MistakeScene
+    /// The requests in flight, with the highest grant before each.
+    private var requests: [(handle: RequestHandle, isShared: Bool, floor: MistakeScene.Grant?)] = []
+    private var nextRequest = MonotonicTime.zero
+    private var requestCount = 0
+    private var held: (grant: MistakeScene.Grant, until: MonotonicTime)?
+    /// Whether its machine belongs to another cluster now.
+    private(set) var isStranded = false
+
+    init(at machine: SimulatedNode, in scene: MistakeScene, _ world: World) {
+        self.scene = scene
+        super.init(label: "client \(machine.processIndex + 1)", endpoints: [machine.listing.clientAddress], world)
+    }
+
+    /// The grant of the shared lease on which it relies.
+    func holding(at time: UInt64) -> MistakeScene.Grant? {
+        held.flatMap { reading(at: time).monotonic < $0.until ? $0.grant : nil }
+    }
+
+    override var deadline: MonotonicTime { min(nextRequest, core.deadline) }
+
+    override func restart(_ world: World) {
+        (requests, held, isStranded) = ([], nil, false)
+        super.restart(world)
+    }
+
+    override func submitRequests(_ now: MonotonicTime, _ world: World) throws(SubmissionError) {
+        guard now >= nextRequest else { return }
+        (nextRequest, requestCount) = (now + Self.pause, requestCount + 1)
+        for isShared in [true, false]
+        where !requests.contains(where: { $0.isShared == isShared }) && !(isShared && held != nil) {
+            let acquire = Acquire(
+                name: isShared ? "shared" : "\(processIndex)/\(requestCount)", holder: label,
+                ttl: isShared ? Self.ttl : .seconds(1))
+            let handle = try core.acquire(acquire, isManaged: isShared, timeout: .seconds(1), now: now)
+            requests.append((handle, isShared, scene.highestGrant))
+        }
+    }
+
+    override func handleEffect(_ effect: ClientEffect, _ now: MonotonicTime, _ world: World) {
+        switch effect {
+        case .completed(let handle, let result):
+            guard let index = requests.firstIndex(where: { $0.handle == handle }) else { return }
+            let request = requests.remove(at: index)
+            if result == .notDone(.unreachable(.wrongCluster)) { isStranded = true }
+            guard case .done(.acquired(let claim)) = result, case .holding(let token, _) = claim.status else { return }
+            let grant = MistakeScene.Grant(token: token, cluster: core.clusterID)
+            scene.record(grant, above: request.floor, isShared: request.isShared, by: self)
+            if claim.lease != nil { held = (grant, claim.heldUntil) }
+        case .leaseChanged(_, .held(let until)): held?.until = until
+        case .leaseChanged(_, .lost):
+            held = nil
+            world.record(.log, processIndex) { "\(label) loses the lease" }
+        default: break
+        }
+    }
+}

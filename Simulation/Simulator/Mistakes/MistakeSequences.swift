@@ -1,0 +1,35 @@
+/// Every short sequence of an operator's mistakes on three nodes, from each ``MistakePlan/History``.
+package enum MistakeSequences {
+    private typealias Step = MistakePlan.Step
+
+    private static let groups: [(name: String, cases: [MistakePlan])] = {
+        let all = Step.Kind.allCases.flatMap { kind in (0..<3).map { Step(kind: kind, node: $0) } }
+        // A clone and a damaged state do not depend on what happens to other disks.
+        let combinable = all.filter { $0.kind != .clone && $0.kind != .corrupt }
+        func sequences(of length: Int, _ steps: [Step], _ histories: [MistakePlan.History]) -> [MistakePlan] {
+            let orders = (0..<length).reduce([[Step]()]) { orders, _ in
+                orders.flatMap { order in steps.map { order + [$0] } }
+            }
+            return histories.flatMap { history in
+                // Unless one of them lags, the last two nodes are alike.
+                orders.filter { history == .lagging || $0.first { $0.node > 0 }?.node != 2 }
+                    .map { MistakePlan(history: history, steps: $0) }
+            }
+        }
+        return [
+            ("1 step", sequences(of: 1, all, MistakePlan.History.allCases)),
+            ("2 steps", sequences(of: 2, all, MistakePlan.History.allCases)),
+            ("3 steps, without clones, damage or growth", sequences(of: 3, combinable, [.healthy, .lagging])),
+        ]
+    }()
+
+    private static let cases = groups.flatMap(\.cases)
+
+    /// The number of cases in each group.
+    package static var counts: [(name: String, count: Int)] { groups.map { ($0.name, $0.cases.count) } }
+
+    /// The case of a seed. The stride is a prime above their number, so a few consecutive seeds are a sample.
+    static func `case`(of seed: UInt64) -> MistakePlan {
+        cases[Int(seed % UInt64(cases.count)) * 1_000_003 % cases.count]
+    }
+}

@@ -178,6 +178,26 @@ struct QuarantineTests {
         #expect(log.machine.suggestedQuarantine == .seconds(10) && log.violations == [])
     }
 
+    @Test(arguments: [false, true]) func rivalHoldsTheQuarantineOrRestartsIt(restarts: Bool) throws {
+        var log = log()
+        log.index = try log.machine.restore(at: .zero, quarantine: .seconds(60)).rawValue
+        log.pulse(after: .seconds(70))
+        let hold = Command.Operation.holdQuarantine(restarts: restarts)
+        #expect(log.apply(Command(log.header(3), hold)) == .refused(.malformed), "only a leader proposes it")
+        log.acquireWithOptions("a", 1)
+        let holder = log.index
+        log.acquireWithOptions("a", 2)
+        log.apply(Command(log.header(.max - 1), hold))
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        let refusal = Outcome.refused(.quarantined(remaining: .seconds(restarts ? 60 : 5)))
+        #expect(
+            log.acquireWithOptions("b", 2) == refusal && log.apply(Command(log.header(3), .endQuarantine)) == refusal)
+        #expect(log.renew(holder) == [holding(holder)] && log.machine.waiterCount == 0)
+        log.pulse(after: .seconds(5))
+        log.apply(Command(log.header(3), .endQuarantine))
+        #expect(log.acquireWithOptions("b", 2) == granted(log.index) && log.violations == [])
+    }
+
     @Test func operatorCanEndTheQuarantine() throws {
         var log = log()
         log.acquireWithOptions("a", 1, ttl: .seconds(30))

@@ -13,6 +13,8 @@ struct ClusterChangeTests {
     enum Node {
         case down
         case names(ClusterID)
+        /// It was restored from a backup of the client's cluster.
+        case succeeds(ClusterID)
         case uninitialized
     }
 
@@ -73,10 +75,12 @@ struct ClusterChangeTests {
             }
             hellos.append(hello)
             var own = ClusterID.uninitialized
+            var predecessor = ClusterID.uninitialized
             if case .names(let cluster) = nodes[node] { own = cluster }
+            if case .succeeds(let cluster) = nodes[node] { (own, predecessor) = (cluster, ClientHarness.cluster) }
             if hello.cluster == .uninitialized || hello.cluster == own {
                 links[connection] = node
-                harness.welcome(connection, node: UInt64(node + 1), leader: 1, cluster: own)
+                harness.welcome(connection, node: UInt64(node + 1), leader: 1, cluster: own, predecessor: predecessor)
             } else {
                 var bytes: [UInt8] = []
                 ConnectionErrorMessage(code: .wrongCluster, message: "of another").encodeFrame(into: &bytes)
@@ -118,6 +122,7 @@ struct ClusterChangeTests {
 
     @Test(arguments: [
         [Node.names(other), .names(ClientHarness.cluster), .down], [.names(other), .names(third), .down],
+        [.names(other), .down, .down], [.succeeds(other), .names(ClientHarness.cluster), .down],
         [.names(other), .names(third), .names(other)], [.down, .down, .down], [.uninitialized, .down, .uninitialized],
     ])
     func clusterChangeNeedsAgreementOfAllReachableNodes(nodes: [Node]) {
@@ -139,7 +144,7 @@ struct ClusterChangeTests {
     }
 
     @Test func configuredClusterIsNeverReplaced() throws {
-        var world = client([.names(Self.other), .names(Self.other), .names(Self.other)]) {
+        var world = client([.succeeds(Self.other), .succeeds(Self.other), .succeeds(Self.other)]) {
             $0.clusterID = ClientHarness.cluster
         }
         _ = try world.harness.acquire(timeout: .seconds(60))
@@ -150,7 +155,7 @@ struct ClusterChangeTests {
     }
 
     @Test func contactWithTheOldClusterRestartsTheWait() {
-        var world = client([.names(Self.other), .down, .down])
+        var world = client([.succeeds(Self.other), .down, .down])
         world.run(.seconds(8))
         world.nodes[1] = .names(ClientHarness.cluster)
         world.run(.seconds(2))

@@ -38,4 +38,13 @@ struct ClusterInitializerTests {
         for responses in [[InitializeResponse.confirm(ticket)], []] { _ = run.record(responses) }
         #expect(run.outcomeAtTimeout == .unknown)
     }
+
+    @Test func severalNodesAtOneNameFoundNothing() {
+        let (one, other) = (InitializeResponder(name: "a", process: Incarnation(1)), Incarnation(2))
+        var run = ClusterInitializer(endpoints: ["a"])
+        #expect(run.record([.wait("")], from: [one, one, InitializeResponder(name: "b", process: other)]) == nil)
+        #expect(
+            run.record([.confirm(ticket)], from: [one, InitializeResponder(name: "a", process: other)])
+                == .sharedName("a"))
+    }
 }

@@ -116,7 +116,7 @@ struct ClusterProbeTests {
         let listener = try Listener(at: .internet(host: "127.0.0.1", port: 0))
         let gone = listener.endpoint
         _ = consume listener
-        let found = try ClusterProbe.clusters(at: [gone, node.endpoint], within: .seconds(20))
+        let found = try ClusterProbe.clusters(at: [gone, node.endpoint], within: .seconds(20)).all
         #expect(found.map(\.endpoint) == [node.endpoint] && found.map(\.cluster) == [ClusterID(high: 1, low: 2)])
         node.stop()
     }

@@ -54,7 +54,7 @@ final class Flooder: SimulatedProcess {
             var bytes: [UInt8] = []
             ClientHello(instance: Self.instance).encodeFrame(into: &bytes)
             world.send(from: processIndex, connection, bytes)
-        case .dialFailed(let node): isDialing[Int(node)] = false
+        case .dialFailed(let node, _): isDialing[Int(node)] = false
         case .received(let connection, let bytes): _ = world.read(processIndex, connection, bytes, unconsumed: 0)
         case .writable(let connection): world.resumeWriting(processIndex, connection)
         case .closed(let connection): connections = connections.map { $0 == connection ? nil : $0 }

@@ -1,6 +1,8 @@
 internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReplica
+internal import LeaseholdWire
 
 /// The worst client: it knows only one machine, and uses whichever cluster answers there.
 ///

@@ -1,5 +1,7 @@
 internal import LeaseholdBase
+internal import LeaseholdJournal
 internal import LeaseholdReplica
+internal import LeaseholdWire
 internal import Raft
 
 /// Recognizes the cases that `guarantees.md` lists as not guaranteed. Any other second holder or lower token is a bug.

@@ -99,7 +99,8 @@ extension Plan {
         (self.profile, self.mistakes, nodes, core, clients, snapshots) = (profile, mistakes, 4, Array(0..<4), 0, nil)
         declared = DeclaredPlan(list: mistakes.history == .grown ? [0] : [0, 1, 2], nodes: nodes)
         // With the founding delay, and with tokens from the clock, as in production.
-        (declared?.repeatsInit, clocks.wallError) = (true, 0)
+        declared?.repeatsInit = true
+        clocks.wallError = 0
         faultDuration = mistakes.steps.reduce(mistakes.history.duration + mistakes.watch) { $0 + $1.pause }
     }
 }

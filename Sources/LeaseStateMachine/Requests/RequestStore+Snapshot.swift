@@ -63,9 +63,8 @@ extension RequestStore {
         bytes.append(uint64: row.instance.rawValue)
         bytes.append(uint64: row.lowestUnanswered.rawValue)
         bytes.append(uint64: row.lastContact.rawValue)
-        let identity = identity(of: instance)
-        bytes.append(UInt8(truncatingIfNeeded: identity.byteCount))
-        bytes.append(bytes: identity)
+        bytes.append(UInt8(truncatingIfNeeded: identity(of: instance).byteCount))
+        bytes.append(bytes: identity(of: instance))
         SnapshotFormat.endItem(start, in: &bytes)
         guard row.requestCount > 1 else {
             if row.requestCount == 1 { encode(request: row.firstRequest, into: &bytes) }

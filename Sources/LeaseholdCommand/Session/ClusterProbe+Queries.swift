@@ -49,15 +49,15 @@ extension ClusterProbe {
         return probe.nodes.first?.status
     }
 
-    /// Returns the clusters of the nodes at these endpoints, as far as they answer in time.
+    /// Returns the clusters of the nodes at these endpoints, as far as they answer in time, and those that have a leader.
     /// - Parameter identityError: Receives the reason if a node does not accept this identity, or the endpoints are wrong.
     package static func clusters(
         at endpoints: [Endpoint], areDefault: Bool = false, within timeout: Nanoseconds,
         identityError: (CommandError) -> Void = { _ in }
-    ) throws(SystemError) -> [(endpoint: Endpoint, cluster: ClusterID)] {
+    ) throws(SystemError) -> (all: [FoundCluster], withLeaders: [FoundCluster]) {
         let probe = try ClusterProbe.ask(.cluster, at: endpoints, within: timeout)
         if let error = probe.identityError ?? probe.endpointError(areDefault: areDefault) { identityError(error) }
-        return probe.clusters
+        return (probe.clusters, probe.clustersWithLeaders)
     }
 }
 
@@ -80,26 +80,23 @@ extension ClusterProbe {
         throws(CommandError) -> (hasLeader: Bool, first: Endpoint?)
     {
         guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return (false, nil) }
-        let probe: ClusterProbe
+        var identityError: CommandError?
+        let found: (all: [FoundCluster], withLeaders: [FoundCluster])
         do throws(SystemError) {
-            probe = try ask(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
-        } catch {
-            throw CommandError(error)
-        }
+            found = try clusters(at: endpoints, areDefault: areDefault, within: min(timeout, firstClusterTimeout)) {
+                identityError = $0
+            }
+        } catch { throw CommandError(error) }
         // One name may lead to a load balancer, and its next node may accept the identity.
-        if probe.clusters.isEmpty, endpoints.count > 1,
-            let error = probe.identityError ?? probe.endpointError(areDefault: areDefault)
-        {
-            throw error
-        }
-        try requireSingleCluster(probe.clustersWithLeaders)
-        guard let leading = probe.clustersWithLeaders.first else { return (false, nil) }
-        let isMixed = probe.clusters.contains { $0.cluster != leading.cluster && $0.cluster != .uninitialized }
+        if found.all.isEmpty, endpoints.count > 1, let identityError { throw identityError }
+        try requireSingleCluster(found.withLeaders)
+        guard let leading = found.withLeaders.first else { return (false, nil) }
+        let isMixed = found.all.contains { $0.cluster != leading.cluster && $0.cluster != .uninitialized }
         return (true, isMixed ? leading.endpoint : nil)
     }
 
     /// Throws if there are different clusters. Nodes that belong to none yet are ignored.
-    package static func requireSingleCluster(_ found: [(endpoint: Endpoint, cluster: ClusterID)]) throws(CommandError) {
+    package static func requireSingleCluster(_ found: [FoundCluster]) throws(CommandError) {
         var clusters: [ClusterID] = []
         for item in found where item.cluster != .uninitialized && !clusters.contains(item.cluster) {
             clusters.append(item.cluster)

@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
-internal import LeaseholdBase
+package import LeaseholdBase
+internal import LeaseholdClientCore
 package import LeaseholdSystem
 package import LeaseholdWire
 
@@ -24,6 +25,9 @@ package struct ClusterProbe: ~Copyable {
             self.status = status
         }
     }
+
+    /// The cluster that a node has named in its handshake.
+    package typealias FoundCluster = (endpoint: Endpoint, cluster: ClusterID)
 
     enum Question: Equatable {
         /// The cluster's ID, which is part of the handshake.
@@ -51,9 +55,9 @@ package struct ClusterProbe: ~Copyable {
     /// The nodes that reported their status.
     private(set) var nodes: [FoundNode] = []
     /// The clusters of the nodes that completed the handshake, for ``Question/cluster``.
-    private(set) var clusters: [(endpoint: Endpoint, cluster: ClusterID)] = []
+    private(set) var clusters: [FoundCluster] = []
     /// Those of them that know a leader.
-    private(set) var clustersWithLeaders: [(endpoint: Endpoint, cluster: ClusterID)] = []
+    private(set) var clustersWithLeaders: [FoundCluster] = []
     /// The responses to ``Question/initialize(_:)``.
     private(set) var initializeResponses: [InitializeResponse] = []
     private(set) var initializeResponders: [InitializeResponder] = []

@@ -2,6 +2,7 @@ internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdClientCore
 internal import LeaseholdReports
+internal import LeaseholdWire
 
 /// The fields of a header with which a caller makes its retries safe.
 package struct CallerFields: Sendable {

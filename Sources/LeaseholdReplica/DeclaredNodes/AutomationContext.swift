@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdPeerWire
 internal import LeaseholdWire

@@ -1,3 +1,4 @@
+internal import LeaseStateMachine
 package import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdWire

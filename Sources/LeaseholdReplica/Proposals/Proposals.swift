@@ -1,3 +1,4 @@
+internal import LeaseModel
 internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import Raft

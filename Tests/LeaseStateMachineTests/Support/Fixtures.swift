@@ -52,7 +52,7 @@ enum Fixtures {
                 .transfer(LeaseTransfer(claim: ClaimReference(id: ClaimID(4), name: "n"), successor: ClaimID(7)))),
             Command(header, .quota(Quota(prefix: "jobs/", maxClaims: 9))),
             Command(header, .quota(Quota(prefix: "jobs/", maxClaims: nil))),
-            Command(header, .forgetJob(name: "jobs/a")),
+            Command(header, .forgetJob(name: "jobs/a")), Command(header, .holdQuarantine(restarts: true)),
             Command(
                 header,
                 .acquire(

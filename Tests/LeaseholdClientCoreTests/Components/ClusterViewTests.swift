@@ -26,7 +26,7 @@ struct ClusterViewTests {
         // Another cluster, or the client's own, restarts the wait.
         #expect(view.recordOtherCluster(third, now: time(11)) == nil)
         #expect(view.recordOtherCluster(other, now: time(12)) == nil)
-        view.recordOwnCluster()
+        view.recordOwnLeader()
         #expect(!view.isSearchingForReplacement(now: time(12)))
         #expect(view.recordOtherCluster(other, now: time(21)) == nil)
     }

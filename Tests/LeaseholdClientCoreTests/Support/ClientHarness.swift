@@ -170,14 +170,15 @@ struct ClientHarness {
 
     mutating func welcome(
         _ connection: ConnectionID, node: UInt64, leader: UInt64?, term: UInt64 = 1,
-        cluster: ClusterID = ClientHarness.cluster,
+        cluster: ClusterID = ClientHarness.cluster, predecessor: ClusterID = .uninitialized,
         validityRule: ValidityRule = ValidityRule(), logTime: LogTime = LogTime(5_000), identity: String = ""
     ) {
         var bytes: [UInt8] = []
-        ServerHello(
+        var hello = ServerHello(
             cluster: cluster, node: NodeID(node), validityRule: validityRule, logTime: logTime,
-            leader: ClientHarness.hint(leader, term), identity: identity
-        ).encodeFrame(into: &bytes)
+            leader: ClientHarness.hint(leader, term), identity: identity)
+        hello.predecessor = predecessor
+        hello.encodeFrame(into: &bytes)
         receive(connection, bytes)
     }
 

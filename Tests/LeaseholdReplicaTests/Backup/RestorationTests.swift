@@ -103,11 +103,11 @@ struct RestorationTests {
         #expect(plan.quarantine == .zero)
     }
 
-    @Test func clockBehindTheBackupIsRefused() throws {
+    @Test func backupFromTheFutureIsRestoredAboveBothDatesUnlessTheClockIsUnset() throws {
         let backup = try backup()
-        #expect(throws: RestoreError.self) {
-            try Restoration(backup, as: Self.node, at: Self.clock(0), quarantine: .seconds(86_400), seed: 1)
-        }
+        let plan = try Self.restored(backup, at: Self.clock(0) + .seconds(-400 * 86_400)).plan
+        #expect(plan.firstIndex > max(backup.header.lastIndex, LogIndex(ticksAt: backup.header.wallTime)))
+        #expect(throws: RestoreError.self) { try Self.restored(backup, at: WallTime(1)) }
     }
 
     @Test func usedDirectoryIsNotOverwritten() throws {

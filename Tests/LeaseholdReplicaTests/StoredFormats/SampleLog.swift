@@ -56,7 +56,7 @@ struct SampleLog {
             .changeRights(.setRules(rules, replacing: 0)), .changeRights(.block("client/eve")),
             .changeRights(.block("client/bob")), .changeRights(.unblock("client/bob")),
             .settings([SettingChange(.tenuresPerLease, 5)]), .quota(Quota(prefix: "jobs/", maxClaims: 9)),
-            .quota(Quota(prefix: "a/", maxClaims: nil)), .endQuarantine,
+            .quota(Quota(prefix: "a/", maxClaims: nil)), .endQuarantine, .holdQuarantine(restarts: true),
             .changeCredentials(.create(try .sample(1), identity: Self.client, note: "expires", ttl: Self.hour)),
             .changeCredentials(.create(try .sample(2), identity: Self.client, note: "revoked")),
         ]
@@ -69,7 +69,7 @@ struct SampleLog {
         add(.update(Update(claim: lock, value: Array("blue".utf8))))
         add(.renew([Renewal(claimID: lock.id, name: lock.name, identity: Self.client)]))
         for wait in [Wait.none, .upTo(.seconds(900)), .forever] { acquire("lock") { $0.wait = wait } }
-        acquire("semaphore") { $0.capacity = 3 }
+        acquire("semaphore") { ($0.capacity, $0.nonce) = (3, 0x0102_0304_0506_0708) }
         acquire("shared") { $0.capacity = Limits.shared }
         var keyed = directory.header()
         (keyed.request, keyed.lowestUnanswered) = (RequestID(instance: ClientInstance(77), sequence: .keyed), .keyed)

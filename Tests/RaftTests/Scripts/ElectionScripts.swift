@@ -130,4 +130,22 @@ struct ElectionScripts {
         leader.append(after: 2, 2, term: 5, from: 3)
         #expect(leader.effects.contains(.roleChanged(.follower, term: Term(5), leader: NodeID(3))))
     }
+
+    @Test func abstainingNodeFollowsALeaderButNeitherVotesNorCampaigns() throws {
+        var node = try follower(1, of: 3)
+        node.step(.abstain(true))
+        node.append(after: 1, 1, terms: [2], round: 2, term: 2, from: 3)
+        node.persistAll()
+        #expect(node.raft.lastIndex == LogIndex(2) && node.raft.leader == NodeID(3))
+        node.forgetEffects()
+        node.tick(after: 5_000)
+        node.receive(.requestPreVote(lastIndex: LogIndex(9), lastTerm: Term(2)), term: 3, from: 2)
+        node.receive(.requestVote(lastIndex: LogIndex(9), lastTerm: Term(2), transfer: true), term: 3, from: 2)
+        node.persistAll()
+        #expect(node.sent(to: 2) == [.preVoteResponse(granted: false), .voteResponse(granted: false)])
+        node.step(.abstain(false))
+        node.elect(by: [2])
+        node.step(.abstain(true))
+        #expect(node.raft.currentRole == .follower)
+    }
 }

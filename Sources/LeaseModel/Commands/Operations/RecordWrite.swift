@@ -154,7 +154,8 @@ package struct RecordWriteView: ~Escapable {
 }
 
 extension RecordWrite.ClaimAction {
-    var kind: RecordAction {
+    /// The action without its parameters.
+    package var kind: RecordAction {
         switch self {
         case .none: .none
         case .keep: .keep

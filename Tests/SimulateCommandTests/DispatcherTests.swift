@@ -40,7 +40,7 @@ struct DispatcherTests {
         (
             "run 1 --profile some",
             "unknown profile 'some'; profiles are smoke, swarm, clocks, disks, membership, declared, http, flood, "
-                + "failover, slowdown, lasting, quiet"
+                + "failover, slowdown, lasting, mistakes, sequences, quiet"
         ),
         ("run 1 --time 5s --time 5s", "--time is given twice"), ("run 1 --json=x", "--json takes no value"),
         ("run 1 --profile", "--profile needs a value: --profile P"),

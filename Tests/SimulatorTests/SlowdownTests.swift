@@ -48,6 +48,6 @@ struct SlowdownTests {
             world.crash(leader, losingPower: false)
             world.start(leader)
         }
-        #expect(world.hasVoters([0, 1, 2]) && world.violations == [])
+        #expect(world.violations == [] && world.hasVoters([0, 1, 2]))
     }
 }

@@ -50,12 +50,11 @@ struct MistakeOracle {
     mutating func recordClone(isSoleVoter: Bool) { if isSoleVoter { add(.unseenClone) } }
 
     /// An empty node must know of a cluster that has declared it for the whole founding delay.
-    mutating func recordFounding(by founders: [Int], _ world: World) {
-        if !founders.contains(where: {
-            declaredSince[$0].map { world.now - $0 >= Self.startWait - 200_000_000 } == true
-        }) {
-            add(.reinstall)
-        }
+    mutating func recordFounding(at node: SimulatedNode, _ world: World) {
+        // The name of a clone leads to another machine.
+        let others = node.declared.list.filter { world.nodes[$0].listing.peerAddress != node.listing.peerAddress }
+        let longest = ([node.processIndex] + others).compactMap { declaredSince[$0] }.map { world.now - $0 }.max()
+        if longest ?? 0 < Self.startWait - 200_000_000 { add(.reinstall) }
     }
 
     mutating func recordDamage(of node: SimulatedNode, _ world: World) {

@@ -178,7 +178,7 @@ final class MistakeScene {
             case .confirm(let ticket): initializers[node.processIndex] = InitializeRequest(ticket: ticket)
             case .founding:
                 tell("the operator's init founds a cluster at \(node.label)")
-                oracle.recordFounding(by: node.declared.list, world)
+                oracle.recordFounding(at: node, world)
             default: continue
             }
             world.scheduleTurn(node)

@@ -27,12 +27,12 @@ extension Subcommand {
     private static let noise = [
         "automation ", "peer_un", "peer_reachable", "refused_by_peer", "snapshot_", "directory_adopted",
         "nodes_declared",
-        "leader_lost", "leader_restored", "quorum_", "bootstrapped", "leader node ",
+        "leader_lost", "leader_restored", "quorum_", "bootstrapped", "leader node ", "quarantine this",
     ]
 
     /// What operators and clients do, and what nodes log. A line names the machine, whose node ID may change.
     private static func transcript(of events: [TraceEvent]) -> [String] {
-        events.filter { $0.kind == .log }.flatMap { event -> [String] in
+        events.filter { $0.kind == .log }.drop { !$0.text.contains("init founds") }.flatMap { event -> [String] in
             var words = event.text.split(separator: " ").map(String.init)
             let isOfNode = ["info", "warning", "error", "status"].contains(words.first ?? "")
             if isOfNode, noise.contains(where: words.dropFirst().joined(separator: " ").hasPrefix) { return [] }

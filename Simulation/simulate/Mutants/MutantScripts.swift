@@ -19,6 +19,7 @@ extension PlantedBug {
         case .partialSnapshotKept: Self.interruptedSnapshot(plan)
         case .removalWithoutMajority: Self.listOfDeadNodes(plan)
         case .stoppingVoterCounted: Self.simultaneousStops(plan)
+        case .leaderWithoutCommitsStays: Self.hungLeaderWithoutALink(plan)
         case .fullLeaderRefuses: Self.fullDiskOfLeader(plan)
         case .waiterExtendedByRetry: Self.lostAnswersOfWaiters(plan)
         case .validityFromForwarding: Self.lateForwardedAnswers(plan)
@@ -65,6 +66,17 @@ extension PlantedBug {
         declared.changes = (0..<5).map { DeclaredPlan.ListChange(at: 30_000, node: $0, list: [2, 3, 4]) }
         plan.declared = declared
         plan.faults.append(fault(plan, .crash, at: 10_000, lasts: 45_000, .processIndices([3, 4])))
+        return plan
+    }
+
+    /// The leader loses one link, and then its disk hangs. Few cases of the enumeration have these faults in this order.
+    private static func hungLeaderWithoutALink(_ plan: Plan) -> Plan {
+        var plan = plan
+        (plan.nodes, plan.core, plan.faults, plan.faultDuration) = (3, [0, 1, 2], [], 9_501)
+        plan.declared = DeclaredPlan(list: plan.core, nodes: 3)
+        plan.lasting?.command = nil
+        plan.faults.append(fault(plan, .split, at: 9_000, lasts: 600_000, .processIndices([0]), from: [1]))
+        plan.faults.append(fault(plan, .stalledDisk, at: 9_500, lasts: 600_000, .processIndices([0])))
         return plan
     }
 

@@ -19,8 +19,9 @@ package struct ClusterSurvey: Sendable {
         var asked: [String] = []
         /// The clusters that have a leader.
         var clusters: [ClusterID] = []
-        /// Whether it has dialed in an outage, and no answer has shown a leader since.
-        var isBlind = false
+        var probeCount = 0
+        /// Whether the client's own cluster has had a leader during this round.
+        var hasRoute = false
     }
 
     /// How long other endpoints may take after the first answer.
@@ -63,7 +64,7 @@ package struct ClusterSurvey: Sendable {
             let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount))
             probes.append(probe)
             current.asked.append(address)
-            current.isBlind = current.clusters.isEmpty && !pool.hasRoute(now: context.now)
+            current.probeCount += 1
             context.effects.append(.dial(probe.id, address: address))
         }
         round = current
@@ -73,10 +74,16 @@ package struct ClusterSurvey: Sendable {
     /// - Returns: Nil while answers are missing.
     mutating func verdict(for own: ClusterID, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) -> Bool?
     {
-        if let round, probes.isEmpty, round.isBlind || context.now - round.startedAt >= Self.lifetime {
-            self.round = nil
+        if let round {
+            // Probes that have ended before any answer may have met an outage, and show nothing.
+            let isBlind = !round.hasRoute && round.clusters.isEmpty && probes.count < round.probeCount
+            if isBlind || probes.isEmpty && context.now - round.startedAt >= Self.lifetime {
+                closeProbes(&context)
+                self.round = nil
+            }
         }
         maintain(pool, &context)
+        round?.hasRoute = true
         recordAnswer(now: context.now)
         guard probes.isEmpty, let round else { return nil }
         (isWanted, hasPassed) = (false, round.clusters.allSatisfy { $0 == own })
@@ -127,9 +134,7 @@ package struct ClusterSurvey: Sendable {
                 break
             }
             recordAnswer(now: context.now)
-            guard hello.leader.node != nil else { break }
-            round?.clusters.append(hello.cluster)
-            round?.isBlind = false
+            if hello.leader.node != nil { round?.clusters.append(hello.cluster) }
         }
         handleEnd(of: connection)
         context.effects.append(.close(connection))

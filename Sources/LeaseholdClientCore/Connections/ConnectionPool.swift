@@ -544,10 +544,8 @@ struct ConnectionPool: Sendable {
     /// Whether most of the configured endpoints have reported a cluster since a time.
     func isReportedByMajority(_ cluster: ClusterID, since time: MonotonicTime) -> Bool {
         let configured = endpoints.filter { !$0.isDiscovered }
-        let count = configured.count {
-            if case .reported(cluster, let at) = $0.clusterReport { at >= time } else { false }
-        }
-        return count > configured.count / 2
+        return configured.count / 2
+            < configured.count { if case .reported(cluster, let at) = $0.clusterReport { at >= time } else { false } }
     }
 
     /// Whether the last report of an endpoint named another cluster than this one.

@@ -30,10 +30,13 @@ extension Subcommand {
         }
         var session = try ClientSession(arguments)
         session.verificationCommand = "leasehold status"
-        let answer = try session.perform { (core, now) throws(SubmissionError) in
-            try core.submit(.endQuarantine, now: now)
-        }
-        if case .outcome(.refused(.quarantined)) = answer {
+        let answer: RequestAnswer
+        do throws(CommandError) {
+            answer = try session.perform { (core, now) throws(SubmissionError) in
+                try core.submit(.endQuarantine, now: now)
+            }
+        } catch {
+            guard error.code == .quarantined else { throw error }
             throw CommandError(
                 .wrongCluster,
                 "nothing was done: a declared node belongs to another cluster that has a leader; leasehold status says "

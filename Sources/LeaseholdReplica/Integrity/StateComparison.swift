@@ -8,7 +8,7 @@ internal import Raft
 /// A false alarm must not stop a healthy majority. So a node gives up only if a majority of all voters has the same
 /// version, the same entry, and one other digest. Any other mismatch is left to the operator.
 struct StateComparison: Sendable {
-    static var advice: String { "see the manual: operate/troubleshooting.md, state_mismatch" }
+    static var advice: String { "see the manual: operate/troubleshooting.md, The states of nodes differ" }
 
     /// The members whose newest common checkpoint with this node differs.
     let differing: [NodeID]

@@ -80,3 +80,20 @@ def cut(path, offset):
     """Truncates the file."""
     with open(path, "r+b") as file:
         file.truncate(offset)
+
+
+def replace_in_payloads(directory, old, new):
+    """Replaces bytes by as many others, and corrects the checksums. Returns the number of batches that have changed."""
+    count = 0
+    for path in segments(directory):
+        with open(path, "r+b") as file:
+            for batch in batches(path):
+                file.seek(batch.offset)
+                header, payload = bytearray(file.read(BATCH_HEADER_BYTES)), file.read(batch.payload_count)
+                count += old in payload
+                payload = payload.replace(old, new)
+                struct.pack_into("<I", header, 92, crc32c(payload))
+                struct.pack_into("<I", header, 4, crc32c(bytes(header[8:])))
+                file.seek(batch.offset)
+                file.write(header + payload)
+    return count

@@ -72,6 +72,24 @@ def test_rolled_back_node_stays_out_of_consensus_and_joins_a_majority_as_a_learn
     assert cluster.line.value(None, "get", "db/4")["holders"]
 
 
+def test_disk_from_before_the_growth_is_suspended_by_a_node_that_it_does_not_know(stage):
+    cluster = DeclaredCluster(stage, 3)
+    node = cluster.nodes[1]
+    cluster.declare(1)
+    cluster.start()
+    copy_directory(node)
+    cluster.declare(1, 2, 3)
+    cluster.start()
+    grant(cluster, "db")
+    roll_back(node)
+    cluster.nodes[3].kill()
+    node.start()
+    node.await_log(" suspended ")
+    cluster.line.environment["LEASEHOLD_ENDPOINTS"] = node.client_address
+    assert f"at {cluster.nodes[2].peer_address} has seen a later state" in str(cluster.report()["problems"])
+    assert cluster.line.run("acquire", "db", "--timeout", "2s")[0] == 69 and " leads in term " not in node.said()
+
+
 def test_directory_does_not_start_under_another_name(cluster):
     clone = cluster.nodes[4]
     copy_directory(cluster.nodes[1], clone.data)

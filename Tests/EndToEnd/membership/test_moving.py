@@ -12,13 +12,19 @@ from harness.members import addresses
 from harness.relay import Relay
 
 
+def with_hosts_file(hosts):
+    """The command that runs a program with this file as /etc/hosts."""
+    prefix = ["unshare", "--mount", "sh", "-c", f'mount --bind {hosts} /etc/hosts && exec "$@"', "sh"]
+    if processes.run([*prefix, "true"], 10)[0] != 0:
+        pytest.skip("needs a mount namespace")
+    return prefix
+
+
 @pytest.mark.parametrize("moving", [[1], [1, 2, 3]], ids=["one", "all"])
 def test_names_move_to_other_addresses(stage, moving):
     cluster, hosts = Cluster(stage, "moving"), pathlib.Path(stage.directory, "hosts")
     hosts.touch()
-    with_hosts = ["unshare", "--mount", "sh", "-c", f'mount --bind {hosts} /etc/hosts && exec "$@"', "sh"]
-    if processes.run([*with_hosts, "true"], 10)[0] != 0:
-        pytest.skip("needs a mount namespace")
+    with_hosts = with_hosts_file(hosts)
     names = {node: f"n{node.id}.example:{cluster.base + node.id}" for node in cluster.nodes.values()}
 
     def start_at(host, nodes):
@@ -58,3 +64,18 @@ def test_nodes_listen_behind_a_port_mapping(stage):
         line.value(None, "acquire", "mapped")
         cluster.agree()
         assert addresses(line) == {node.id: (node.peer_address, node.client_address) for node in cluster.nodes.values()}
+
+
+def test_init_refuses_several_nodes_at_one_name(stage):
+    """A name with the addresses of all machines, like that of a headless service, is given as the only node."""
+    cluster, hosts = Cluster(stage, "shared"), pathlib.Path(stage.directory, "hosts")
+    hosts.write_text("".join(f"127.0.0.{number + 1} all.example\n" for number in cluster.nodes))
+    with_hosts = with_hosts_file(hosts)
+    name = f"all.example:{cluster.base + 1}"
+    for node in cluster.nodes.values():
+        host = f"127.0.0.{node.id + 1}"
+        listen = {"listen_client": f"{host}:{cluster.base + 1}", "listen_peer": f"{host}:{cluster.base + 101}"}
+        node.start(with_hosts, nodes=name, node_name=name, **listen)
+        node.await_log(" serving ")
+    status, _, error = processes.run([*with_hosts, stage.binary, "init", "--endpoints", name], 60)
+    assert status == 78 and "several nodes call themselves all.example" in error

@@ -238,6 +238,6 @@ extension FrameSamples {
         response(
             .initialization, foundings, frame: { $0.encodeFrame($1, from: responder, into: &$2) },
             { try InitializeResponder.decode($0).1 })
-        tag(at: Self.responseBody)
+        tag(at: Self.responseBody + 1 + responder.name.utf8.count + 8)
     }
 }

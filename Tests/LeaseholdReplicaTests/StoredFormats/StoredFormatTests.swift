@@ -70,8 +70,8 @@ struct StoredFormatTests {
         #expect(backup.quarantineRemaining == .seconds(86_400))
         let clusters = [backup.membership.predecessor, try SeenCluster.read(on: &disk)]
         #expect(clusters == [ScriptedDirectory.cluster, ScriptedDirectory.cluster])
-        let faults = try [1, 2].map { try DirectoryFault.read(for: Incarnation($0), on: &disk) }
-        #expect(faults == [.rolledBack, .diverged])
+        let faults = try [1, 2, 3].map { try DirectoryFault.read(for: Incarnation($0), on: &disk) }
+        #expect(faults == [.rolledBack, .diverged, .stateDiverged])
     }
 
     @Test(arguments: try StoredFormats.versions())
@@ -147,7 +147,7 @@ struct StoredFormatTests {
         for offset in [0, 1] { try expectOthersRefused("commands", commands, at: offset, isRefused: stopsTheNode) }
         let (numbers, flags) = (Array(0...UInt8.max), (0..<8).map { UInt8(1) << $0 })
         let fields: [(CommandKind, offset: Int, values: [UInt8])] = [
-            (.acquire, 28, Array(0..<64) + flags), (.forceEnd, 8, numbers), (.changeRights, 0, numbers),
+            (.acquire, 28, Array(0..<32) + flags), (.forceEnd, 8, numbers), (.changeRights, 0, numbers),
             (.changeCredentials, 0, numbers), (.writeRecord, 0, numbers), (.writeRecord, 1, flags.suffix(5)),
         ]
         for (kind, offset, values) in fields {

@@ -15,7 +15,7 @@ package struct MemberTimer: Hashable, Sendable {
 ///
 ///     | protocols | peer address | client address | progress | sequence u64 | identity | cluster | levels |
 ///     | fault u8 | rolled-back process u64 | committed index u64 | its term u64 |
-///     | count u8 | declared addresses | join request | seen cluster | 4 flags | rival u8 | stop stage u8 |
+///     | count u8 | declared addresses | join request | seen cluster | 6 flags | rival u8 | stop stage u8 |
 ///     | newest membership u64 |
 ///     | has membership u8 | membership | length u32 | first entry |
 ///     | count u8 | timers: ID u64, silent and caught up in ms | has condition u8 | condition |
@@ -38,6 +38,19 @@ package struct NodeReport: Hashable, Sendable {
         case mayHaveGranted
 
         package static func < (left: Rival, right: Rival) -> Bool { left.rawValue < right.rawValue }
+    }
+
+    /// What a restored cluster has done since the restore. The defaults are those of any other cluster.
+    package struct Restore: Hashable, Sendable {
+        /// Whether it has granted no lease.
+        package var isUnused = false
+        package var isInQuarantine = false
+        /// Whether it has ever held its quarantine for another cluster.
+        package var hasMetRival = false
+
+        package init(isUnused: Bool = false, isInQuarantine: Bool = false, hasMetRival: Bool = false) {
+            (self.isUnused, self.isInQuarantine, self.hasMetRival) = (isUnused, isInQuarantine, hasMetRival)
+        }
     }
 
     /// The most nodes that can be declared.
@@ -76,8 +89,7 @@ package struct NodeReport: Hashable, Sendable {
     package var hasLeader = false
     /// Whether the sender is a voter that keeps up with a leader.
     package var isReady = false
-    /// False if the sender's cluster was restored, and has granted no lease since.
-    package var mayHaveGranted = true
+    package var restore = Restore()
     /// What the sender sees itself. Its leader may not reach that node.
     package var rival = Rival.absent
     package var stopStage = StopStage.running
@@ -122,7 +134,8 @@ package struct NodeReport: Hashable, Sendable {
         for name in names { bytes.append(shortText: name) }
         bytes.append(cluster: joinRequest)
         bytes.append(cluster: seenCluster)
-        for flag in [mayBootstrap, hasLeader, isReady, mayHaveGranted] { bytes.append(flag: flag) }
+        for flag in [mayBootstrap, hasLeader, isReady] { bytes.append(flag: flag) }
+        for flag in [restore.isUnused, restore.isInQuarantine, restore.hasMetRival] { bytes.append(flag: flag) }
         bytes.append(rival.rawValue)
         bytes.append(stopStage.rawValue)
         bytes.append(uint64: newestMembershipIndex.rawValue)
@@ -174,7 +187,8 @@ package struct NodeReport: Hashable, Sendable {
         joinRequest = try reader.cluster()
         seenCluster = try reader.cluster()
         (mayBootstrap, hasLeader, isReady) = (try reader.flag(), try reader.flag(), try reader.flag())
-        mayHaveGranted = try reader.flag()
+        restore = Restore(
+            isUnused: try reader.flag(), isInQuarantine: try reader.flag(), hasMetRival: try reader.flag())
         rival = Rival(rawValue: try reader.byte()) ?? .mayHaveGranted
         guard let stopStage = StopStage(rawValue: try reader.byte()) else { throw .unsupported }
         self.stopStage = stopStage

@@ -24,16 +24,6 @@ extension RaftNode {
         }
     }
 
-    /// Removes ``Membership/predecessor``, if this node leads and no other change is in progress.
-    public mutating func proposeForgettingPredecessor(now: TimeReading) -> MembershipResult {
-        advanceClock(to: now)
-        do throws(MembershipRefusal) { try checkCanStartChange() } catch { return .refused(error) }
-        var next = membership
-        guard next.predecessor.take() != nil else { return .refused(.unchanged) }
-        appendMembership(next, wallTime: now.wall)
-        return .appended(log.lastIndex, term)
-    }
-
     /// The newest committed membership. Unlike ``membership``, it cannot be rolled back.
     public var committedMembership: Membership { memberships.version(at: commitIndex)?.membership ?? .none }
 

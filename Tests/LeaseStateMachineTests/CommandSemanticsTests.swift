@@ -101,4 +101,19 @@ struct CommandSemanticsTests {
         #expect(log.apply(Command(log.header(), .update(unknown))) == .refused(.claimUnknown))
         #expect(log.violations == [])
     }
+
+    @Test func copyOfAProcessNeitherGetsNorCancelsTheClaimOfTheOther() {
+        var log = TestLog()
+        let header = log.header(1)
+        func apply(_ operation: Command.Operation) -> Outcome? {
+            log.apply(Command(operation.kind == .acquire ? header : log.header(2), operation))
+        }
+        var (own, copy) = (
+            Acquire(name: "a", holder: "h", ttl: .seconds(10)), Acquire(name: "a", holder: "h", ttl: .seconds(10))
+        )
+        (own.nonce, copy.nonce) = (7, 8)
+        #expect([own, copy, own].map { apply(.acquire($0)) } == [granted(1), .refused(.requestReused), granted(1)])
+        let cancels = [copy, own].map { apply(.cancel(Cancel(target: header.request, name: "a", nonce: $0.nonce))) }
+        #expect(cancels == [.cancelled(.nothing), .cancelled(.ended(claim: ClaimID(1)))])
+    }
 }

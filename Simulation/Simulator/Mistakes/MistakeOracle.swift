@@ -1,3 +1,4 @@
+internal import LeaseStateMachine
 internal import LeaseholdBase
 internal import LeaseholdJournal
 internal import LeaseholdReplica
@@ -40,6 +41,8 @@ struct MistakeOracle {
     private(set) var copies: [Incarnation] = []
     private(set) var damaged: [Incarnation] = []
     private var restored: [ClusterID] = []
+    /// By machine: the nodes of a granting restore that have reached its process since it started with the old data.
+    private var successors: [[SimulatedNode]] = [[], [], [], []]
     /// By machine: since when it has been declared by a node with data that reaches it. Nil if it is not.
     private var declaredSince: [UInt64?] = [nil, nil, nil, nil]
 
@@ -69,6 +72,7 @@ struct MistakeOracle {
 
     /// Call it before the first turn of the process.
     mutating func recordStart(of node: SimulatedNode, _ world: World) {
+        successors[node.processIndex] = world.nodes.filter { $0.succeeds(node, world) }
         // A clone cannot be reached at its name.
         guard let own = node.facts, !own.hasFault, node.processIndex < 3 else { return }
         declaredSince[node.processIndex] = nil
@@ -115,8 +119,13 @@ struct MistakeOracle {
         for (leader, own) in leaders where restored.contains(own.cluster) {
             for (rival, other) in leaders where other.cluster != own.cluster {
                 if !leader.lists(rival) || !world.connects(leader, rival) { add(.unseenRival) }
-                if grantingClusters.contains(own.cluster), !restored.contains(other.cluster) { add(.returningMajority) }
             }
+        }
+        for node in world.nodes { successors[node.processIndex].removeAll { !$0.succeeds(node, world) } }
+        guard grantingClusters.contains(where: restored.contains) else { return }
+        for (_, old) in leaders where !restored.contains(old.cluster) {
+            let unwarned = world.nodes.count { $0.facts?.cluster == old.cluster && successors[$0.processIndex].isEmpty }
+            if unwarned > old.voterCount / 2 { add(.returningMajority) }
         }
     }
 
@@ -145,6 +154,8 @@ extension SimulatedNode {
         let isLeader: Bool
         let isReady: Bool
         let hasFault: Bool
+        /// The cluster from whose backup its own was restored, if that one grants leases.
+        let replaced: ClusterID?
     }
 
     var facts: Facts? {
@@ -153,8 +164,15 @@ extension SimulatedNode {
                 cluster: $0.journal.identity.cluster, directory: $0.directory.incarnation,
                 batch: $0.journal.lastSyncedBatch,
                 voterCount: $0.raft.membership.voters.count, isLeader: $0.isLeader, isReady: $0.raft.leader != nil,
-                hasFault: $0.raft.isStopped)
+                hasFault: $0.raft.isStopped,
+                replaced: $0.machine.isUnusedSinceRestore || $0.machine.quarantineRemaining > .zero
+                    ? nil : $0.raft.membership.predecessor)
         }
+    }
+
+    /// Whether it grants leases in place of the cluster of a node that declares it and reaches it.
+    fileprivate func succeeds(_ old: SimulatedNode, _ world: World) -> Bool {
+        facts?.replaced != nil && facts?.replaced == old.facts?.cluster && old.lists(self) && world.connects(self, old)
     }
 
     /// Whether its list has the name of another machine.

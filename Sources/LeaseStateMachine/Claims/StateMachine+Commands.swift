@@ -167,10 +167,12 @@ extension StateMachine {
             switch row.kind {
             case .cancelledInAdvance: return .cancelled(.remembered)
             case .answered: return .cancelled(.nothing)
+            case .acquired where command.nonce != 0 && (row.contentHash ^ command.nonce) & 0xFFFF_FFFF != 0:
+                return .cancelled(.nothing)
             case .acquired: return cancel(row.claimID, named: command.name, by: sender, into: &output)
             }
         }
-        if let lease = claimStore.lease(named: command.name),
+        if command.nonce == 0, let lease = claimStore.lease(named: command.name),
             let claim = claimStore.claim(
                 of: target, inLease: lease, identity: identity, ofAnyIdentity: !separatesRequestsByIdentity)
         {

@@ -156,12 +156,14 @@ extension StateMachine {
 }
 
 extension CommandView {
-    /// A hash of everything that all attempts of a request have in common: kind, identity and body.
+    /// A hash of everything that all attempts of a request have in common: kind, identity and body. The low half is
+    /// that of the nonce, if there is one, so that a cancel can recognize its acquire.
     var contentHash: UInt64 {
         var hash = StateHash(.content)
         hash.add(UInt64(kind.rawValue))
         hash.add(header.identity)
         hash.add(content)
-        return hash.value64
+        guard case .acquire(let acquire) = operation, acquire.nonce != 0 else { return hash.value64 }
+        return hash.value64 << 32 | acquire.nonce & 0xFFFF_FFFF
     }
 }

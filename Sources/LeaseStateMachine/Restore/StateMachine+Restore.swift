@@ -141,6 +141,9 @@ extension StateMachine {
     /// Whether another cluster was seen in the last seconds, so that the quarantine cannot end.
     package var isQuarantineHeld: Bool { logTime < quarantineHeldUntil }
 
+    /// Whether another cluster was ever seen since the restore.
+    package var wasQuarantineHeld: Bool { quarantineHeldUntil > .zero }
+
     /// How long one command holds the quarantine. That outlasts an election in the other cluster.
     private static var holdTime: Nanoseconds { .seconds(5) }
 

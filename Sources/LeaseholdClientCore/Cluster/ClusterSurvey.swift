@@ -15,7 +15,7 @@ package struct ClusterSurvey: Sendable {
         let startedAt: MonotonicTime
         /// When the open probes are given up.
         var endsAt: MonotonicTime
-        /// The addresses that were dialed, or that the client had a connection to.
+        /// The addresses that were dialed.
         var asked: [String] = []
         /// The clusters that have a leader.
         var clusters: [ClusterID] = []
@@ -57,9 +57,12 @@ package struct ClusterSurvey: Sendable {
         if let round, context.now >= round.endsAt || hasPassed { return closeProbes(&context) }
         guard isWanted, !hasPassed else { return }
         var current = round ?? Round(startedAt: context.now, endsAt: context.now + Self.silenceTimeout)
-        if round == nil { current.asked = pool.endpoints.filter { !$0.isIdle }.map(\.address) }
+        // The client's own dial may become its connection. Once it has one, only that needs no probe.
+        let hasRoute = pool.hasRoute(now: context.now)
+        let own = pool.endpoints.filter { hasRoute ? $0.openConnection != nil : !$0.isIdle }.map(\.address)
         for address in pool.configuration.endpoints + addresses
-        where !current.asked.contains(address) && current.asked.count < ClientLimits.endpoints {
+        where !current.asked.contains(address) && !own.contains(address) && current.asked.count < ClientLimits.endpoints
+        {
             dialCount &+= 1
             let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount))
             probes.append(probe)

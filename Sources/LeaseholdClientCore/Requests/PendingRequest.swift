@@ -50,6 +50,8 @@ struct PendingRequest: Sendable {
     var sequence: RequestSequence?
     /// The instance under which it has got that number.
     var instance = ClientInstance(0)
+    /// The nonce with which an acquire was encoded.
+    var nonce: UInt64 = 0
     /// The ID that the caller has chosen for this command. ``sequence`` is then not one of the client's numbers.
     var callerID: CallerRequestID?
     /// The number of the acquire that this request cancels. It counts as unanswered until the cancel is answered.

@@ -122,9 +122,10 @@ struct RequestTable: Sendable {
     ///
     /// The number of the acquire stays unanswered until then, so that the cluster can still find the acquire.
     mutating func replaceByCancel(_ index: Int, of acquire: Acquire, _ target: RequestID, deadline: MonotonicTime) {
+        let cancel = Cancel(target: target, name: acquire.name, nonce: slots[index].nonce)
         slots[index].reset(kind: .undo)
         slots[index].cancelledSequence = target.sequence
-        slots[index].command = .cancel(Cancel(target: target, name: acquire.name))
+        slots[index].command = .cancel(cancel)
         slots[index].deadline = deadline
         slots[index].attemptTimeout = configuration.attemptTimeout
         makeReady(index)
@@ -243,7 +244,7 @@ struct RequestTable: Sendable {
         }
         // A caller with its own ID may repeat the acquire through another client.
         if nonce != 0, callerID == nil, case .acquire(var acquire) = operation {
-            acquire.nonce = nonce
+            (acquire.nonce, slots[index].nonce) = (nonce, nonce)
             operation = .acquire(acquire)
         }
         Command(header, operation).encode(into: &slots[index].body)

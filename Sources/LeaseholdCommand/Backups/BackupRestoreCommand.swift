@@ -38,7 +38,7 @@ extension Subcommand {
 
             New tokens are higher than all tokens of the old cluster and of earlier restores, whichever backup is used.
             Stop all nodes of the old cluster first. Its clients learn that their leases have ended (restored). The
-            clock of this machine must be right. Tokens continue above both its date and that of the backup.
+            clock of this machine must be right. After a backup from the future, later restores can begin lower.
 
             A backup does not contain the leases that were granted after it was saved. So the new cluster grants none
             until these must have expired: after 24h, the longest possible TTL, unless you give --quarantine. The
@@ -296,7 +296,7 @@ package struct RestoredNode {
     private var dateWarning: String {
         guard backup.header.wallTime > plan.header.wallTime else { return "" }
         return "\nThe backup is from the future: this machine's clock says \(calendarTime(plan.header.wallTime)) UTC. "
-            + "The new tokens are above both dates.\nIf this clock is wrong, correct it, and restore again.\n"
+            + "The new tokens are above both dates.\nFrom now on, restore only backups of the new cluster: older ones may give lower tokens.\n"
     }
 
     private var nextSteps: String {

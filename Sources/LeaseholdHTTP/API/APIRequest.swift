@@ -66,7 +66,7 @@ package enum APIRequest: Hashable, Sendable {
             guard !text.contains("+"), let target = parseRequestID(text) else {
                 throw .usage("'request' takes the request ID from the error of an acquire, such as 00000000000000ff-1")
             }
-            self = .cancel(Cancel(target: target, name: name))
+            self = .cancel(Cancel(target: target, name: name, nonce: try arguments.identifier("nonce") ?? 0))
         case .update:
             guard let value = try Self.value(arguments) else { throw .usage("'value' is missing: the new value") }
             self = .update(Update(claim: reference, value: value))

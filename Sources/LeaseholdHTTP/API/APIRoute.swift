@@ -126,6 +126,7 @@ package struct APIRoute: Sendable {
                 name,
                 APIParameter(
                     "request", .pattern("^[0-9a-fA-F]{16}-[0-9]+$"), "the request ID of the acquire", isRequired: true),
+                APIParameter("nonce", .identifier, "that of the acquire, if no attempt of it was answered"),
             ]),
         APIRoute(
             .post, prefix + "update", .update, "Change the value of a lease that is held", [name, claim] + value),

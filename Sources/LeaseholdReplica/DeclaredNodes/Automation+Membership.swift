@@ -31,15 +31,6 @@ extension Automation {
         let planner = MembershipPlanner(
             list: declaration.list, own: own, membership: context.membership, timers: timers, discovery: discovery,
             maxSilence: reportLifetime, now: context.now, diverged: diverged.map(\.peerAddress))
-        // Also while the automation is paused.
-        if planner.isPredecessorAlive, let old = context.membership.predecessor {
-            guard case .appended = raft.proposeForgettingPredecessor(now: context.time) else { return nil }
-            output.log(
-                .error, "restore_conflict",
-                "cluster \(old) still works, although this cluster was restored from its backup. Its nodes will not join "
-                    + "this one. If both have granted leases, \(Enrollment.divergenceAdvice)")
-            return nil
-        }
         let steps = planner.steps
         for case .change in steps where !context.isPaused { return .changeMembership(steps) }
         propose(steps, to: &raft, context, &output)

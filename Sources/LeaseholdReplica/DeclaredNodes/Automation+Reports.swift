@@ -93,9 +93,10 @@ extension Automation {
         // A power loss can undo a first entry that is not durable. Nodes that had seen its cluster would refuse another.
         guard context.isInitialized else { return report }
         (report.cluster, report.timers) = (context.cluster, timers.timers)
-        // A node without a state does not know. Its leader reports it.
-        report.mayHaveGranted = context.restore?.isUnused != true && !context.checkpoints.isEmpty
-        report.rival = rival(of: context.cluster)
+        // A node without a state does not know, and must cause nothing. Its leader reports it.
+        let unknown = NodeReport.Restore(isUnused: true, hasMetRival: true)
+        report.restore = context.checkpoints.isEmpty ? unknown : context.restore ?? NodeReport.Restore()
+        report.rival = rival(context)
         report.hasLeader = context.leader != nil && context.leaderless <= reportLifetime
         (report.isReady, report.newestMembershipIndex) = (context.isReady, context.membershipIndex)
         if !context.committedMembership.members.isEmpty { report.membership = context.committedMembership }

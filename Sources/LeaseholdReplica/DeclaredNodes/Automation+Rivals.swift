@@ -18,9 +18,13 @@ extension Automation {
         }
     }
 
-    /// What this node sees itself.
-    func rival(of cluster: ClusterID) -> NodeReport.Rival {
-        rivals(of: cluster).map { $0.mayHaveGranted ? .mayHaveGranted : .unused }.max() ?? .absent
+    /// What this node sees itself, or has seen and remembers.
+    func rival(_ context: AutomationContext) -> NodeReport.Rival {
+        rivalRememberedUntil == nil ? visibleRival(of: context.cluster) : .mayHaveGranted
+    }
+
+    private func visibleRival(of cluster: ClusterID) -> NodeReport.Rival {
+        rivals(of: cluster).map { $0.restore.isUnused ? .unused : .mayHaveGranted }.max() ?? .absent
     }
 
     /// Decides what the leader of a restored cluster proposes, and logs a conflict.
@@ -30,10 +34,18 @@ extension Automation {
         #if PLANTED_BUGS
         if planted(.rivalIgnored) { return }
         #endif
-        let members = trustedReports.filter {
-            $0.cluster == context.cluster && context.membership.member($0.identity.node)?.peerAddress == $0.peerAddress
+        // The holders of a rival outlast it, so it counts until a leader has had the time to hear of it.
+        if visibleRival(of: context.cluster) == .mayHaveGranted || rivalRememberedUntil != nil && context.leader == nil
+        {
+            rivalRememberedUntil = context.now + reportLifetime
+        } else if let end = rivalRememberedUntil, context.now >= end {
+            rivalRememberedUntil = nil
         }
-        let rival = members.reduce(rival(of: context.cluster)) { max($0, $1.rival) }
+        let members = trustedReports.filter {
+            $0.cluster == context.cluster && $0.hasLeader
+                && context.membership.member($0.identity.node)?.peerAddress == $0.peerAddress
+        }
+        let rival = members.reduce(rival(context)) { max($0, $1.rival) }
         guard rival == .mayHaveGranted || rival == .unused && (restore.isUnused || restore.isInQuarantine) else {
             return
         }
@@ -52,7 +64,7 @@ extension Automation {
         let effect =
             givesWay
             ? "so this restored cluster grants no leases"
-            : rivals.contains(where: \.mayHaveGranted)
+            : rivals.contains { !$0.restore.isUnused }
                 ? "and both may grant leases" : "which is restored and grants nothing"
         return Problem(
             .restoreConflict, "another cluster has a leader at \(names), \(effect)",

@@ -30,9 +30,13 @@ struct Automation: Sendable {
     var objections = Objections()
     /// What a leader proposes regularly, because its restored cluster has a rival.
     var quarantineHold: Command.Operation?
+    /// Set while this node remembers a rival that may have granted leases.
+    var rivalRememberedUntil: MonotonicTime?
     var rivalLog = Throttle(interval: AutomationTimes.logInterval)
     /// The members whose state differs from this node's.
     var differingStates: [NodeID] = []
+    /// Whether states differ, and no majority confirms this node's. A node that got its snapshot would tip the balance.
+    var isStateDisputed = false
     var mismatchLog = Throttle(interval: AutomationTimes.logInterval)
     /// Whether an earlier directory in the same place has had a diverged state too.
     var hasDivergedBefore = false

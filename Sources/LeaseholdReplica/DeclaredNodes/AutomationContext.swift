@@ -34,7 +34,7 @@ struct AutomationContext {
     let checkpoints: [StateCheckpoint]
     let rights: ClusterRights
     /// Nil unless the cluster was restored from a backup.
-    let restore: (isUnused: Bool, isInQuarantine: Bool)?
+    let restore: NodeReport.Restore?
 
     var now: MonotonicTime { time.monotonic }
 

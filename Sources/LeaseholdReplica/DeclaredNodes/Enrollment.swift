@@ -191,7 +191,9 @@ struct Enrollment {
         let reports = clusterReports
         let mayFollowRestore = leaderless >= AutomationTimes.restoreDelay
         let related = reports.filter {
-            $0.cluster == own.cluster || $0.membership?.predecessor == own.cluster && mayFollowRestore
+            // A restore that has met a rival may be a mistake, and must not take this node at an outage.
+            $0.cluster == own.cluster
+                || $0.membership?.predecessor == own.cluster && mayFollowRestore && !$0.restore.hasMetRival
         }
         let working = Self.workingClusters(in: related)
         if working.count == 1, working[0] != own.cluster { return join(working[0], related) }

@@ -40,12 +40,6 @@ struct MembershipPlanner {
         return learners.map(step(forLearner:)) + list.names.compactMap(step(forName:)) + [removal].compactMap(\.self)
     }
 
-    /// Whether the cluster that this one was restored from has a leader. Then the restore was a mistake, and must not
-    /// take that cluster's nodes at their next outage.
-    var isPredecessorAlive: Bool {
-        discovery.contacts.contains { $0.report.cluster == membership.predecessor && $0.report.hasLeader }
-    }
-
     /// The newest report from a member's directory.
     private func report(of member: Member) -> NodeReport? {
         ([own] + discovery.contacts.map(\.report)).first {
@@ -119,7 +113,7 @@ struct MembershipPlanner {
             if report.cluster == .uninitialized || report.cluster == own.cluster {
                 return .blocked("\(name) does not ask to join; its log says why")
             }
-            guard report.cluster == membership.predecessor else {
+            guard report.cluster == membership.predecessor, !own.restore.hasMetRival else {
                 return .blocked(
                     "\(name) belongs to another cluster, \(report.cluster); correct the list or the volume, or \(Enrollment.divergenceAdvice)"
                 )

@@ -15,7 +15,7 @@ struct Objections: Sendable {
             case rolledBack
             /// The sender has committed this node's removal, which this log does not contain.
             case removed
-            /// The sender's cluster was restored from a backup of this one, and has granted leases.
+            /// The sender's cluster was restored from a backup of this one, and grants leases.
             case replaced
         }
 
@@ -24,6 +24,8 @@ struct Objections: Sendable {
         let sender: NodeIdentity
         let process: Incarnation
         let cluster: ClusterID
+        /// Whether it arrived after the wait at the start.
+        let isLate: Bool
     }
 
     /// How long a silent name delays a node that has started.
@@ -81,12 +83,13 @@ struct Objections: Sendable {
     ///   - process: This node's process.
     ///   - isDeclared: Whether the sender's name is in this node's list.
     mutating func record(_ report: NodeReport, process: Incarnation, isDeclared: Bool, _ context: AutomationContext) {
+        let isGrantingSuccessor =
+            report.membership?.predecessor == context.cluster && !report.restore.isUnused
+            && !report.restore.isInQuarantine
+        // The restored cluster has given way, or the operator has emptied that node.
+        if !isGrantingSuccessor { received.removeAll { $0.reason == .replaced && $0.name == report.peerAddress } }
         guard report.fault == nil, report.cluster != .uninitialized else { return }
-        let (id, isSuccessor) = (context.identity.node, report.membership?.predecessor == context.cluster)
-        // The restored cluster has seen this one alive, and has given way.
-        if report.membership != nil, !isSuccessor {
-            received.removeAll { $0.reason == .replaced && $0.name == report.peerAddress }
-        }
+        let id = context.identity.node
         let reason: Objection.Reason
         if report.rolledBackProcess == process {
             reason = .rolledBack
@@ -94,7 +97,7 @@ struct Objections: Sendable {
             report.membership?.hasRemoved(id) == true
         {
             reason = .removed
-        } else if isSuccessor, isDeclared, report.mayHaveGranted,
+        } else if isGrantingSuccessor, isDeclared,
             isStarting || context.leaderless >= Enrollment.minLeaderless
         {
             reason = .replaced
@@ -106,32 +109,39 @@ struct Objections: Sendable {
         received.append(
             Objection(
                 reason: reason, name: report.peerAddress, sender: report.identity, process: report.process,
-                cluster: report.cluster))
+                cluster: report.cluster, isLate: !isStarting))
     }
 
     /// Chooses the objection that counts.
     /// - Parameter reports: The newest reports of other nodes.
     mutating func update(reports: [NodeReport], _ context: AutomationContext) {
         let others = reports.filter { $0.cluster == context.cluster }
+        // A cluster that works beside its successor gains nothing if its nodes drop out one by one.
+        if others.contains(where: \.hasLeader) { received.removeAll { $0.reason == .replaced } }
         current = received.first { objection in
             guard !copies.contains(objection.process), !context.isBlocked(objection.name) else { return false }
             return objection.reason == .replaced
-                || objection.cluster == context.cluster && Self.mayBeMember(objection, context.membership, others)
+                || objection.cluster == context.cluster && Self.mayBeMember(objection, others, context)
         }
     }
 
     /// An old directory may not know the sender. But a removed node may be compromised, and must stop nothing.
-    private static func mayBeMember(_ objection: Objection, _ own: Membership, _ others: [NodeReport]) -> Bool {
-        let id = objection.sender.node
+    private static func mayBeMember(_ objection: Objection, _ others: [NodeReport], _ context: AutomationContext)
+        -> Bool
+    {
+        let (id, own) = (objection.sender.node, context.membership)
         guard !own.hasRemoved(id), !others.contains(where: { $0.membership?.hasRemoved(id) == true }) else {
             return false
         }
         if let member = own.member(id) {
             return member.peerAddress == objection.name && member.incarnation == objection.sender.incarnation
         }
-        // It may have made up its ID. A majority that does not include this node would know it.
+        // It may have made up its ID. A majority would know it. This node's word counts once it has waited for objections,
+        // and only if there is a removed node at all.
+        let countsItself = objection.isLate && own.highestID.rawValue > UInt64(own.members.count)
         return !own.isQuorum { voter in
-            others.contains { $0.identity.node == voter && $0.membership.map { $0.highestID < id } == true }
+            voter == context.identity.node && countsItself
+                || others.contains { $0.identity.node == voter && $0.membership.map { $0.highestID < id } == true }
         }
     }
 }
@@ -149,8 +159,8 @@ extension Objections.Objection {
         case .replaced:
             return Problem(
                 .restoreConflict,
-                "\(name) was restored from a backup of this cluster and has granted leases, so it does not vote",
-                next: "wait until it has joined that cluster")
+                "\(name) was restored from a backup of this cluster and grants leases, so it does not vote",
+                next: "unless it joins that cluster within a minute, start it with an empty directory")
         }
     }
 }

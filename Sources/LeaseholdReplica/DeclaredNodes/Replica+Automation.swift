@@ -48,7 +48,10 @@ extension Replica {
             isMembershipChanging: raft.membershipChangeInProgress != nil || operations.change != nil,
             condition: SelfCheck.condition(of: self, now: now), checkpoints: health.integrity.checkpoints(of: machine),
             rights: machine.rights,
-            restore: machine.isRestored ? (machine.isUnusedSinceRestore, machine.quarantineRemaining > .zero) : nil)
+            restore: machine.isRestored
+                ? NodeReport.Restore(
+                    isUnused: machine.isUnusedSinceRestore, isInQuarantine: machine.quarantineRemaining > .zero,
+                    hasMetRival: machine.wasQuarantineHeld) : nil)
     }
 
     /// Does the periodic work of a declared node. Each step can change the context of the next one.

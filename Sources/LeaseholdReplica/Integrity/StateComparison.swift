@@ -12,19 +12,25 @@ struct StateComparison: Sendable {
 
     /// The members whose newest common checkpoint with this node differs.
     let differing: [NodeID]
+    /// Whether states differ, and this node and those that agree with it are no majority.
+    let isDisputed: Bool
     /// An entry after which a majority agrees on another state.
     let outvotedAt: LogIndex?
 
-    init(_ own: [StateCheckpoint], version: String, reports: [NodeReport], membership: Membership) {
+    init(_ own: [StateCheckpoint], of node: NodeID, version: String, reports: [NodeReport], membership: Membership) {
         let members = reports.filter { report in
             let member = membership.member(report.identity.node)
             return report.fault == nil && report.cluster == membership.clusterID
                 && member?.incarnation == report.identity.incarnation && member?.peerAddress == report.peerAddress
         }
-        differing = members.filter { report in
-            let common = report.checkpoints.last { other in own.contains { $0.index == other.index } }
-            return common.map { !own.contains($0) } ?? false
-        }.map(\.identity.node).sorted()
+        func nodes(agreeing: Bool) -> [NodeID] {
+            members.filter { report in
+                let common = report.checkpoints.last { other in own.contains { $0.index == other.index } }
+                return common.map(own.contains) == agreeing
+            }.map(\.identity.node).sorted()
+        }
+        differing = nodes(agreeing: false)
+        isDisputed = !differing.isEmpty && !membership.isQuorum((nodes(agreeing: true) + [node]).contains)
         let judges = members.filter { $0.condition?.version == version }
         outvotedAt =
             judges.lazy.flatMap(\.checkpoints).first { other in
@@ -42,7 +48,7 @@ extension Automation {
     mutating func compareStates(_ context: AutomationContext, _ output: inout TurnOutput) -> Bool {
         guard fault == nil, context.isInitialized else { return false }
         let comparison = StateComparison(
-            context.checkpoints, version: context.condition.version, reports: trustedReports,
+            context.checkpoints, of: context.identity.node, version: context.condition.version, reports: trustedReports,
             membership: context.membership)
         #if PLANTED_BUGS
         if planted(.divergedNodeStays) { return false }
@@ -59,7 +65,7 @@ extension Automation {
             output.log(
                 .error, "state_mismatch", "the state differs from that of node \(nodes); \(StateComparison.advice)")
         }
-        differingStates = comparison.differing
+        (differingStates, isStateDisputed) = (comparison.differing, comparison.isDisputed)
         return false
     }
 }

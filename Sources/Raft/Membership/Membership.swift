@@ -8,7 +8,7 @@ public import LeaseholdBase
 public struct Membership: Hashable, Sendable {
     /// The cluster's ID. Never changes.
     public var clusterID: ClusterID
-    /// The cluster from whose backup this one was restored, if any, until ``RaftNode/proposeForgettingPredecessor(now:)``.
+    /// The cluster from whose backup this one was restored, if any.
     public var predecessor: ClusterID?
     /// All members, ordered by ID.
     public private(set) var members: [Member]

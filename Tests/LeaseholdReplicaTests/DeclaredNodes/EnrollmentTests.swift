@@ -120,6 +120,9 @@ struct EnrollmentTests {
         scene["c"] = nil
         #expect(decide(scene, leaderless: .seconds(29)) == .stay)
         #expect(decide(scene, leaderless: .seconds(30)) == .requestJoin(cluster: Self.restored))
+        scene["b"]?.restore.hasMetRival = true
+        #expect(decide(scene, leaderless: .seconds(30)) == .stay, "the restore may be a mistake")
+        scene["b"]?.restore.hasMetRival = false
         scene["b"]?.membership?.predecessor = nil
         #expect(decide(scene, leaderless: .seconds(30)) == .stay, "an unrelated cluster")
     }

@@ -73,6 +73,35 @@ struct ObjectionsTests {
         #expect(!asNewMember && !asMember)
     }
 
+    @Test mutating func removedNodeWithAnotherIDStopsNoBareMajority() throws {
+        let members = scene.membership.members
+        scene.membership = try #require(
+            Membership(
+                clusterID: DeclaredScene.cluster, members: members, voters: members.map(\.id), highestID: NodeID(4)))
+        scene["c"] = nil
+        objections.skipStartWait()
+        var impostor = stranger
+        impostor?.identity.node = NodeID(99)
+        let result = try isSuspended(by: impostor)
+        #expect(!result)
+    }
+
+    @Test mutating func successorSuspendsAStartingNodeWhileItGrantsAndTheOldClusterHasNoLeader() throws {
+        var successor = try #require(scene["b"])
+        successor.cluster = ClusterID(high: 9, low: 9)
+        successor.membership?.predecessor = DeclaredScene.cluster
+        var inQuarantine = successor
+        inQuarantine.restore.isInQuarantine = true
+        scene["b"] = nil
+        scene["c"]?.hasLeader = false
+        let reports = [successor, inQuarantine, successor, DeclaredScene.empty("b", in: scene.list), successor]
+        var results: [Bool] = []
+        for report in reports { results.append(try isSuspended(by: report, against: .unknown)) }
+        scene["c"]?.hasLeader = true
+        results.append(try isSuspended(by: successor, against: .unknown))
+        #expect(results == [true, false, true, false, true, false])
+    }
+
     @Test mutating func blockEndsASuspension() throws {
         scene = DeclaredScene(list: "a", voters: "a")
         var sender = stranger

@@ -26,7 +26,8 @@ struct StateComparisonTests {
             return report
         }
         change(&reports[0])
-        return StateComparison([Self.checkpoint(1)], version: "1", reports: reports, membership: scene.membership)
+        return StateComparison(
+            [Self.checkpoint(1)], of: NodeID(1), version: "1", reports: reports, membership: scene.membership)
     }
 
     @Test(
@@ -38,6 +39,10 @@ struct StateComparisonTests {
         let comparison = compare(digests)
         #expect((comparison.outvotedAt != nil) == isOutvoted)
         #expect(comparison.differing.count == digests.count { $0 > 1 })
+    }
+
+    @Test func stateIsDisputedUnlessAMajorityConfirmsIt() {
+        #expect([[2, 0], [2, 3], [2, 1], [1, 0]].map { compare($0).isDisputed } == [true, true, false, false])
     }
 
     @Test func learnersDoNotOutvote() { #expect(compare([1, 2, 2, 2], learners: 2).outvotedAt == nil) }

@@ -89,6 +89,7 @@ struct SampleLog {
         for target in [unsent, RequestID(instance: unsent.instance, sequence: unsent.sequence.next)] {
             add(.cancel(Cancel(target: target, name: "ended")))
         }
+        add(.cancel(Cancel(target: unsent, name: "ended", nonce: 9)))
         for mode in [ForcedEndMode.now, .afterGrace(.seconds(600))] {
             add(
                 .forceEnd(ForcedEnd(claim: acquire("ended"), mode: mode, by: "ana", note: "why")),

@@ -11,7 +11,7 @@ struct CredentialLedger {
         var identity: String
         /// The credential is valid until this time, and for at most a second longer.
         var validUntil: WallTime
-        /// The entry that has revoked or removed the credential, and the true time at which a leader first applied it.
+        /// The entry that has revoked the credential, and the true time at which a leader first applied it.
         var revocation: (index: LogIndex, time: UInt64)?
     }
 
@@ -35,10 +35,6 @@ struct CredentialLedger {
         case (.create(let hash, let identity, _, let ttl), .credential(.created(let id))) where self[id] == nil:
             var secret: [UInt8] = []
             hash.encode(into: &secret)
-            for position in entries.indices where entries[position].revocation == nil {
-                let isOver = entries[position].validUntil.rawValue / 1_000_000_000 < wall.rawValue / 1_000_000_000
-                if isOver { entries[position].revocation = (index, now) }
-            }
             entries.append(
                 Entry(id: id, secret: secret, identity: identity, validUntil: ttl.map { wall + $0 } ?? .never))
             hasChanged = true

@@ -16,6 +16,7 @@ from ._core.errors import LeaseholdError
 from ._core.group import Group
 from ._core.hold import DetachedHold, Hold
 from ._core.http import quote_path
+from ._core.instances import random_id
 from ._core.membership import Membership
 from ._core.messages import encode_json
 from ._core.observation import Observation
@@ -25,7 +26,7 @@ from ._core.subscription import Subscription
 from ._options import FOREVER, LossHandler, capacity_of, lease_options, work_options
 from ._partitions import GroupRun
 from ._runtime import Runtime, current_runtime
-from ._session import Command, Session, random_id
+from ._session import Command, Session
 from ._settings import find_endpoints, find_identity_files
 from ._watch import Watch
 from ._work import Campaign, JobCall

@@ -27,8 +27,8 @@ from ._core.claims import ClaimsByOwner
 from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.http import Endpoint
+from ._core.instances import Instances
 from ._core.messages import Abort, Attempt, Changed, Completed, Effect, Lost, Notice, Overdue, Response
-from ._core.requests import Instance
 from ._log import BackgroundLog
 from ._transport import IdentityFiles, Transport
 
@@ -44,7 +44,7 @@ class CoreHost(Protocol):
     core: Core
     endpoints: list[Endpoint]
     identity_files: IdentityFiles
-    instance: Instance
+    instances: Instances
     tickets: set[Any]
 
     def create_core(self) -> Core: ...
@@ -70,7 +70,7 @@ class Runtime:
     def __init__(self) -> None:
         self.claims_by_owner: ClaimsByOwner = {}
         #: One for each set of endpoints and credentials.
-        self.instances: dict[Any, Instance] = {}
+        self.instances: dict[Any, Instances] = {}
         self.log = BackgroundLog()
         self.outcomes: collections.deque[tuple[CoreHost, Attempt, Response | LeaseholdError]] = collections.deque()
         #: Its `append` is the callback of the references. A callback in Python would swallow a KeyboardInterrupt.
@@ -339,7 +339,7 @@ class Runtime:
         self._transport.close()
         self._transport = Transport(self._wake)
         for session in sessions:
-            session.instance.unanswered.clear()
+            session.instances.current.unanswered.clear()
             core, session.core = session.core, session.create_core()
             code, message = "internal", "the client has failed; its log has the cause"
             lost, changes = core.abandon(LeaseholdError(code, message), _system.now())

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import math
-import os
 import random
 from typing import Any, Callable, Sequence, TypeVar, Union
 
@@ -14,8 +13,8 @@ from ._core.calls import Call
 from ._core.core import Core
 from ._core.errors import LeaseholdError
 from ._core.http import Endpoint
+from ._core.instances import Instances
 from ._core.messages import Attempt, Completed, Response
-from ._core.requests import Instance
 from ._runtime import Runtime
 from ._transport import IdentityFiles
 
@@ -65,16 +64,14 @@ class Session:
         #: The tickets that are not completed. Only the thread of the runtime uses this and the core.
         self.tickets: set[Ticket] = set()
         # With one instance for all clients, a request to a silent cluster would keep others from forgetting answers.
-        self.instance = runtime.instances.setdefault(
-            (frozenset(map(str, endpoints)), identity_files), Instance(random_id())
-        )
+        self.instances = runtime.instances.setdefault((frozenset(map(str, endpoints)), identity_files), Instances())
         self.core = self.create_core()
 
     # The thread of the runtime
 
     def create_core(self) -> Core:
         """Returns a core without claims or requests."""
-        return Core([str(endpoint) for endpoint in self.endpoints], self.instance, self.runtime.claims_by_owner)
+        return Core([str(endpoint) for endpoint in self.endpoints], self.instances, self.runtime.claims_by_owner)
 
     def handle_end(self, attempt: Attempt, outcome: Response | LeaseholdError) -> None:
         """Queues the end of an attempt for the core."""
@@ -220,11 +217,6 @@ class Session:
                 await asyncio.wait([sleeper.future], timeout=seconds)
         finally:
             activity.listeners.discard(sleeper)
-
-
-def random_id() -> int:
-    """Returns a number from 1 to 2^63 - 1. `random` would repeat its numbers after a fork or a fixed seed."""
-    return int.from_bytes(os.urandom(8), "big") >> 1 or 1
 
 
 def _result(ticket: Ticket) -> Any:

@@ -16,7 +16,7 @@ from typing import Any, Callable, NamedTuple
 from . import _system
 from ._core.errors import LeaseholdError, http_port_error, wrong_port_error
 from ._core.http import Endpoint, ResponseParser
-from ._core.messages import Attempt, Response
+from ._core.messages import Attempt, Lookup, Response
 from ._core.requests import LANE_WIDTH
 
 #: The most idle connections to one address. Enough for both lanes of a client.
@@ -63,7 +63,7 @@ class _Exchange:
     ) -> None:
         self.attempt, self.endpoint, self.identity_files, self.on_end = attempt, endpoint, identity_files, on_end
         #: Exchanges with the same key can use the same connections.
-        self.key = (endpoint.host, endpoint.port, endpoint.is_encrypted, identity_files.tls_folder)
+        self.key = (endpoint.host, endpoint.port, endpoint.is_encrypted, identity_files.tls_folder, attempt.address)
         self.output = b""
         self.parser = ResponseParser(accepts_stream=attempt.receiver is not None)
         self.addresses: list[Any] = []
@@ -112,7 +112,9 @@ class Transport:
         """Begins an attempt. Calls `on_end` once unless it is aborted, and before that with each part of a stream."""
         exchange = self._exchanges[attempt] = _Exchange(attempt, endpoint, identity_files, on_end)
         path = identity_files.credential_file
-        if path is None:
+        if isinstance(attempt, Lookup):
+            self._find_addresses(exchange, None)
+        elif path is None:
             self._find_connection(exchange, None)
         elif endpoint.is_private:
             self._look_up(
@@ -230,7 +232,9 @@ class Transport:
     def _find_addresses(self, exchange: _Exchange, context: ssl.SSLContext | None) -> None:
         exchange.context, endpoint = context, exchange.endpoint
         key = ("host", endpoint.host, endpoint.port)
-        if endpoint.is_numeric:
+        if exchange.attempt.address:
+            self._handle_addresses(exchange, [exchange.attempt.address])
+        elif endpoint.is_numeric:
             family = socket.AF_INET6 if ":" in endpoint.host else socket.AF_INET
             self._handle_addresses(exchange, [(family, (endpoint.host, endpoint.port))])
         elif key in self._lookups and key in self._known_addresses:
@@ -249,6 +253,9 @@ class Transport:
         return self._known_addresses[key]
 
     def _handle_addresses(self, exchange: _Exchange, addresses: list[Any]) -> None:
+        if isinstance(exchange.attempt, Lookup):
+            exchange.attempt.addresses = list(dict.fromkeys(addresses))
+            return self._end(exchange, Response(200, {}, b""))
         first = self._failures[exchange.key] % len(addresses)
         exchange.addresses = addresses[first:] + addresses[:first]
         self._connect(exchange)
@@ -329,9 +336,9 @@ class Transport:
             exchange.connection = None
             return self._connect(exchange)
         is_handshake = connection is not None and connection.is_connected and not connection.is_established
-        endpoint = exchange.endpoint
+        endpoint, attempt = exchange.endpoint, exchange.attempt
         error = _describe(failure, endpoint, is_handshake)
-        may_be_mistake = not endpoint.is_default and "Leasehold-Cluster" not in exchange.attempt.fields
+        may_be_mistake = not endpoint.is_default and not attempt.address and "Leasehold-Cluster" not in attempt.fields
         if endpoint.as_written and may_be_mistake and isinstance(failure, ConnectionRefusedError):
             return self._probe_written_port(exchange, endpoint.as_written, error)
         self._end(exchange, error)
@@ -355,8 +362,9 @@ class Transport:
         if connection:
             idle = self._idle.setdefault(connection.key, [])
             is_suitable = isinstance(outcome, Response) and _suits_client(exchange.attempt, outcome)
-            self._failures[exchange.key] += not is_suitable or (isinstance(outcome, Response) and outcome.status >= 500)
-            if is_suitable and exchange.parser.is_reusable and len(idle) < _MAX_IDLE_CONNECTIONS:
+            self._failures[exchange.key] += not is_suitable or _lacks_leader(exchange.attempt, outcome)
+            is_reusable = is_suitable and exchange.parser.is_reusable and not exchange.attempt.address
+            if is_reusable and len(idle) < _MAX_IDLE_CONNECTIONS:
                 connection.exchange, connection.wants_write = None, False
                 connection.expires_at = _system.now() + _IDLE_TIMEOUT
                 idle.append(connection)
@@ -385,6 +393,13 @@ def _suits_client(attempt: Attempt, response: Response) -> bool:
     own, reported = attempt.fields.get("Leasehold-Cluster"), response.fields.get("leasehold-cluster")
     is_other_cluster = bool(own and reported and own != reported)
     return "leasehold-api" in response.fields and response.status != 401 and not is_other_cluster
+
+
+def _lacks_leader(attempt: Attempt, outcome: Response | LeaseholdError) -> bool:
+    """Whether another address of the same name may answer better."""
+    if not isinstance(outcome, Response) or outcome.status >= 500:
+        return True
+    return attempt.path == "cluster" and re.search(rb'"has_leader": *false', outcome.body) is not None
 
 
 def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> LeaseholdError:

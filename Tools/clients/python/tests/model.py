@@ -13,8 +13,8 @@ from leasehold._core import calls
 from leasehold._core.claim import Caller, Claim, Options, WorkOptions
 from leasehold._core.core import Core
 from leasehold._core.errors import LeaseholdError
-from leasehold._core.messages import Attempt, Completed, Lost, Response
-from leasehold._core.requests import Instance
+from leasehold._core.instances import Instance, Instances
+from leasehold._core.messages import Attempt, Completed, Lookup, Lost, Response
 
 RETENTION = 600
 EXITS = WorkOptions(exits_process=True, loss_delay=0)
@@ -42,8 +42,8 @@ def options_for(name, **options):
 class Cluster:
     """The rules of the JSON API that the client relies on."""
 
-    def __init__(self, name="one"):
-        self.id = name
+    def __init__(self, name="one", predecessor=None):
+        self.id, self.predecessor, self.has_leader = name, predecessor, True
         self.now = 1000.0
         self.claims = {}
         self.records = {}
@@ -52,6 +52,7 @@ class Cluster:
         self.includes_records = True
         self._numbers = itertools.count(1)
         self._answers = {}
+        self._contents = {}
         self._lowest = {}
 
     def live(self, name=None):
@@ -87,7 +88,9 @@ class Cluster:
         """Returns a status and a body."""
         assert len(body or b"") <= 64 << 10
         if fields.get("Leasehold-Cluster", self.id) != self.id:
-            return error(409, "wrong_cluster")
+            return error(409, "wrong_cluster", has_leader=self.has_leader, predecessor=self.predecessor)
+        if not self.has_leader and target != "cluster":
+            return error(503, "unreachable")
         route, _, query = target.partition("?")
         arguments = json.loads(body) if method == "POST" else dict(urllib.parse.parse_qsl(query))
         if route == "record" and method == "GET":
@@ -99,6 +102,8 @@ class Cluster:
         if int(fields["Leasehold-Log-Time"]) < self.now - RETENTION or int(sequence) < self._lowest.get(instance, 0):
             return error(410, "request_expired")
         self._lowest[instance] = max(self._lowest.get(instance, 0), int(fields["Leasehold-Lowest-Unanswered"]))
+        if self._contents.setdefault(request, body) != body:
+            return error(422, "key_reused")
         if request not in self._answers:
             self.executed.append(route)
             execute = functools.partial(self.write, fields, body) if method == "PUT" else getattr(self, route)
@@ -120,7 +125,7 @@ class Cluster:
         return 200, answer
 
     def cluster(self):
-        return 200, {"cluster": self.id, "log_time": str(int(self.now))}
+        return 200, {"cluster": self.id, "log_time": str(int(self.now)), "has_leader": self.has_leader}
 
     def lease(self, name):
         holders = [
@@ -228,6 +233,8 @@ class World:
         self.nodes = [self.healthy] * endpoints
         self.latency = 0.005
         self.attempts = []
+        #: These are not in `attempts`.
+        self.survey_attempts = []
         self.losses = []
         self.cores = []
         self._by_owner = {}
@@ -235,9 +242,9 @@ class World:
         self._order = itertools.count()
         self.core = self.add_core()
 
-    def add_core(self):
+    def add_core(self, instance_id=None):
         names = [f"http://node{index}" for index in range(len(self.nodes))]
-        self.cores.append(Core(names, Instance(len(self.cores) + 1), self._by_owner))
+        self.cores.append(Core(names, Instances(Instance(instance_id or len(self.cores) + 1)), self._by_owner))
         return self.cores[-1]
 
     def later(self, delay, action):
@@ -260,12 +267,15 @@ class World:
         raise AssertionError("a core is busy without end")
 
     def _perform(self, core, effect):
-        if isinstance(effect, Attempt) and not effect.is_aborted:
+        if isinstance(effect, Lookup):
+            effect.addresses = [(0, ("10.0.0.1", effect.endpoint))]
+            self.later(0, lambda: core.handle_outcome(effect, Response(200, {}, b""), self.now))
+        elif isinstance(effect, Attempt) and not effect.is_aborted:
 
             def end(outcome):
                 self.later(self.latency, lambda: core.handle_outcome(effect, outcome, self.now))
 
-            self.attempts.append(effect)
+            (self.survey_attempts if effect.address else self.attempts).append(effect)
             node = self.nodes[effect.endpoint]
             effect.is_sent = node != self.refusing
             self.later(self.latency, lambda: node(effect, end))
@@ -358,6 +368,11 @@ class WorldTest(unittest.TestCase):
         call = calls.any_request(method, path, body and json.dumps(body).encode())
         self.world.core.calls.start(call, timeout, ticket, self.world.now)
         return self.finish(ticket)
+
+    def connect(self):
+        """Reads the log time and skips the survey, so that the next request is the first attempt of an acquire."""
+        self.call("GET", "cluster")
+        self.world.core.requests.survey.has_passed = True
 
     def begin(self, activity, core=None):
         """Starts an activity. Returns its ticket."""

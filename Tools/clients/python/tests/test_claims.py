@@ -11,7 +11,7 @@ from model import EXITS, Ticket, World, WorldTest, error
 
 class HolderTests(WorldTest):
     def test_validity_counts_from_the_start_of_the_answered_attempt(self):
-        self.call("GET", "cluster")
+        self.connect()
         self.world.latency, began = 2, self.world.now
         held = self.hold()
         self.assertAlmostEqual(held.value.valid_until, began + 14.7, delta=0.01)

@@ -3,14 +3,14 @@
 import json
 import math
 
-from model import Cluster, Response, World, WorldTest
+from model import Cluster, Response, Ticket, World, WorldTest
 
 ID_FIELDS = ("Leasehold-Request", "Leasehold-Cluster", "Leasehold-Log-Time")
 
 
 class RequestIDTests(WorldTest):
     def test_all_attempts_have_the_same_id_and_take_effect_once(self):
-        self.call("GET", "cluster")
+        self.connect()
         self.world.nodes[:2] = [self.world.deaf] * 2
         self.hold(wait=30)
         attempts = self.sent("acquire")
@@ -41,7 +41,8 @@ class RequestIDTests(WorldTest):
     def test_expired_request_gets_a_new_id_if_nothing_is_unresolved(self):
         self.cut_off_first_node(self.world.failing(503, "unreachable"))
         self.assertIsNone(self.call("POST", "acquire", {"name": "a"}).error)
-        self.assertEqual([attempt.fields["Leasehold-Request"][-1] for attempt in self.sent("acquire")], ["1", "1", "2"])
+        first, second, third = (attempt.fields["Leasehold-Request"][:16] for attempt in self.sent("acquire"))
+        self.assertTrue(first == second != third)
 
     def test_expired_request_is_unknown_after_an_unresolved_attempt(self):
         self.cut_off_first_node(self.world.silent)
@@ -50,7 +51,7 @@ class RequestIDTests(WorldTest):
     def test_node_that_was_cut_off_long_ago_does_not_fail_an_acquire(self):
         self.cut_off_first_node(self.world.silent)
         self.hold()
-        self.assertEqual(sorted(self.world.cluster.executed), ["acquire", "cancel"])
+        self.assertEqual(self.world.cluster.executed, ["acquire"])
 
     def test_revoke_names_the_claim_so_that_a_retry_spares_the_next_holder(self):
         held = self.hold()
@@ -62,7 +63,7 @@ class RequestIDTests(WorldTest):
 class OutcomeTests(WorldTest):
     def acquire_at(self, *nodes):
         """Returns the error of an acquire at these endpoints."""
-        self.call("GET", "cluster")
+        self.connect()
         self.world.nodes = list(nodes)
         return self.finish(self.start(), 10.1).error
 
@@ -84,7 +85,7 @@ class OutcomeTests(WorldTest):
                         "timeout": world.failing(504, "outcome_unknown"),
                         "internal": world.failing(500, "internal"),
                     }
-                    self.call("GET", "cluster")
+                    self.connect()
                     world.nodes = [node[first], refusal, refusal]
                     self.assertEqual(self.call("POST", "acquire", {"name": "a"}).error.code, "outcome_unknown")
 
@@ -234,11 +235,86 @@ class RetryTests(WorldTest):
             self.assertEqual(self.call("GET", "cluster").error.code, "not_ready")
 
 
+class CopiedMemoryTests(WorldTest):
+    def setUp(self):
+        super().setUp()
+        self.copy = self.world.add_core(instance_id=1)
+
+    def test_copies_never_share_a_grant(self):
+        held = self.hold()
+        self.assertEqual(self.finish(self.start(core=self.copy)).error.code, "held")
+        self.hold("b", core=self.copy)
+        self.world.run(30)
+        self.assert_held(held)
+
+    def test_copy_that_is_behind_cancels_no_claim_of_the_other(self):
+        held = self.hold()
+        self.hold("b")
+        self.world.nodes[0] = lambda attempt, end: attempt.path == "acquire" or self.world.healthy(attempt, end)
+        self.assertEqual(self.finish(self.start(core=self.copy)).error.code, "held")
+        self.world.run(30)
+        self.assert_held(held)
+        self.assertEqual(self.sent("cancel"), [])
+
+    def test_updates_of_a_claim_keep_their_instance(self):
+        def update(value):
+            ticket = Ticket()
+            self.world.core.holder.update(held.claim, held.value, value, ticket, self.world.now)
+            self.assertIsNone(self.finish(ticket).error)
+
+        held = self.hold()
+        update(b"first")
+        self.world.set_all(self.world.failing(422, "key_reused"))
+        self.assertEqual(self.finish(self.start("b")).error.code, "key_reused")
+        self.world.set_all(self.world.healthy)
+        update(b"second")
+        self.assertEqual(len({attempt.fields["Leasehold-Request"][:16] for attempt in self.sent("update")}), 1)
+
+
+class SurveyTests(WorldTest):
+    def setUp(self):
+        super().setUp()
+        self.other = Cluster("two")
+
+    def test_acquires_share_one_survey_that_waits_briefly_for_a_silent_node(self):
+        self.world.nodes[2] = self.world.silent
+        for ticket in [self.start(name) for name in "abc"]:
+            self.assertAlmostEqual(self.finish(ticket).time, 1000.13)
+        self.hold("d")
+        self.assertEqual([attempt.is_aborted for attempt in self.world.survey_attempts], [False, False, True])
+
+    def test_single_address_has_no_survey(self):
+        self.world = World(endpoints=1)
+        self.hold()
+        self.assertEqual(self.world.survey_attempts, [])
+
+    def test_different_clusters_stop_acquires_until_one_is_left(self):
+        self.world.nodes[2] = self.world.of_cluster(self.other)
+        error = self.finish(self.start()).error
+        self.assertEqual(error.code, "wrong_cluster")
+        self.assertRegex(error.message, "different clusters.*one at http://node0, http://node1; two at http://node2")
+        self.assertEqual(self.call("POST", "acquire", {"name": "a"}).error.code, "wrong_cluster")
+        standbys = [self.start(str(number), wait=math.inf) for number in range(20)]
+        self.world.run(30)
+        self.assertEqual(self.sent("acquire"), [])
+        self.assertLessEqual(len(self.world.survey_attempts), 3 * 31)
+        self.world.cluster.has_leader = False
+        self.assertIsNone(self.finish(standbys[0], 3).error)
+        self.assertEqual(self.world.cluster.executed, [])
+
+    def test_survey_follows_an_outage(self):
+        self.world.nodes[2] = self.world.of_cluster(self.other)
+        self.world.cluster.has_leader = self.other.has_leader = False
+        self.assertEqual(self.finish(self.start()).error.code, "unreachable")
+        self.world.cluster.has_leader = self.other.has_leader = True
+        self.assertEqual(self.finish(self.start()).error.code, "wrong_cluster")
+
+
 class OtherClusterTests(WorldTest):
     def setUp(self):
         super().setUp()
         self.other = Cluster("two")
-        self.call("GET", "cluster")
+        self.connect()
 
     def test_single_node_of_another_cluster_never_attracts_the_client(self):
         for own in (self.world.refusing, self.world.silent):
@@ -249,11 +325,30 @@ class OtherClusterTests(WorldTest):
             self.world.nodes[0] = self.world.healthy
             self.close(self.finish(standby, 5))
 
-    def test_one_node_of_the_own_cluster_keeps_the_client(self):
-        self.world.nodes = [self.world.of_cluster(self.other)] * 2 + [self.world.failing(503, "unreachable")]
-        self.start(wait=math.inf)
+    def test_own_cluster_keeps_the_client_only_while_it_has_a_leader(self):
+        def fail_changes(attempt, end):
+            (self.world.healthy if attempt.path == "cluster" else self.world.failing(503, "unreachable"))(attempt, end)
+
+        self.world.nodes = [self.world.of_cluster(self.other)] * 2 + [fail_changes]
+        standby = self.start(wait=math.inf)
         self.world.run(300)
         self.assertEqual(self.other.executed, [])
+        self.world.cluster.has_leader = False
+        self.assertIsNone(self.finish(standby, 25).error)
+
+    def test_one_endpoint_of_a_restored_cluster_is_enough_once_it_alone_has_a_leader(self):
+        restored, sibling = Cluster("two", predecessor="one"), Cluster("three", predecessor="one")
+        self.world.nodes = [self.world.silent, self.world.of_cluster(restored), self.world.of_cluster(sibling)]
+        standby = self.start(wait=math.inf)
+        for has_leader in (True, False):
+            restored.has_leader = sibling.has_leader = has_leader
+            self.world.run(300)
+            self.assertIsNone(standby.time)
+        restored.has_leader = True
+        self.world.run(9.9)
+        self.assertIsNone(standby.time)
+        self.assertIsNone(self.finish(standby, 15).error)
+        self.assertEqual((restored.executed, sibling.executed), (["acquire"], []))
 
     def test_waiter_moves_to_a_replacement_after_the_delay(self):
         self.hold(core=self.world.add_core())

@@ -8,6 +8,7 @@ from typing import Any, Callable, Generic, TypeVar
 
 from .cleanups import Cleanups
 from .errors import LeaseholdError
+from .instances import random_id
 from .messages import Completed, Effect, Response, encode_json, format_duration, path_with_query
 from .records import parse_record, write_fields
 from .requests import MAX_SILENCE, Request, RequestTable, Result
@@ -145,6 +146,8 @@ class CallTable:
         """Begins a call. The ticket is completed with the argument for `combine`, which the caller's thread runs."""
         arguments = json.loads(call.body) if call.body and call.method == "POST" else {}
         name = arguments.get("name")
+        if call.path == "acquire" and arguments:
+            call = dataclasses.replace(call, body=encode_json({"nonce": str(random_id()), **arguments}))
         if call.path != "revoke" or not isinstance(name, str) or "claim" in arguments:
             return self._send(call, call.path, [], timeout, ticket, now)
 

@@ -125,6 +125,7 @@ class Claim:
     #: Updates, saves and reads of the record. The first one is in flight.
     operations: collections.deque[Callable[[float], None]] = field(default_factory=collections.deque)
     operation_request: Request | None = None
+    last_update: Request | None = None
     #: Whether a transfer is in flight. A release could overtake it.
     is_transferring: bool = False
     #: The callers that wait for the release or cancel in flight.

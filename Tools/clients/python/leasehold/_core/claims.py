@@ -9,6 +9,7 @@ from typing import Any
 from .claim import Caller, Claim, Phase, RecordState, Status, end_reason, grace_end, parse_status, validity_end
 from .cleanups import Cleanups
 from .errors import HeldError, LeaseholdError, ends_wait
+from .instances import random_id
 from .messages import Completed, Effect, Lost, Notice, encode_json, encode_value, format_duration
 from .records import read_record
 from .renewals import RENEWAL_TIMEOUT, renew_together
@@ -219,6 +220,7 @@ class ClaimTable:
             "holder": options.holder,
             "capacity": options.capacity,
             "block": False,
+            "nonce": str(random_id()),
             "wait": "forever" if options.wait == math.inf else format_duration(claim.wait_until - now),
         }
         if options.value is not None:

@@ -28,7 +28,7 @@ class Cleanups:
 
     def cancel(self, acquire: Request, name: str, ttl: float, now: float, claim: Claim | None = None) -> None:
         """Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later."""
-        body = {"name": name, "request": self._requests.request_id(acquire)}
+        body = {"name": name, "request": acquire.id}
         self._send("cancel", body, acquire.cluster, ttl, claim, acquire, now)
 
     def release(self, claim: Claim, now: float) -> None:
@@ -85,6 +85,7 @@ class Cleanups:
                 cluster=cluster,
                 silence=min(MAX_SILENCE, ttl / 10),
                 lane="cleanups",
+                cancelled_instance=acquire.instance if acquire and not (claim and claim.id) else None,
             )
         )
         self.count += 1

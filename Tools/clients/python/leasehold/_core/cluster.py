@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import math
+from typing import NamedTuple
+
+from .messages import Response
 
 #: For how many seconds the endpoints must report another cluster before the client moves there.
 CHANGE_DELAY = 10.0
@@ -10,12 +13,29 @@ CHANGE_DELAY = 10.0
 _LOG_TIME_LIFETIME = 30.0
 
 
+class ClusterReport(NamedTuple):
+    """What a response says about the cluster of an endpoint."""
+
+    endpoint: int
+    cluster: str
+    log_time: int | None
+    has_leader: bool
+    #: The cluster from whose backup this one was restored.
+    predecessor: str | None = None
+
+
+def parse_report(endpoint: int, response: Response) -> ClusterReport:
+    """Reads the answer to `GET cluster`."""
+    body = response.json()
+    return ClusterReport(endpoint, str(body["cluster"]), int(body["log_time"]), body.get("has_leader") is not False)
+
+
 class ClusterView:
     """The ID and the log time of the client's cluster, and another cluster that may have replaced it.
 
-    A client stays with the first cluster that it reaches. A restored or reinstalled cluster has a new ID, usually at
-    the same addresses. It counts as the replacement when a majority of the endpoints has reported it for
-    `CHANGE_DELAY`, and all others have failed. So one wrong address among several never attracts the client.
+    A client stays with the first cluster that shows a leader. Another one counts as the replacement when it has been
+    the only one with a leader for `CHANGE_DELAY`, and all endpoints were tried. Unless it was restored from the
+    client's cluster, a majority of the endpoints must report it. So one wrong address never attracts the client.
     """
 
     def __init__(self, endpoint_count: int) -> None:
@@ -30,6 +50,7 @@ class ClusterView:
         self._endpoint_count = endpoint_count
         self._other: str | None = None
         self._other_since = self._other_seen_at = -math.inf
+        self._is_other_restored = False
         #: For each endpoint that was tried since then: when it last reported the other cluster.
         self._reports: dict[int, float] = {}
 
@@ -37,17 +58,21 @@ class ClusterView:
         """Whether a new request can use `log_time`."""
         return now - self._log_time_seen_at < _LOG_TIME_LIFETIME
 
-    def record_response(self, endpoint: int, cluster: str, log_time: int | None, now: float) -> bool:
-        """Records the cluster that a node reports. Returns whether it is the client's own."""
-        self.id = self.id or cluster
-        if cluster == self.id:
+    def record_report(self, report: ClusterReport, now: float) -> bool:
+        """Returns false if the report is of another cluster than the client's own."""
+        if not report.has_leader:
+            # Such a node neither attracts the client nor keeps it.
+            return self.id in (None, report.cluster)
+        self.id = self.id or report.cluster
+        if report.cluster == self.id:
             self._other = None
-            if log_time is not None:
-                self.log_time, self._log_time_seen_at = max(self.log_time, log_time), now
+            if report.log_time is not None:
+                self.log_time, self._log_time_seen_at = max(self.log_time, report.log_time), now
             return True
-        if cluster != self._other or now - self._other_seen_at >= CHANGE_DELAY:
-            self._other, self._other_since, self._reports = cluster, now, {}
-        self._other_seen_at = self._reports[endpoint] = now
+        if report.cluster != self._other or now - self._other_seen_at >= CHANGE_DELAY:
+            self._other, self._other_since, self._reports, self._is_other_restored = report.cluster, now, {}, False
+        self._other_seen_at = self._reports[report.endpoint] = now
+        self._is_other_restored |= report.predecessor == self.id
         return False
 
     def record_grant(self, token: int, floor: int) -> None:
@@ -68,9 +93,11 @@ class ClusterView:
 
     def is_replaced(self, now: float) -> bool:
         """Whether another cluster has replaced the client's own."""
-        if self._other is None or now - self._other_since < CHANGE_DELAY or len(self._reports) < self._endpoint_count:
+        if self._other is None or self._other_seen_at - self._other_since < CHANGE_DELAY:
             return False
-        return 2 * sum(now - at < CHANGE_DELAY for at in self._reports.values()) > self._endpoint_count
+        votes = sum(now - at < CHANGE_DELAY for at in self._reports.values())
+        needed = 1 if self._is_other_restored else self._endpoint_count // 2 + 1
+        return len(self._reports) == self._endpoint_count and votes >= needed
 
     def move(self) -> None:
         """Adopts the replacement. The log time and the tokens of the old cluster do not apply there."""

@@ -10,8 +10,8 @@ from .activity import Activity
 from .claim import Caller, Claim
 from .claims import ClaimsByOwner
 from .errors import LeaseholdError
+from .instances import Instances
 from .messages import Attempt, Changed, Completed, Effect, Notice, Response
-from .requests import Instance
 from .tables import Tables
 from .timers import Timers
 
@@ -23,8 +23,8 @@ class Core(Tables):
     `next_timer`. Times are seconds on a clock that never stops.
     """
 
-    def __init__(self, endpoints: Sequence[str], instance: Instance, claims_by_owner: ClaimsByOwner) -> None:
-        super().__init__(endpoints, instance, claims_by_owner)
+    def __init__(self, endpoints: Sequence[str], instances: Instances, claims_by_owner: ClaimsByOwner) -> None:
+        super().__init__(endpoints, instances, claims_by_owner)
         self._activities: dict[Activity, None] = {}
         #: The tickets that wait for cleanups, and until when.
         self._cleanup_waits: Timers[Any] = Timers()
@@ -53,6 +53,8 @@ class Core(Tables):
         """Handles the response to an attempt, a part of it, or its failure."""
         if attempt.receiver is not None:
             attempt.receiver(attempt, outcome, now)
+        elif attempt in self.requests.survey.attempts:
+            self.requests.survey.handle_outcome(attempt, outcome, now)
         elif isinstance(outcome, Response):
             self.requests.handle_response(attempt, outcome, now)
         else:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import json
 import urllib.parse
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Union
 
 from .errors import LeaseholdError, LeaseLostError
@@ -38,6 +38,16 @@ class Attempt:
     receiver: Callable[[Attempt, Response | LeaseholdError, float], None] | None = None
     #: The core sets this while the consumer of a stream is behind. The driver then reads nothing.
     is_paused: bool = False
+    #: One of `Lookup.addresses`. The driver opens a connection to it, and closes that afterwards.
+    address: Any = None
+
+
+@dataclass(eq=False)
+class Lookup(Attempt):
+    """Effect: resolve the name of an endpoint, and send nothing. The driver reports an empty response or a failure."""
+
+    #: The driver sets this. Each is an address family and a socket address.
+    addresses: list[Any] = field(default_factory=list)
 
 
 class Abort(NamedTuple):

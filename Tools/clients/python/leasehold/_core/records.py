@@ -86,9 +86,10 @@ class HolderOperations:
         def send(now: float) -> None:
             operation = _Operation(claim, tenure, ticket, now + claim.options.timeout)
             finish = functools.partial(self._finish, operation)
-            claim.operation_request = self._post(
-                claim, "update", encode_value(value), operation.next_deadline(now), finish
-            )
+            request = self._post(claim, "update", encode_value(value), operation.next_deadline(now), finish)
+            # The cluster orders updates only within one instance.
+            request.instance = claim.last_update.instance if claim.last_update else None
+            claim.operation_request = claim.last_update = request
 
         self._enqueue(claim, send, now)
 

@@ -8,9 +8,11 @@ import random
 from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Sequence
 
-from .cluster import CHANGE_DELAY, ClusterView
+from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
 from .errors import FailedAttempt, LeaseholdError, error_from_json, wrong_port_error
+from .instances import Instance, Instances
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
+from .survey import Survey
 from .timers import Timers
 
 #: The most attempts of one request that are in flight together.
@@ -36,6 +38,15 @@ def _is_conclusive(error: LeaseholdError, status: int) -> bool:
 def _is_from_every_node(error: LeaseholdError, status: int) -> bool:
     """Whether another endpoint would refuse the request too."""
     return error.error_class == "busy" or (error.error_class == "access" and status in (401, 403))
+
+
+def _read_report(endpoint: int, response: Response, error: LeaseholdError | None) -> ClusterReport | None:
+    cluster, log_time = response.fields.get("leasehold-cluster"), response.fields.get("leasehold-log-time")
+    if not cluster:
+        return None
+    code, details = (error.code, error.details) if error else (None, {})
+    has_leader = code not in ("unreachable", "not_ready", "outcome_unknown") and details.get("has_leader") is not False
+    return ClusterReport(endpoint, cluster, int(log_time) if log_time else None, has_leader, details.get("predecessor"))
 
 
 class Result(NamedTuple):
@@ -81,6 +92,10 @@ class Request:
     lane: str | None = "calls"
     #: Gets each attempt that fails or stays silent.
     on_failure: Callable[[FailedAttempt, float], None] | None = None
+    #: The instance of the request ID. The default is the current one at the first attempt.
+    instance: Instance | None = None
+    #: For the cancel of an acquire whose outcome is unknown: the instance of that acquire.
+    cancelled_instance: Instance | None = None
 
     sequence: int | None = None
     log_time: int = 0
@@ -107,6 +122,12 @@ class Request:
         on_result(result, now)
 
     @property
+    def id(self) -> str:
+        """The ID of a request that has a sequence number."""
+        assert self.instance is not None
+        return f"{self.instance.id:016x}-{self.sequence}"
+
+    @property
     def is_probing(self) -> bool:
         """Whether the attempts only read the cluster ID and the log time, which the request ID needs."""
         return self.is_change and self.sequence is None
@@ -117,17 +138,6 @@ class Request:
         return self.sequence is not None and (
             self.has_unresolved_attempt or any(attempt.is_sent for attempt in self.attempts)
         )
-
-
-@dataclass(eq=False)
-class Instance:
-    """The request IDs of a process. The cluster stores each instance for minutes, so its clients share one."""
-
-    #: A random number from 1 to 2^63 - 1 that no other process uses, not even a forked one.
-    id: int
-    last_sequence: int = 0
-    #: In ascending order.
-    unanswered: dict[int, None] = field(default_factory=dict)
 
 
 class _Lane:
@@ -143,28 +153,26 @@ class RequestTable:
     A silent node does not end an attempt: the next one starts beside it at another node, and the first answer counts.
     """
 
-    def __init__(self, endpoints: Sequence[str], instance: Instance, effects: list[Effect]) -> None:
+    def __init__(self, endpoints: Sequence[str], instances: Instances, effects: list[Effect]) -> None:
         self.cluster = ClusterView(len(endpoints))
-        self.random = random.Random(instance.id + instance.last_sequence)
+        self.survey = Survey(endpoints, effects, self._handle_survey_end)
+        self.random = random.Random(instances.current.id + instances.current.last_sequence)
         #: The index of the endpoint that gets the next first attempt.
         self.preferred_endpoint = 0
         self.endpoints = endpoints
-        self._instance = instance
+        self._instances = instances
         self._effects = effects
         self._requests: dict[Request, None] = {}
         self._request_by_attempt: dict[Attempt, Request] = {}
         self._timers: Timers[Request] = Timers()
         self._lanes: dict[str, _Lane] = collections.defaultdict(_Lane)
         self._search: Request | None = None
+        self._waiting_for_survey: list[Request] = []
 
     @property
     def next_timer(self) -> float:
         """When `handle_timers` is due."""
-        return self._timers.earliest
-
-    def request_id(self, request: Request) -> str:
-        """The ID of a request that has a sequence number."""
-        return f"{self._instance.id:016x}-{request.sequence}"
+        return min(self._timers.earliest, self.survey.ends_at)
 
     def submit(self, request: Request) -> Request:
         """Adds a request. The next `handle_timers` starts its first attempt, unless its lane is full."""
@@ -202,8 +210,8 @@ class RequestTable:
 
     def release_number(self, request: Request) -> None:
         """Lets the cluster forget a request. It then refuses delayed attempts."""
-        if request.sequence is not None:
-            self._instance.unanswered.pop(request.sequence, None)
+        if request.instance and request.sequence is not None:
+            request.instance.unanswered.pop(request.sequence, None)
 
     def fail_all(self, error: LeaseholdError, now: float) -> None:
         """Ends all requests."""
@@ -219,6 +227,8 @@ class RequestTable:
 
     def handle_timers(self, now: float) -> None:
         """Starts the attempts that are due, and ends the requests whose time has passed."""
+        if now >= self.survey.ends_at:
+            self.survey.finish(now)
         # The end of one request can start the next in its lane.
         while due := self._timers.take_due(now):
             for request in due:
@@ -228,6 +238,9 @@ class RequestTable:
     def _handle_timer(self, request: Request, now: float) -> None:
         if request.cluster not in (None, self.cluster.id):
             self._give_up(request, LeaseholdError("wrong_cluster", "the cluster of the lease was replaced"), now)
+        elif request.cancelled_instance and request.cancelled_instance.is_retired:
+            # The cancel could end the claim of the copy, which would go on working.
+            self._give_up(request, LeaseholdError("key_reused", "a copy of this process may use its request ID"), now)
         elif now >= request.deadline:
             self._give_up(request, request.last_error or self._silence_error(request), now)
         else:
@@ -247,7 +260,7 @@ class RequestTable:
         if len(request.attempts) == MAX_ATTEMPTS_IN_FLIGHT:
             # The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
             self._abort(request, request.attempts[1])
-        if request.is_probing and self.cluster.has_fresh_log_time(now):
+        if request.is_probing and self.cluster.has_fresh_log_time(now) and not self._needs_survey(request):
             self._assign_number(request)
         is_first = request.last_endpoint is None
         # An endpoint with a silent attempt gets its turn too: only that connection may be dead.
@@ -262,9 +275,9 @@ class RequestTable:
             if request.body is not None:
                 fields["Content-Type"] = "application/json"
             fields.update(request.fields)
-            if request.is_change:
-                fields["Leasehold-Request"] = self.request_id(request)
-                fields["Leasehold-Lowest-Unanswered"] = str(next(iter(self._instance.unanswered)))
+            if request.instance:
+                fields["Leasehold-Request"] = request.id
+                fields["Leasehold-Lowest-Unanswered"] = str(next(iter(request.instance.unanswered)))
                 fields["Leasehold-Log-Time"] = str(request.log_time)
             body = request.body if is_first else request.retry_body or request.body
             path = request.path if is_first else request.retry_path or request.path
@@ -288,10 +301,24 @@ class RequestTable:
         self._abort_attempts(request)
         request.silent_attempts = 0
         request.suspect_endpoints.clear()
-        self._instance.last_sequence += 1
-        self._instance.unanswered[self._instance.last_sequence] = None
-        request.sequence, request.last_endpoint = self._instance.last_sequence, None
+        instance = request.instance = request.instance or self._instances.current
+        instance.last_sequence += 1
+        instance.unanswered[instance.last_sequence] = None
+        request.sequence, request.last_endpoint = instance.last_sequence, None
         request.cluster, request.log_time = self.cluster.id, self.cluster.log_time
+
+    def _needs_survey(self, request: Request) -> bool:
+        return not self.survey.has_passed and request.is_probing and request.path.partition("?")[0] == "acquire"
+
+    def _handle_survey_end(self, report: ClusterReport, now: float) -> None:
+        requests, self._waiting_for_survey = self._waiting_for_survey, []
+        if self.survey.has_passed:
+            self.cluster.record_report(report, now)
+        for request in requests:
+            if self.survey.conflict:
+                self.fail(request, LeaseholdError("wrong_cluster", self.survey.conflict), now)
+            elif request in self._requests:
+                self._schedule(request, now)
 
     def avoid(self, endpoint: int) -> None:
         """Sends later requests to another endpoint first."""
@@ -340,21 +367,24 @@ class RequestTable:
         if response.fields.get("content-encoding", "identity").lower() != "identity":
             message = f"a proxy at {endpoint} compresses responses, although the client does not accept that"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
-        value, error = None, None
+        value: Any = None
+        error = None
         try:
-            is_own_cluster = self._record_cluster(attempt, response, now)
             if response.status not in (200, 202):
                 error = error_from_json(response.json(), response.status)
+            elif attempt.path == "cluster" and response.json().get("has_leader") is False:
+                error, response = LeaseholdError("unreachable", "no leader"), response._replace(status=503)
             elif request.is_probing:
-                answer = response.json()
-                is_own_cluster = self.cluster.record_response(
-                    attempt.endpoint, answer["cluster"], int(answer["log_time"]), now
-                )
+                value = parse_report(attempt.endpoint, response)
             else:
                 value = request.parse(response)
+            report = value if request.is_probing and value else _read_report(attempt.endpoint, response, error)
         except PARSE_ERRORS:
             message = f"the response of {endpoint} (status {response.status}) is damaged, or of an unknown version"
             return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
+        # The survey decides which cluster an acquire adopts.
+        is_undecided = self.cluster.id is None and self._needs_survey(request)
+        is_own_cluster = report is None or is_undecided or self.cluster.record_report(report, now)
         is_resolved = error is not None and error.error_class != "unknown"
         if not is_own_cluster or (error and error.code == "wrong_cluster"):
             self._end_attempt(request, attempt, is_resolved)
@@ -365,36 +395,32 @@ class RequestTable:
         if error is not None:
             return self._handle_error(request, attempt, error, response.status, now)
         self.preferred_endpoint = attempt.endpoint
-        if request.is_probing:
+        if self._needs_survey(request):
+            self._abort_attempts(request)
+            request.last_endpoint = None
+            self._schedule(request, math.inf)
+            self._waiting_for_survey.append(request)
+            self.survey.start(value, now)
+        elif request.is_probing:
             self._assign_number(request)
             self._schedule(request, now)
         else:
             self._complete(request, Result(value, None, attempt.started_at), now)
-
-    def _record_cluster(self, attempt: Attempt, response: Response, now: float) -> bool:
-        cluster, log_time = response.fields.get("leasehold-cluster"), response.fields.get("leasehold-log-time")
-        return not cluster or self.cluster.record_response(
-            attempt.endpoint, cluster, None if log_time is None else int(log_time), now
-        )
 
     def _handle_error(self, request: Request, attempt: Attempt, error: LeaseholdError, status: int, now: float) -> None:
         if error.code in ("unreachable", "outcome_unknown"):
             # The advice of the node is for callers that retry by hand.
             message = f"{self.endpoints[attempt.endpoint]} has no answer from a leader"
             error = LeaseholdError("unreachable", message, {"cause": "no_leader"})
+        if error.code in ("key_reused", "request_expired") and request.instance:
+            self._instances.retire(request.instance)
+            # An ID that belongs to other content has never executed this request, and never will.
+            is_unused = error.code == "key_reused" or not request.may_take_effect
+            if not request.is_renumbered and (is_unused or request.is_repeatable):
+                return self._renumber(request, is_unused, now)
         if _is_conclusive(error, status):
             self.preferred_endpoint = attempt.endpoint
             self._complete(request, Result(None, error, attempt.started_at), now)
-        elif (
-            error.code == "request_expired"
-            and not request.is_renumbered
-            and (request.is_repeatable or not request.may_take_effect)
-        ):
-            self._abort_attempts(request)
-            self.release_number(request)
-            self._assign_number(request)
-            request.is_renumbered = True
-            self._schedule(request, now)
         elif not _is_from_every_node(error, status):
             if status >= 500 and len(self.endpoints) == 1:
                 # Behind a load balancer, only a new connection can reach another node.
@@ -406,6 +432,13 @@ class RequestTable:
             self._report(request, attempt, error, now)
             self.avoid(attempt.endpoint)
             self._give_up(request, error, now)
+
+    def _renumber(self, request: Request, is_unused: bool, now: float) -> None:
+        self.release_number(request)
+        request.instance, request.is_renumbered = None, True
+        self._assign_number(request)
+        request.has_unresolved_attempt &= not is_unused
+        self._schedule(request, now)
 
     def _report(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
         if request.on_failure:
@@ -459,8 +492,9 @@ class RequestTable:
         request.report(result, now)
 
     def start_search(self, now: float) -> None:
-        """Asks all endpoints for their cluster until one reports the client's own, even if no caller needs them."""
+        """Asks all endpoints for their cluster until the client's own shows a leader, even without a caller."""
         if self._search not in self._requests:
+            # The TTL limits the backoff, so that silent endpoints do not keep the search from the others.
             self._search = self.submit(
-                Request("GET", "cluster", None, now + 2 * CHANGE_DELAY, lambda *_: None, lane=None)
+                Request("GET", "cluster", None, now + 2 * CHANGE_DELAY, lambda *_: None, ttl=CHANGE_DELAY, lane=None)
             )

@@ -6,18 +6,19 @@ from typing import Callable, Sequence
 
 from .calls import CallTable
 from .claims import ClaimsByOwner, ClaimTable
+from .instances import Instances
 from .messages import Effect
 from .records import HolderOperations
-from .requests import Instance, RequestTable
+from .requests import RequestTable
 from .timers import Timers
 
 
 class Tables:
     """The requests, claims and timers of one client."""
 
-    def __init__(self, endpoints: Sequence[str], instance: Instance, claims_by_owner: ClaimsByOwner) -> None:
+    def __init__(self, endpoints: Sequence[str], instances: Instances, claims_by_owner: ClaimsByOwner) -> None:
         self.effects: list[Effect] = []
-        self.requests = RequestTable(endpoints, instance, self.effects)
+        self.requests = RequestTable(endpoints, instances, self.effects)
         self.claims = ClaimTable(self.requests, claims_by_owner, self.effects)
         self.holder = HolderOperations(self.requests, self.claims.lose, self.effects)
         self.calls = CallTable(self.requests, self.claims.cleanups, self.effects)

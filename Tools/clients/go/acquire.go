@@ -48,6 +48,7 @@ type acquireJSON struct {
 	Holder         string `json:"holder"`
 	Wait           string `json:"wait"`
 	Block          bool   `json:"block"`
+	Nonce          uint64 `json:"nonce,string"`
 	Capacity       any    `json:"capacity"`
 	Value          []byte `json:"value_base64,omitempty"`
 	LockDelay      string `json:"lock_delay,omitempty"`
@@ -58,7 +59,7 @@ type acquireJSON struct {
 func (s *claimSpec) toJSON(name, holder string) acquireJSON {
 	body := acquireJSON{
 		Name: name, TTL: formatDuration(s.TTL), Holder: holder, Wait: "forever", Capacity: s.Capacity, Value: s.Value,
-		Worker: s.worker, PartitionCount: s.partitionCount, jobJSON: s.job,
+		Worker: s.worker, PartitionCount: s.partitionCount, jobJSON: s.job, Nonce: randomID(),
 	}
 	if s.Wait != Forever {
 		body.Wait = formatDuration(max(0, time.Until(s.waitUntil)))
@@ -248,7 +249,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	if failure, ok := err.(*Error); ok && (failure.Code == ErrOutcomeUnknown || failure.Class == ClassEnded && failure.Remaining > 0) {
 		a.cleanup = c.cancelAcquire(r, a.name, a.TTL)
 	} else {
-		c.ids.finish(r.number)
+		r.finishNumber()
 	}
 	if err != nil {
 		return claimStatus{err: err}
@@ -298,7 +299,7 @@ func (a *acquisition) handleError(err error) error {
 		return a.notGrantedError()
 	case reason == "expired", reason == "claim_unknown", reason == "restored", reason != "" && a.hasWait:
 		a.leaveQueue()
-	case failure.lastCode == "request_expired":
+	case failure.lastCode == errRequestExpired:
 		// The log time came from a node that was cut off for long. The cluster has now reported a fresh one.
 	case a.hasWait && !failure.Class.endsStandby(a.wasAccepted):
 	case a.claimID != 0 && failure.Class.isOutage():

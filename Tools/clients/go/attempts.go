@@ -166,7 +166,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			if verdict == unusable {
 				c.endpoints[a.endpoint].closeIdleConnections() // The next connection reads the certificates again.
 			}
-			if count == 1 && a.response != nil && a.response.StatusCode >= 500 {
+			if count == 1 && a.response != nil && (a.response.StatusCode >= 500 || failure.isLeaderless) {
 				isSuspect[0] = true // Behind a load balancer, only a new connection can reach another node.
 			}
 			if failures.isHopeless() {
@@ -200,18 +200,27 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 			return endpoint.damageError(), transient, false
 		}
 		isResolved = failure.Class != ClassUnknown
+	} else if r.path == "cluster" && deniesLeader(resp) {
+		failure = newError(ErrUnreachable, "no leader")
 	}
 	if id := resp.Header.Get("Leasehold-Cluster"); id != "" {
 		logTime, err := strconv.ParseUint(resp.Header.Get("Leasehold-Log-Time"), 10, 64)
 		if err != nil || !isClusterID(id) {
 			return endpoint.damageError(), transient, false
 		}
-		if !c.cluster.recordResponse(a.endpoint, id, logTime, c.now()) {
+		r.report = clusterReport{endpoint: a.endpoint, id: id, logTime: logTime, hasLeader: true}
+		if failure != nil {
+			isOutage := failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown || failure.Code == "not_ready"
+			r.report.hasLeader, r.report.predecessor = !isOutage && !deniesLeader(resp), failure.predecessor
+		}
+		isUndecided := r.adoptsNoCluster && c.cluster.current() == ""
+		if !isUndecided && !c.cluster.recordReport(r.report, c.now()) {
+			c.startSearch()
 			failure = newError(ErrWrongCluster, "%s belongs to another cluster; check the endpoints", endpoint.url)
 			return failure, unusable, isResolved
 		}
 		if r.cluster == "" {
-			r.cluster = id
+			r.cluster = c.cluster.current()
 		}
 	}
 	switch {
@@ -232,9 +241,25 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 	return failure, v, isResolved
 }
 
+// startSearch asks the endpoints for their cluster until the client's own shows a leader, even without a caller.
+func (c *Client) startSearch() {
+	if c.isSearching.Swap(true) {
+		return
+	}
+	go func() {
+		defer c.isSearching.Store(false)
+		for end := c.now() + 2*replacementDelay; sleep(c.running, time.Second) == nil && c.now() < end && c.cluster.isInDoubt(); {
+			// The TTL limits the backoff, so that silent endpoints do not keep the search from the others.
+			probe := clusterRequest()
+			probe.timeout, probe.ttl = replacementDelay/2, replacementDelay
+			c.send(c.running, probe)
+		}
+	}()
+}
+
 // hasLeftCluster moves to a replacement of the cluster if that is due, and reports whether r was made for the old one.
 func (c *Client) hasLeftCluster(r *request) bool {
-	if c.renewer.leaseCount.Load() == 0 && c.cluster.moveIfReplaced() {
+	if c.renewer.leaseCount.Load() == 0 && c.cluster.moveIfReplaced(c.now()) {
 		c.log.warn("another cluster has replaced the old one", "cluster", c.cluster.current())
 	}
 	return r.cluster != "" && r.cluster != c.cluster.current()

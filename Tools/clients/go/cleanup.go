@@ -86,11 +86,14 @@ func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, com
 // cancelAcquire ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later.
 func (c *Client) cancelAcquire(acquire *request, name string, ttl time.Duration) *cleanup {
 	r := &request{
-		message:     post("cancel", map[string]string{"name": name, "request": c.ids.format(acquire.number)}),
+		message:     post("cancel", map[string]string{"name": name, "request": acquire.ids.format(acquire.number)}),
 		onlyCluster: acquire.cluster,
 	}
+	if !acquire.isAnswered {
+		r.cancelledIDs = acquire.ids
+	}
 	// If the number were finished earlier, the cluster could forget the acquire before the cancel arrives.
-	return c.startCleanup(r, name, ttl, func(*cleanup, error) { c.ids.finish(acquire.number) })
+	return c.startCleanup(r, name, ttl, func(*cleanup, error) { acquire.finishNumber() })
 }
 
 // wait waits until the cleanup has ended, or has used up its grace. While ctx lasts, it goes on waiting until

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -25,14 +26,19 @@ const (
 // A Client talks to one cluster. It is safe for concurrent use. A process needs only one, which renews all its leases
 // together.
 type Client struct {
-	config    Config
-	now       func() instant
-	endpoints []*endpoint
-	cluster   *clusterView
-	ids       *requestIDs
-	renewer   *renewer
-	waiters   *waitQueues
-	log       *logQueue
+	config      Config
+	now         func() instant
+	dial        dialFunc
+	lookUp      func(ctx context.Context, host string) ([]string, error)
+	endpoints   []*endpoint
+	cluster     *clusterView
+	survey      survey
+	isSearching atomic.Bool
+	// ids is the instance of new requests.
+	ids     atomic.Pointer[requestIDs]
+	renewer *renewer
+	waiters *waitQueues
+	log     *logQueue
 
 	requestSlots, cleanupSlots, pollSlots, firstPollSlots semaphore
 
@@ -80,13 +86,15 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 		config:         config,
 		now:            now,
 		cluster:        newClusterView(len(config.Endpoints)),
-		ids:            newRequestIDs(),
+		dial:           dial,
+		lookUp:         net.DefaultResolver.LookupHost,
 		requestSlots:   make(semaphore, maxRequests),
 		cleanupSlots:   make(semaphore, maxCleanups),
 		pollSlots:      make(semaphore, maxPolls),
 		firstPollSlots: make(semaphore, maxFirstPolls),
 		waiters:        &waitQueues{byName: map[string][]*queuedClaim{}},
 	}
+	c.ids.Store(newRequestIDs())
 	c.open, c.cancelCalls = context.WithCancelCause(context.Background())
 	c.running, c.stop = context.WithCancel(context.Background())
 	for _, address := range config.Endpoints {

@@ -14,9 +14,9 @@ const (
 
 // A clusterView knows the client's cluster, and the endpoint that gets the next request.
 //
-// A client stays with the first cluster that answers. A restored cluster has a new ID, usually at the same addresses.
-// It counts as the replacement when most endpoints have reported it for replacementDelay, and all others have failed.
-// So one wrong address among several never attracts the client.
+// A client stays with the first cluster that shows a leader. Another one counts as the replacement when it has been the
+// only one with a leader for replacementDelay, and all endpoints were tried. Unless it was restored from the client's
+// cluster, most endpoints must report it. So one wrong address never attracts the client.
 type clusterView struct {
 	mu           sync.Mutex
 	id           string
@@ -26,22 +26,39 @@ type clusterView struct {
 	highestToken uint64
 	rollback     *Error // final for this cluster, whose tokens soon pass highestToken again
 
-	// other is a cluster that endpoints have reported since the last response of the client's own.
-	other   string
-	reports []clusterReport
+	// other has shown a leader since the client's own cluster last did. Its ID is "" if there is none.
+	other otherCluster
+	// results has what each endpoint has answered since the first report of the other cluster.
+	results []endpointResult
 }
 
-// A clusterReport says what an endpoint has answered since the first report of the other cluster.
+type otherCluster struct {
+	id          string
+	first, last instant
+	isRestored  bool // from the client's cluster
+}
+
+type endpointResult struct {
+	isTried bool
+	// otherUntil is when its last report of the other cluster stops counting.
+	otherUntil instant
+}
+
+// A clusterReport is what a response says about the cluster of an endpoint.
 type clusterReport struct {
-	isTried, isOther bool
-	first, last      instant
+	endpoint  int
+	id        string
+	logTime   uint64
+	hasLeader bool
+	// predecessor is the cluster from whose backup this one was restored, or "".
+	predecessor string
 }
 
 func newClusterView(endpointCount int) *clusterView {
-	return &clusterView{reports: make([]clusterReport, endpointCount)}
+	return &clusterView{results: make([]endpointResult, endpointCount)}
 }
 
-// current returns the ID of the cluster, or "" before its first response.
+// current returns the ID of the cluster, or "" until one has shown a leader.
 func (v *clusterView) current() string {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -55,44 +72,54 @@ func (v *clusterView) newestLogTime(now instant) (id string, logTime uint64, isF
 	return v.id, v.logTime, now < v.logTimeUntil
 }
 
-// recordResponse reports whether id is the client's own cluster.
-func (v *clusterView) recordResponse(endpoint int, id string, logTime uint64, now instant) bool {
+// recordReport returns false if the report is of another cluster than the client's own.
+func (v *clusterView) recordReport(report clusterReport, now instant) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.id == "" || v.id == id {
-		v.id, v.other = id, ""
-		v.logTime, v.logTimeUntil = max(v.logTime, logTime), now+logTimeLifetime
-		return true
+	isOwn := v.id == "" || v.id == report.id
+	switch {
+	case !report.hasLeader: // Such a node neither attracts the client nor keeps it.
+	case isOwn:
+		v.id, v.other = report.id, otherCluster{}
+		v.logTime, v.logTimeUntil = max(v.logTime, report.logTime), now+logTimeLifetime
+	default:
+		if v.other.id != report.id || now-v.other.last >= replacementDelay {
+			clear(v.results)
+			v.other = otherCluster{id: report.id, first: now}
+		}
+		v.other.last, v.other.isRestored = now, v.other.isRestored || report.predecessor == v.id
+		v.results[report.endpoint] = endpointResult{isTried: true, otherUntil: now + replacementDelay}
 	}
-	if v.other != id {
-		v.other = id
-		clear(v.reports)
-	}
-	report := &v.reports[endpoint]
-	if !report.isOther {
-		*report = clusterReport{isTried: true, isOther: true, first: now}
-	}
-	report.last = now
-	return false
+	return isOwn
+}
+
+// isInDoubt reports whether another cluster has shown a leader since the client's own last did.
+func (v *clusterView) isInDoubt() bool {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return v.other.id != ""
 }
 
 // moveIfReplaced adopts the cluster that has replaced the client's own, if there is one.
-func (v *clusterView) moveIfReplaced() bool {
+func (v *clusterView) moveIfReplaced(now instant) bool {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	if v.other.last-v.other.first < replacementDelay {
+		return false
+	}
 	votes := 0
-	for _, report := range v.reports {
-		if !report.isTried {
+	for _, result := range v.results {
+		if !result.isTried {
 			return false
 		}
-		if report.last-report.first >= replacementDelay {
+		if now < result.otherUntil {
 			votes++
 		}
 	}
-	if v.other == "" || 2*votes <= len(v.reports) {
+	if votes == 0 || !v.other.isRestored && 2*votes <= len(v.results) {
 		return false
 	}
-	v.id, v.other, v.logTime, v.logTimeUntil = v.other, "", 0, 0
+	v.id, v.other, v.logTime, v.logTimeUntil = v.other.id, otherCluster{}, 0, 0
 	v.highestToken, v.rollback = 0, nil
 	return true
 }
@@ -113,8 +140,8 @@ func (v *clusterView) prefer(endpoint int) {
 func (v *clusterView) recordFailure(endpoint int) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.reports[endpoint].isTried = true
+	v.results[endpoint].isTried = true
 	if v.preferred == endpoint {
-		v.preferred = (endpoint + 1) % len(v.reports)
+		v.preferred = (endpoint + 1) % len(v.results)
 	}
 }

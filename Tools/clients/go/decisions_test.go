@@ -102,30 +102,37 @@ func TestRequestGivesUpOnlyIfNoEndpointCanSucceed(t *testing.T) {
 	}
 }
 
-func TestClientMovesOnlyToAClusterThatMostEndpointsReportForLong(t *testing.T) {
+func TestClientMovesOnlyToAClusterThatAloneHasALeaderForLong(t *testing.T) {
 	for name, test := range map[string]struct {
-		// Each round has what the three endpoints report, and follows 6 s after the one before. A dash is a failure.
+		// Each round has what the three endpoints report, and follows 6 s after the one before. A dash is a failure, and a
+		// capital is a node without a leader. The cluster r was restored from the client's cluster a.
 		rounds []string
 		moves  bool
 	}{
-		"all endpoints":       {[]string{"bbb", "bbb", "bbb"}, true},
-		"most endpoints":      {[]string{"bb-", "bb-", "bb-"}, true},
-		"too short":           {[]string{"bbb", "bbb"}, false},
-		"one endpoint":        {[]string{"b--", "b--", "b--"}, false},
-		"the old one answers": {[]string{"bb-", "bba", "bb-"}, false},
+		"all endpoints":          {[]string{"bbb", "bbb", "bbb"}, true},
+		"most endpoints":         {[]string{"bb-", "bb-", "bb-"}, true},
+		"too short":              {[]string{"bbb", "bbb"}, false},
+		"one endpoint":           {[]string{"b--", "b--", "b--"}, false},
+		"the old one leads":      {[]string{"bb-", "bba", "bb-"}, false},
+		"a restore":              {[]string{"r--", "r--", "r--"}, true},
+		"nodes without a leader": {[]string{"rAB", "rAB", "rAB"}, true},
+		"no leader":              {[]string{"RRR", "RRR", "RRR"}, false},
+		"a third one leads":      {[]string{"r-b", "r-b", "r-b"}, false},
+		"an untried endpoint":    {[]string{"r-", "r-", "r-"}, false},
+		"stale failures":         {[]string{"r--", "", "", "", "", "r"}, false},
 	} {
-		view := newClusterView(3)
-		view.recordResponse(0, "a", 1, 0)
+		view, now := newClusterView(3), instant(0)
+		view.recordReport(clusterReport{id: "a", hasLeader: true}, 0)
 		for round, reports := range test.rounds {
-			for endpoint, id := range reports {
-				if id == '-' {
-					view.recordFailure(endpoint)
-				} else {
-					view.recordResponse(endpoint, string(id), 1, time.Duration(round)*6*time.Second)
+			now = time.Duration(round) * 6 * time.Second
+			for endpoint, letter := range reports {
+				if id := strings.ToLower(string(letter)); id != "-" {
+					view.recordReport(clusterReport{endpoint, id, 1, id == string(letter), map[string]string{"r": "a"}[id]}, now)
 				}
+				view.recordFailure(endpoint)
 			}
 		}
-		if view.moveIfReplaced() != test.moves {
+		if view.moveIfReplaced(now) != test.moves {
 			t.Errorf("%s: want a move: %v", name, test.moves)
 		}
 	}

@@ -28,7 +28,9 @@ const (
 	ErrTransferRefused        Code = "transfer_refused"         // The claim of a transfer does not wait, or cannot hold yet.
 	ErrAttemptsExhausted      Code = "attempts_exhausted"       // The occurrence of a job has failed too often.
 
-	errAlreadyDone Code = "already_done"
+	errAlreadyDone    Code = "already_done"
+	errKeyReused      Code = "key_reused"
+	errRequestExpired Code = "request_expired"
 )
 
 // Codes of the client.
@@ -36,7 +38,7 @@ const (
 	ErrLost               Code = "lost"                // The lease was lost. [Error.Reason] says why.
 	ErrUnreachable        Code = "unreachable"         // No leader was reached, and nothing has changed.
 	ErrOutcomeUnknown     Code = "outcome_unknown"     // The request may have taken effect, or may still do so.
-	ErrWrongCluster       Code = "wrong_cluster"       // The endpoints belong to another cluster than before.
+	ErrWrongCluster       Code = "wrong_cluster"       // The endpoints belong to different clusters, or to a new one.
 	ErrClusterRolledBack  Code = "cluster_rolled_back" // The cluster has lost writes. An operator must restore it.
 	ErrDeadlock           Code = "deadlock"            // The call would wait for a lease that its caller holds.
 	ErrStaleToken         Code = "stale_token"         // The token of [Client.Check] belongs to no current holder.
@@ -123,6 +125,8 @@ type Error struct {
 	// lastCode is the last failure of a request whose outcome is unknown. It must not match in errors.Is, because it
 	// says that nothing has changed.
 	lastCode Code
+	// predecessor can be set with ErrWrongCluster: see clusterReport.
+	predecessor string
 	// doneBy is set with errAlreadyDone.
 	doneBy *JobRun
 	// isLeaderless says that a node has answered, and reaches no leader.

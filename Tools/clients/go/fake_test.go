@@ -33,6 +33,7 @@ type fakeRequest struct {
 	Claims    []claimJSON `json:"claims"`
 	Succeeded bool        `json:"succeeded"`
 	LockDelay string      `json:"lock_delay"`
+	Nonce     string      `json:"nonce"`
 }
 
 // A fakeReply with the status 0 is never sent.
@@ -44,7 +45,9 @@ type fakeReply struct {
 
 // A fakeCluster has the nodes a, b and c. It grants every lease for 15 s, unless its rule replies first.
 type fakeCluster struct {
-	start     time.Time
+	start time.Time
+	// clusters has the nodes that belong to another cluster than 1.
+	clusters  map[string]int
 	isDown    atomic.Bool
 	suspended atomic.Int64
 	// While dialsHang is set, connecting never ends by itself.
@@ -61,6 +64,7 @@ func simulate(t *testing.T, test func(*testing.T, *Client, *fakeCluster)) {
 	simulateAt(t, []string{"http://a", "http://b", "http://c"}, test)
 }
 
+// simulateAt takes a host such as a+b for a name with two addresses.
 func simulateAt(t *testing.T, endpoints []string, test func(*testing.T, *Client, *fakeCluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeCluster{start: time.Now()}
@@ -71,6 +75,7 @@ func simulateAt(t *testing.T, endpoints []string, test func(*testing.T, *Client,
 			t.Fatal(err)
 		}
 		defer client.Close()
+		client.lookUp = func(_ context.Context, host string) ([]string, error) { return strings.Split(host, "+"), nil }
 		test(t, client, f)
 	})
 }
@@ -104,7 +109,7 @@ func (f *fakeCluster) received(route string) (found []fakeRequest) {
 	return found
 }
 
-func (f *fakeCluster) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (f *fakeCluster) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	f.dials.Add(1)
 	if f.dialsHang.Load() {
 		f.pendingDials.Add(1)
@@ -116,11 +121,12 @@ func (f *fakeCluster) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 		return nil, errors.New("connection refused")
 	}
 	near, far := net.Pipe()
-	go f.serve(far)
+	host, _, _ := net.SplitHostPort(address)
+	go f.serve(far, host)
 	return near, nil
 }
 
-func (f *fakeCluster) serve(conn net.Conn) {
+func (f *fakeCluster) serve(conn net.Conn, node string) {
 	defer conn.Close()
 	for input := bufio.NewReader(conn); ; {
 		req, err := http.ReadRequest(input)
@@ -128,7 +134,7 @@ func (f *fakeCluster) serve(conn net.Conn) {
 			return
 		}
 		route := strings.TrimSuffix(path.Base(req.URL.Path), "-batch") // Rules apply to both forms of a renewal.
-		r := fakeRequest{node: req.Host, route: route, header: req.Header, query: req.URL.Query(), at: f.elapsed()}
+		r := fakeRequest{node: node, route: route, header: req.Header, query: req.URL.Query(), at: f.elapsed()}
 		body, _ := io.ReadAll(req.Body)
 		json.Unmarshal(body, &r)
 		reply := f.reply(r)
@@ -144,7 +150,7 @@ func (f *fakeCluster) serve(conn net.Conn) {
 		input.Peek(1)
 		conn.SetReadDeadline(time.Time{})
 		fmt.Fprintf(conn, "HTTP/1.1 %d -\r\nLeasehold-API: 1\r\nLeasehold-Cluster: %032d\r\nLeasehold-Log-Time: 1\r\n"+
-			"ETag: \"8\"\r\nContent-Length: %d\r\n\r\n%s", reply.status, 1, len(reply.body), reply.body)
+			"ETag: \"8\"\r\nContent-Length: %d\r\n\r\n%s", reply.status, cmp.Or(f.clusters[node], 1), len(reply.body), reply.body)
 	}
 }
 

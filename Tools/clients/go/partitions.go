@@ -3,8 +3,6 @@ package leasehold
 import (
 	"cmp"
 	"context"
-	"math"
-	"math/rand/v2"
 	"strconv"
 	"sync"
 	"time"
@@ -51,7 +49,7 @@ func (c *Client) RunPartitions(ctx context.Context, group string, count int, opt
 	}
 	defer end()
 
-	spec.worker, spec.partitionCount = 1+rand.Uint64N(math.MaxUint64), count
+	spec.worker, spec.partitionCount = randomID(), count
 	w := &worker{
 		client: c, caller: caller, group: group, spec: *spec, work: work, plan: newPartitionPlan(count),
 		cancels: make([]context.CancelCauseFunc, count), wakePublisher: make(chan struct{}, 1),

@@ -39,12 +39,20 @@ type request struct {
 	isRepeatable bool
 	// keepsNumber leaves it to the caller to finish the ID, because a cancel may follow.
 	keepsNumber bool
+	// ids is the instance of the ID. The default is the client's current one.
+	ids *requestIDs
+	// cancelledIDs is set for the cancel of an acquire whose outcome is unknown. It is the instance of that acquire.
+	cancelledIDs *requestIDs
+	// adoptsNoCluster leaves it to the survey to choose the cluster of a client that has none.
+	adoptsNoCluster bool
 
 	// The fields below are set by send.
 
 	number, logTime uint64
 	// cluster is where the request was sent, or where it was answered.
 	cluster string
+	// report comes from the latest response that has named a cluster.
+	report clusterReport
 	// isUnresolved says that an attempt of a change may have taken effect without the client's knowledge.
 	isUnresolved bool
 	// isAnswered says that the result holds for all attempts.
@@ -64,8 +72,8 @@ func (c *Client) send(ctx context.Context, r *request) error {
 	defer cancel()
 
 	failure := c.sendInTurn(limited, r)
-	if !r.keepsNumber && r.number != 0 {
-		c.ids.finish(r.number)
+	if !r.keepsNumber {
+		r.finishNumber()
 	}
 	switch {
 	case failure == nil:
@@ -87,8 +95,15 @@ func (c *Client) send(ctx context.Context, r *request) error {
 	return failure
 }
 
-// sendInTurn waits for a slot, and sends the request. It starts over once if the cluster has never seen the request,
-// and either its log time was too old or the client has moved to another cluster.
+// finishNumber lets the cluster forget the request, if it has an ID.
+func (r *request) finishNumber() {
+	if r.number != 0 {
+		r.ids.finish(r.number)
+	}
+}
+
+// sendInTurn waits for a slot, and sends the request. It starts over once if the request has had no effect, and either
+// its ID was refused or the client has moved to another cluster.
 func (c *Client) sendInTurn(ctx context.Context, r *request) *Error {
 	if r.slots != nil {
 		select {
@@ -103,20 +118,33 @@ func (c *Client) sendInTurn(ctx context.Context, r *request) *Error {
 			return failure
 		}
 		failure := c.sendAttempts(ctx, r)
-		if failure == nil || !isFirst || r.isUnresolved && !r.isRepeatable {
-			return failure
+		if failure == nil {
+			return nil
+		}
+		isRefused := r.isChange && (failure.Code == errKeyReused || failure.Code == errRequestExpired)
+		if isRefused {
+			r.ids.isRetired.Store(true)
+			c.ids.CompareAndSwap(r.ids, newRequestIDs())
+		}
+		if failure.Code == errKeyReused {
+			r.isUnresolved = false // An ID that belongs to other content has never executed this request, and never will.
 		}
 		hasMoved := failure.Code == ErrWrongCluster && r.cluster != c.cluster.current()
-		if failure.Code != "request_expired" && !hasMoved {
+		if !isFirst || r.isUnresolved && !r.isRepeatable || !isRefused && !hasMoved {
 			return failure
 		}
-		c.ids.finish(r.number)
-		r.number = 0
+		r.finishNumber()
+		r.ids, r.number, r.isAnswered = nil, 0, false
 	}
 }
 
 // prepare chooses the cluster of a request, and gives a change its ID.
 func (c *Client) prepare(ctx context.Context, r *request) *Error {
+	if r.path == "acquire" && !c.survey.hasPassed.Load() {
+		if failure := c.awaitSurvey(ctx, r.silence); failure != nil {
+			return failure
+		}
+	}
 	id, logTime, isFresh := c.cluster.newestLogTime(c.now())
 	if r.isChange && !isFresh {
 		probe := clusterRequest()
@@ -129,14 +157,20 @@ func (c *Client) prepare(ctx context.Context, r *request) *Error {
 	if r.onlyCluster != "" && r.onlyCluster != id {
 		return replacedError()
 	}
+	if r.cancelledIDs != nil && r.cancelledIDs.isRetired.Load() {
+		// The cancel could end the claim of the copy, which would go on working.
+		return newError(errKeyReused, "a copy of this process may use its request ID")
+	}
 	r.cluster = id
 	if r.isChange {
-		r.number, r.logTime = c.ids.next(), logTime
+		r.ids = cmp.Or(r.ids, c.ids.Load())
+		r.number, r.logTime = r.ids.next(), logTime
 	}
 	return nil
 }
 
-// clusterRequest reads the cluster ID and the log time, which are in the header of each response.
+// clusterRequest reads the cluster ID and the log time, which are in the header of each response. A node without a
+// leader counts as a failure.
 func clusterRequest() *request {
 	return &request{message: get("cluster"), parse: func(resp *response) error {
 		if resp.Header.Get("Leasehold-Cluster") == "" {
@@ -166,8 +200,8 @@ func (c *Client) nextMessage(r *request, isFirst bool) message {
 		m.header.Set("Leasehold-Cluster", id)
 	}
 	if r.isChange {
-		m.header.Set("Leasehold-Request", c.ids.format(r.number))
-		m.header.Set("Leasehold-Lowest-Unanswered", strconv.FormatUint(c.ids.lowestUnanswered(r.number), 10))
+		m.header.Set("Leasehold-Request", r.ids.format(r.number))
+		m.header.Set("Leasehold-Lowest-Unanswered", strconv.FormatUint(r.ids.lowestUnanswered(r.number), 10))
 		m.header.Set("Leasehold-Log-Time", strconv.FormatUint(r.logTime, 10))
 	}
 	return m

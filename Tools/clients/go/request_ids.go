@@ -1,10 +1,11 @@
 package leasehold
 
 import (
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
-	"math"
-	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 )
 
 // sequenceWindow is the server's limit on the distance from a request to the lowest unanswered one.
@@ -13,15 +14,24 @@ const sequenceWindow = 1 << 20
 // requestIDs numbers the changes of a client, so that the cluster executes each at most once.
 type requestIDs struct {
 	instance uint64
+	// isRetired says that the cluster has refused one of its IDs. A copy of this process may use them too (rule 33).
+	isRetired atomic.Bool
 
 	mu           sync.Mutex
 	last, lowest uint64
 	unanswered   map[uint64]bool
 }
 
+// randomID returns a number from 1 to 2^63 - 1. It asks the operating system each time, because the state of a
+// generator in this process would be part of a memory snapshot.
+func randomID() uint64 {
+	var bytes [8]byte
+	rand.Read(bytes[:])
+	return max(1, binary.BigEndian.Uint64(bytes[:])>>1)
+}
+
 func newRequestIDs() *requestIDs {
-	// The operating system seeds this generator in each process.
-	return &requestIDs{instance: 1 + rand.Uint64N(math.MaxInt64), lowest: 1, unanswered: map[uint64]bool{}}
+	return &requestIDs{instance: randomID(), lowest: 1, unanswered: map[uint64]bool{}}
 }
 
 func (r *requestIDs) next() uint64 {

@@ -23,6 +23,8 @@ type tenure struct {
 	lost       chan struct{}
 	// Writes take turns, so that their request numbers are in order. A save also names the version before it.
 	saveTurn, updateTurn semaphore
+	// updateIDs is the instance of the last update, or nil. The cluster orders updates only within one instance.
+	updateIDs *requestIDs
 	// transferInFlight keeps the release from overtaking a transfer.
 	transferInFlight sync.WaitGroup
 
@@ -71,7 +73,12 @@ func (l *tenure) Update(ctx context.Context, value []byte) error {
 		claimJSON
 		Value []byte `json:"value_base64,omitempty"`
 	}{l.claim, value}), parse: decodeInto(new(claimJSON), func(c *claimJSON) bool { return *c == l.claim })}
-	return l.inTurn(ctx, l.updateTurn, func(ctx context.Context) error { return l.change(ctx, r) })
+	return l.inTurn(ctx, l.updateTurn, func(ctx context.Context) error {
+		r.ids = l.updateIDs
+		err := l.change(ctx, r)
+		l.updateIDs = r.ids
+		return err
+	})
 }
 
 func (l *tenure) Transfer(claim ClaimID) error {

@@ -113,6 +113,7 @@ type errorJSON struct {
 	Token       uint64 `json:"token,string"`
 	GrantedAtMS int64  `json:"granted_at_ms"`
 	EndedAtMS   int64  `json:"ended_at_ms"`
+	Predecessor string `json:"predecessor"`
 }
 
 // toError returns nil if the object is not an error.
@@ -122,7 +123,7 @@ func (j *errorJSON) toError(status int) *Error {
 	}
 	err := &Error{
 		Code: j.Code, Message: j.Message, Name: j.Name, Reason: j.Reason, Holder: j.Holder,
-		Remaining: milliseconds(j.RemainingMS), Class: j.Class.orDefault(status),
+		Remaining: milliseconds(j.RemainingMS), Class: j.Class.orDefault(status), predecessor: j.Predecessor,
 	}
 	if j.Code == errAlreadyDone {
 		err.doneBy = &JobRun{j.Holder, j.Token, time.UnixMilli(j.GrantedAtMS), time.UnixMilli(j.EndedAtMS)}

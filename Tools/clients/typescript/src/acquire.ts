@@ -1,5 +1,6 @@
 import type { TokenMark } from "./cluster.js";
 import { HeldError, LeaseholdError } from "./errors.js";
+import { randomID } from "./instance.js";
 import type { QueueEntry } from "./local-queues.js";
 import { backoff, codeOf, endReason, endsStandby, isOutage, silenceFor } from "./policy.js";
 import { findHolder } from "./reads.js";
@@ -192,6 +193,7 @@ export class Acquisition {
       ttl: formatDuration(ttlMs),
       wait: waitMs > MAX_WAIT_MS ? "forever" : formatDuration(waitMs),
       block: false,
+      nonce: String(randomID()),
       capacity,
       lock_delay: lockDelayMs ? formatDuration(lockDelayMs) : undefined,
       value_base64: value?.() || undefined,
@@ -208,8 +210,8 @@ export class Acquisition {
       ttlMs,
       signal: this.#signal,
       parse: (response) => parseStatus(parseBody(response), name),
-      undo: (requestID, cluster) => {
-        this.cleanup = this.#session.cancel({ name, cluster, ttlMs }, requestID);
+      undo: (requestID, cluster, beforeAttempt) => {
+        this.cleanup = this.#session.cancel({ name, cluster, ttlMs }, requestID, beforeAttempt);
         return this.cleanup;
       },
     });

@@ -1,4 +1,5 @@
 import { LeaseholdError } from "./errors.js";
+import { asBigInt, asString, parseBody, type Response } from "./wire.js";
 
 /** For how long the endpoints must report another cluster before the client moves there. */
 export const CHANGE_DELAY_MS = 10_000;
@@ -11,12 +12,33 @@ export interface TokenMark {
   readonly token: bigint;
 }
 
+/** What a response says about the cluster of an endpoint. */
+export interface ClusterReport {
+  readonly endpoint: number;
+  readonly id: string;
+  readonly logTime: bigint | undefined;
+  readonly hasLeader: boolean;
+  /** The cluster from whose backup this one was restored. */
+  readonly predecessor?: unknown;
+}
+
+/** Reads the answer to `GET cluster`. */
+export function parseReport(endpoint: number, response: Response): ClusterReport {
+  const body = parseBody(response);
+  return {
+    endpoint,
+    id: asString(body.cluster),
+    logTime: asBigInt(body.log_time),
+    hasLeader: body.has_leader !== false,
+  };
+}
+
 /**
  * What the client knows about its cluster: the ID, the log time, and the endpoint that answers.
  *
- * A client stays with the first cluster that it reaches (rule 21). A restored cluster has a new ID. It counts as the
- * replacement when most endpoints have reported it for a while, and all others have failed. So one wrong address among
- * several never attracts the client.
+ * A client stays with the first cluster that shows a leader (rule 21). Another one counts as the replacement when it
+ * has been the only one with a leader for a while, and all endpoints were tried. Unless it was restored from the
+ * client's cluster, most endpoints must report it. So one wrong address never attracts the client.
  */
 export class ClusterView {
   id: string | undefined;
@@ -31,7 +53,7 @@ export class ClusterView {
   readonly #endpointCount: number;
   #logTimeSeenAt = -Infinity;
   /** `reports` has each endpoint that was tried since then, and when it last reported the other cluster. */
-  #other: { id: string; since: number; seenAt: number; reports: Map<number, number> } | undefined;
+  #other: { id: string; since: number; seenAt: number; isRestored?: boolean; reports: Map<number, number> } | undefined;
 
   constructor(endpointCount: number) {
     this.#endpointCount = endpointCount;
@@ -41,8 +63,10 @@ export class ClusterView {
     return now - this.#logTimeSeenAt < LOG_TIME_LIFETIME_MS;
   }
 
-  /** Records the cluster that a node reports. Returns whether it is the client's own. */
-  recordResponse(endpoint: number, id: string, logTime: bigint | undefined, now: number): boolean {
+  /** Returns false if the report is of another cluster than the client's own. */
+  recordReport({ endpoint, id, logTime, hasLeader, predecessor }: ClusterReport, now: number): boolean {
+    // Such a node neither attracts the client nor keeps it.
+    if (!hasLeader) return id === (this.id ?? id);
     this.id ??= id;
     if (id === this.id) {
       this.#other = undefined;
@@ -55,6 +79,7 @@ export class ClusterView {
       this.#other = { id, since: now, seenAt: now, reports: new Map() };
     }
     this.#other.seenAt = now;
+    this.#other.isRestored ||= predecessor === this.id;
     this.#other.reports.set(endpoint, now);
     return false;
   }
@@ -78,7 +103,7 @@ export class ClusterView {
     if (this.preferred === endpoint) this.preferred = (endpoint + 1) % this.#endpointCount;
   }
 
-  /** Whether an endpoint has reported another cluster since the last response of the client's own. */
+  /** Whether another cluster has shown a leader since the client's own last did. */
   get isInDoubt(): boolean {
     return this.#other !== undefined;
   }
@@ -86,9 +111,9 @@ export class ClusterView {
   /** Moves to the cluster that has replaced the client's own, if there is one. */
   adoptReplacement(now: number): void {
     const other = this.#other;
-    if (!other || now - other.since < CHANGE_DELAY_MS || other.reports.size < this.#endpointCount) return;
+    if (!other || other.seenAt - other.since < CHANGE_DELAY_MS || other.reports.size < this.#endpointCount) return;
     const recent = [...other.reports.values()].filter((at) => now - at < CHANGE_DELAY_MS);
-    if (2 * recent.length <= this.#endpointCount) return;
+    if (recent.length <= (other.isRestored ? 0 : this.#endpointCount / 2)) return;
     this.id = other.id;
     this.mark = this.rollback = undefined;
     this.logTime = 0n;

@@ -1,11 +1,12 @@
+import dns from "node:dns";
 import http from "node:http";
 import https from "node:https";
-import type { Socket } from "node:net";
+import type { LookupFunction, Socket } from "node:net";
 import tls from "node:tls";
 import type { ErrorCode } from "./codes.js";
 import { CertificateFolder, readCredential } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
-import { keepingAddresses } from "./lookup.js";
+import { fixedAddress, keepingAddresses } from "./lookup.js";
 import { messageOf } from "./policy.js";
 import type { Settings } from "./settings.js";
 import { doNothing } from "./signals.js";
@@ -24,6 +25,8 @@ export interface Message {
   readonly body?: string | Uint8Array | undefined;
   /** Whether a successful response is a stream without an end. */
   readonly isStream?: boolean;
+  /** A result of `lookUp`. The message gets a connection to it, which is closed afterwards. */
+  readonly address?: string;
 }
 
 /** One message on its way to one endpoint. */
@@ -41,6 +44,8 @@ export interface Attempt {
 export interface Endpoint {
   readonly address: string;
   send(message: Message): Attempt;
+  /** Returns the IP addresses of the host. */
+  lookUp(): Promise<string[]>;
   /** Makes the next message use a new connection. */
   closeIdleConnections(): void;
   close(): void;
@@ -52,6 +57,8 @@ export class HTTPEndpoint implements Endpoint {
   readonly #isSecure: boolean;
   readonly #isDefault: boolean;
   readonly #credentialFile: string | undefined;
+  readonly #host: string;
+  readonly #tlsFolder: string | undefined;
   readonly #agent: http.Agent;
   readonly #asWritten: HTTPEndpoint | undefined;
 
@@ -61,9 +68,11 @@ export class HTTPEndpoint implements Endpoint {
     this.#isDefault = settings.hasDefaultEndpoints;
     this.#isSecure = url.protocol === "https:";
     this.#credentialFile = settings.credentialFile;
+    this.#host = url.hostname.replace(/^\[|\]$/g, "");
+    this.#tlsFolder = settings.tls;
     // The agent has no limit, because a renewal must not queue (rule 4). `Requests` limits the other messages.
     const options = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS, lookup: keepingAddresses() };
-    this.#agent = this.#isSecure ? secureAgent(options, settings.tls) : new http.Agent(options);
+    this.#agent = this.#createAgent(options);
     const asWritten = settings.asWritten?.get(url);
     this.#asWritten = asWritten && new HTTPEndpoint(asWritten, { ...settings, credentialFile: undefined });
   }
@@ -77,7 +86,7 @@ export class HTTPEndpoint implements Endpoint {
       const fail = (error: unknown) => {
         const failure = this.#describe(error, sent.socket);
         sent.destroy();
-        const written = message.headers["Leasehold-Cluster"] ? undefined : this.#asWritten;
+        const written = message.headers["Leasehold-Cluster"] || message.address ? undefined : this.#asWritten;
         if (!written || (error as NodeJS.ErrnoException).code !== "ECONNREFUSED") return reject(failure);
         // Only an answer distinguishes a wrong port from a cluster that is down (rule 19).
         const probe = written.send({ method: "GET", path: "", headers: { Connection: "close" } });
@@ -110,6 +119,11 @@ export class HTTPEndpoint implements Endpoint {
     return Object.assign(state, { response, abort: () => abort() });
   }
 
+  async lookUp(): Promise<string[]> {
+    const found = await dns.promises.lookup(this.#host, { all: true });
+    return [...new Set(found.map(({ address }) => address))];
+  }
+
   closeIdleConnections(): void {
     for (const socket of Object.values(this.#agent.freeSockets).flat()) socket?.destroy();
   }
@@ -124,11 +138,15 @@ export class HTTPEndpoint implements Endpoint {
     return new LeaseholdError("unreachable", message, { details: { cause: "wrong_port" } });
   }
 
-  #request({ method, path, headers }: Message): http.ClientRequest {
+  #createAgent(options: http.AgentOptions & { lookup: LookupFunction }): http.Agent {
+    return this.#isSecure ? secureAgent(options, this.#tlsFolder) : new http.Agent(options);
+  }
+
+  #request({ method, path, headers, address }: Message): http.ClientRequest {
     const file = this.#credentialFile;
     return (this.#isSecure ? https : http).request({
-      agent: this.#agent,
-      host: this.#url.hostname.replace(/^\[|\]$/g, ""),
+      agent: address ? this.#createAgent({ keepAlive: false, lookup: fixedAddress(address) }) : this.#agent,
+      host: this.#host,
       port: this.#url.port,
       method,
       path: `${this.#url.pathname}leasehold/v1/${path}`,

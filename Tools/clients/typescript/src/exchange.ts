@@ -7,6 +7,7 @@ import { doNothing, onAbort } from "./signals.js";
 import { asBigInt, asString, optional, parseBody, parseError, type Response } from "./wire.js";
 
 const MAX_ATTEMPTS_IN_FLIGHT = 3;
+const LEADERLESS_CODES = ["unreachable", "not_ready", "outcome_unknown"];
 
 export interface Network {
   readonly clock: Clock;
@@ -31,6 +32,8 @@ export interface ExchangeOptions<T> {
   readonly signal?: AbortSignal | undefined;
   /** Whether the process may exit before the end. */
   readonly isBackground?: boolean | undefined;
+  /** Marks a read of `cluster`. It fails at a node without a leader, and the client does not adopt its cluster. */
+  readonly isProbe?: boolean | undefined;
 }
 
 export interface Answer<T> {
@@ -152,12 +155,19 @@ export class Exchange<T> {
   #handleResponse(flight: Flight, response: Response): void {
     const { clock, cluster } = this.#network;
     const { address } = flight.endpoint;
+    const { isProbe } = this.#options;
     let error: LeaseholdError;
+    let { status } = response;
     try {
       const id = optional(response.headers["leasehold-cluster"], asString);
       const logTime = optional(response.headers["leasehold-log-time"], asBigInt);
-      const isOwn = !id || cluster.recordResponse(flight.index, id, logTime, clock.now());
-      const refusal = response.status < 300 ? undefined : parseError(parseBody(response), response.status);
+      let refusal = status < 300 ? undefined : parseError(parseBody(response), status);
+      if (isProbe && !refusal && parseBody(response).has_leader === false) {
+        [refusal, status] = [new LeaseholdError("unreachable", "no leader"), 503];
+      }
+      const hasLeader = !refusal || (!LEADERLESS_CODES.includes(refusal.code) && refusal.details.has_leader !== false);
+      const report = { endpoint: flight.index, logTime, hasLeader, predecessor: refusal?.details.predecessor };
+      const isOwn = !id || (isProbe && !cluster.id) || cluster.recordReport({ ...report, id }, clock.now());
       this.mayTakeEffect ||= refusal ? refusal.errorClass === "unknown" : !isOwn;
       if (!isOwn) {
         error = new LeaseholdError("wrong_cluster", `${address} belongs to another cluster than ${cluster.id}`);
@@ -174,7 +184,7 @@ export class Exchange<T> {
       this.#handleFailure(flight, `the response of ${address} is damaged, or of an unknown version`);
       return;
     }
-    this.#handleError(flight, error, response.status);
+    this.#handleError(flight, error, status);
   }
 
   #handleError(flight: Flight, error: LeaseholdError, status: number): void {

@@ -26,6 +26,7 @@ export class HeldLease implements Lease {
   readonly #isExclusive: boolean;
   /** Requests under the lease take turns, because each save names the version before it (rule 15). */
   #turns: Lane | undefined;
+  readonly #updates = {};
 
   constructor(requests: Requests, tenure: Tenure, scope: Scope, options: ClaimOptions) {
     this.name = tenure.claim.name;
@@ -84,7 +85,15 @@ export class HeldLease implements Lease {
     const { name, claim } = this.#tenure.claim;
     const body = JSON.stringify({ name, claim, value_base64: encodeValue(value) });
     await this.#inTurn("other", options, (request) =>
-      this.#requests.send({ ...request, method: "POST", path: "update", body, change: "once", parse: parseBody }),
+      this.#requests.send({
+        ...request,
+        method: "POST",
+        path: "update",
+        body,
+        change: "once",
+        series: this.#updates,
+        parse: parseBody,
+      }),
     );
   };
 

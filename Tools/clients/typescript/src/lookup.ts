@@ -1,11 +1,19 @@
 import dns from "node:dns";
-import type { LookupFunction } from "node:net";
-import { clearTimeout, setTimeout } from "./real-time.js";
+import { isIP, type LookupFunction } from "node:net";
+import { clearTimeout, setImmediate, setTimeout } from "./real-time.js";
 
 /** How long a connection waits for the name server if earlier addresses are known. */
 const LOOKUP_TIMEOUT_MS = 200;
 
 type Waiter = (error: Error | null) => void;
+
+/** Returns a lookup function with one result. TLS still verifies the name. */
+export function fixedAddress(address: string): LookupFunction {
+  const family = isIP(address);
+  // Node.js listens for the errors of a socket only after this call has returned.
+  return (_, options, callback) =>
+    void setImmediate(() => callback(null, options.all ? ([{ address, family }] as never) : address, family));
+}
 
 /** Returns the lookup function of one endpoint. It keeps the last addresses through a DNS outage (rule 25). */
 export function keepingAddresses(): LookupFunction {

@@ -1,13 +1,13 @@
-import { randomBytes } from "node:crypto";
 import type { Clock } from "./clock.js";
-import { CHANGE_DELAY_MS, ClusterView } from "./cluster.js";
+import { CHANGE_DELAY_MS, type ClusterReport, ClusterView, parseReport } from "./cluster.js";
 import type { Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { type Answer, Exchange, type ExchangeOptions, type Network } from "./exchange.js";
+import { Instance } from "./instance.js";
 import { Lane } from "./lane.js";
 import { codeOf, messageOf } from "./policy.js";
 import { doNothing } from "./signals.js";
-import { asBigInt, asString, parseBody } from "./wire.js";
+import { Survey } from "./survey.js";
 
 /** The most requests of one lane that are in flight together. */
 const LANE_WIDTH = 64;
@@ -29,15 +29,17 @@ export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadli
   /** Marks a change, which gets a request ID. A second execution of a `repeatable` one does no harm. */
   readonly change?: "once" | "repeatable";
   /** Cancels a change that may have taken effect. Its ID counts as unanswered until the promise resolves (rule 12). */
-  readonly undo?: (requestID: string, cluster: string | undefined) => Promise<unknown>;
+  readonly undo?: (requestID: string, cluster: string | undefined, beforeAttempt?: () => void) => Promise<unknown>;
+  /** Changes with the same object keep their instance, because the cluster orders them only within one (rule 15). */
+  readonly series?: { instance?: Instance };
   /** Ends the retries by throwing. */
   readonly beforeAttempt?: () => void;
 }
 
-/** Returns a random ID from 1 to 2^63 - 1. */
-export function randomID(): bigint {
-  return randomBytes(8).readBigUInt64BE() >> 1n || 1n;
-}
+type ProbeOptions = Pick<
+  Request<unknown>,
+  "deadline" | "signal" | "silenceMs" | "ttlMs" | "isBackground" | "beforeAttempt"
+>;
 
 /** Sends requests, so that each change takes effect at most once and an unknown outcome stays unknown (rule 10). */
 export class Requests implements Network {
@@ -48,16 +50,15 @@ export class Requests implements Network {
   /** Whether the client may move to a cluster that has replaced its own. */
   mayChangeCluster = () => true;
   readonly #lanes: Record<string, Lane>;
-  readonly #instance = randomID().toString(16).padStart(16, "0");
-  /** In ascending order. */
-  readonly #unanswered = new Set<number>();
-  #lastNumber = 0;
+  readonly #survey: Survey;
+  #instance = new Instance();
   #isSearching = false;
   #isClosed = false;
 
   constructor(clock: Clock, endpoints: readonly Endpoint[], timeoutMs: number) {
     this.clock = clock;
     this.cluster = new ClusterView(endpoints.length);
+    this.#survey = new Survey(clock, this.cluster, endpoints);
     this.endpoints = endpoints;
     this.timeoutMs = timeoutMs;
     this.#lanes = { calls: new Lane(clock, LANE_WIDTH), cleanup: new Lane(clock, LANE_WIDTH) };
@@ -77,20 +78,11 @@ export class Requests implements Network {
     }
   }
 
-  /** Finds an endpoint of the client's cluster that answers, and reads the log time. */
-  async probe(options: Pick<Request<unknown>, "deadline" | "signal" | "silenceMs" | "isBackground" | "beforeAttempt">) {
-    const answer = await this.send({
-      ...options,
-      method: "GET",
-      path: "cluster",
-      lane: "none",
-      parse(response) {
-        const body = parseBody(response);
-        return { id: asString(body.cluster), logTime: asBigInt(body.log_time) };
-      },
-    });
-    this.cluster.recordResponse(answer.endpoint, answer.value.id, answer.value.logTime, this.clock.now());
-    return answer;
+  /** Finds an endpoint of the client's cluster that has a leader, and reads the log time. */
+  async probe(options: ProbeOptions): Promise<ClusterReport> {
+    const report = await this.#findLeader(options);
+    this.cluster.recordReport(report, this.clock.now());
+    return report;
   }
 
   /** Closes all connections. Requests in the background end at their next attempt. */
@@ -99,32 +91,62 @@ export class Requests implements Network {
     for (const endpoint of this.endpoints) endpoint.close();
   }
 
+  async #findLeader(options: ProbeOptions): Promise<ClusterReport> {
+    const { value, endpoint } = await this.send({
+      ...options,
+      method: "GET",
+      path: "cluster",
+      lane: "none",
+      isProbe: true,
+      parse: (response) => parseReport(0, response),
+    });
+    return { ...value, endpoint };
+  }
+
   async #change<T>(request: Request<T>, deadline: number, isRenumbered = false): Promise<Answer<T>> {
-    const { signal, silenceMs, isBackground, beforeAttempt, undo } = request;
-    if (!this.cluster.hasFreshLogTime(this.clock.now()))
-      await this.probe({ deadline, signal, silenceMs, isBackground, beforeAttempt });
-    const number = ++this.#lastNumber;
-    const id = `${this.#instance}-${number}`;
+    const { signal, silenceMs, isBackground, beforeAttempt, undo, series } = request;
+    const probeOptions = { deadline, signal, silenceMs, isBackground, beforeAttempt };
+    if (request.path === "acquire" && !this.#survey.hasPassed) {
+      // An ordinary request comes first, so that an outage or a wrong setting has its usual error.
+      await this.#survey.join(await this.#findLeader(probeOptions), deadline, signal);
+    }
+    if (!this.cluster.hasFreshLogTime(this.clock.now())) await this.probe(probeOptions);
+    const instance = (isRenumbered ? undefined : series?.instance) ?? this.#instance;
+    if (series) series.instance = instance;
+    const { unanswered } = instance;
+    const number = ++instance.lastNumber;
+    const id = `${instance.id}-${number}`;
     const cluster = request.cluster ?? this.cluster.id;
     const logTime = String(this.cluster.logTime);
-    this.#unanswered.add(number);
+    unanswered.add(number);
     const exchange = this.#exchange({ ...request, cluster }, deadline, (headers) => {
       headers["Leasehold-Request"] = id;
-      headers["Leasehold-Lowest-Unanswered"] = String(this.#unanswered.values().next().value);
+      headers["Leasehold-Lowest-Unanswered"] = String(unanswered.values().next().value);
       headers["Leasehold-Log-Time"] = logTime;
     });
     try {
       const answer = await exchange.result;
-      this.#unanswered.delete(number);
+      unanswered.delete(number);
       return { ...answer, requestID: id };
     } catch (error) {
+      // It is false after `key_reused`: an ID that belongs to other content has never executed this request.
       const { mayTakeEffect } = exchange;
+      const isRefused = codeOf(error) === "key_reused" || codeOf(error) === "request_expired";
+      instance.isRetired ||= isRefused;
+      if (this.#instance.isRetired) this.#instance = new Instance();
       // A grant that an administrator is ending blocks the lease until it is given up.
       const isEnding =
         error instanceof LeaseholdError && error.errorClass === "ended" && "remaining_ms" in error.details;
-      if (undo && (mayTakeEffect || isEnding)) void undo(id, cluster).then(() => this.#unanswered.delete(number));
-      else this.#unanswered.delete(number);
-      if (codeOf(error) === "request_expired" && !isRenumbered && (!mayTakeEffect || request.change === "repeatable")) {
+      // The cancel could end the claim of the copy, which would go on working.
+      const spareCopy = () => {
+        if (instance.isRetired) throw new LeaseholdError("key_reused", "a copy of this process may use its request ID");
+      };
+      if (undo && (mayTakeEffect || isEnding)) {
+        void undo(id, cluster, mayTakeEffect ? spareCopy : undefined).then(() => unanswered.delete(number));
+      } else {
+        unanswered.delete(number);
+      }
+      if (isRefused && !isRenumbered && (!mayTakeEffect || request.change === "repeatable")) {
         return this.#change(request, deadline, true);
       }
       if (!mayTakeEffect) throw error;
@@ -149,9 +171,10 @@ export class Requests implements Network {
       const retry = isFirst ? undefined : request.retry;
       return { method: request.method, path: retry?.path ?? request.path, body: retry?.body ?? request.body, headers };
     };
-    const { parse, ttlMs, holdMs, signal, isBackground, onFailure } = request;
+    const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure } = request;
     const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
-    return new Exchange(this, { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, onFailure });
+    const options = { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, isProbe, onFailure };
+    return new Exchange(this, options);
   }
 
   /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */
@@ -161,7 +184,9 @@ export class Requests implements Network {
     const end = this.clock.now() + 2 * CHANGE_DELAY_MS;
     while (this.cluster.isInDoubt && !this.#isClosed && this.clock.now() < end) {
       await new Promise<void>((resolve) => this.clock.at(this.clock.now() + 1000, resolve, true));
-      await this.probe({ deadline: this.clock.now() + CHANGE_DELAY_MS / 2, isBackground: true }).catch(doNothing);
+      // The TTL limits the backoff, so that silent endpoints do not keep the search from the others.
+      const deadline = this.clock.now() + CHANGE_DELAY_MS / 2;
+      await this.probe({ deadline, ttlMs: CHANGE_DELAY_MS, isBackground: true }).catch(doNothing);
     }
     this.#isSearching = false;
   }

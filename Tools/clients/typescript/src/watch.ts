@@ -40,8 +40,8 @@ export async function* follow(
       const answer = await requests.probe({ signal, deadline: Math.min(deadline, startedAt + requests.timeoutMs) });
       endpoint = answer.endpoint;
       // A position has no meaning in a cluster that has replaced the old one.
-      if (cluster && cluster !== answer.value.id) [position, needsResync] = [undefined, true];
-      cluster = answer.value.id;
+      if (cluster && cluster !== answer.id) [position, needsResync] = [undefined, true];
+      cluster = answer.id;
       const path = withQuery("watch", { ...subject, after: position });
       const openBy = Math.min(deadline, clock.now() + MAX_OPENING_MS);
       for await (const progress of read(

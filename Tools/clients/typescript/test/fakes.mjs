@@ -65,20 +65,25 @@ export function healthy({ path, body }) {
 
 /**
  * Returns a session with fake endpoints. `answer` gets each attempt except probes, and `sent` lists them. `closed` lists
- * the nodes whose idle connections were closed.
+ * the nodes whose idle connections were closed, and `surveyed` those that a survey has asked. `clusterAt` changes the
+ * answer of a node to a probe.
  */
-export function fakeSession(answer = healthy, { nodes = [0, 1, 2], ...options } = {}) {
+export function fakeSession(answer = healthy, { nodes = [0, 1, 2], clusterAt = () => ({}), ...options } = {}) {
   const clock = new FakeClock();
   const sent = [];
   const closed = [];
+  const surveyed = [];
   const endpoints = nodes.map((node) => ({
     address: `node-${node}`,
     closeIdleConnections: () => void closed.push(node),
     close() {},
-    send({ path, headers, body }) {
+    lookUp: async () => ["10.0.0.1"],
+    send({ path, headers, body, address }) {
+      if (address) surveyed.push(node);
       const attempt = { node, path, headers, body: typeof body === "string" && JSON.parse(body), at: clock.now() };
       if (path !== "cluster") sent.push(attempt);
-      const result = path === "cluster" ? { cluster: "c1", log_time: "7" } : answer(attempt);
+      const report = (keys) => (keys === SILENT ? keys : { cluster: "c1", log_time: "7", ...keys });
+      const result = path === "cluster" ? report(clusterAt(node)) : answer(attempt);
       const response = Promise.resolve(result).then((value) => {
         if (value === REFUSED) throw new LeaseholdError("unreachable", "refused");
         const { status = 200, headers = {}, stream, ...json } = value;
@@ -90,7 +95,7 @@ export function fakeSession(answer = healthy, { nodes = [0, 1, 2], ...options } 
   const warnings = [];
   const onWarning = (warning) => warnings.push(warning);
   const session = new Session(clock, endpoints, { timeoutMs: 10_000, holder: "test", onWarning, ...options });
-  return { clock, sent, closed, session, warnings };
+  return { clock, sent, closed, surveyed, session, warnings };
 }
 
 export const options = { ttlMs: 3000, waitMs: 0, capacity: 1 };

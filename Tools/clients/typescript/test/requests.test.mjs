@@ -6,7 +6,7 @@ import { ClusterView } from "../dist/cluster.js";
 import { HTTPEndpoint } from "../dist/endpoint.js";
 import { renewal } from "../dist/renewer.js";
 import { parseBody } from "../dist/wire.js";
-import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.mjs";
+import { count, fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.mjs";
 
 const change = { method: "POST", path: "update", body: "{}", change: "once", parse: parseBody };
 
@@ -116,10 +116,60 @@ test("a response with status 101 fails the attempt", { timeout: 10_000 }, async 
   await assert.rejects(endpoint.send({ method: "GET", path: "watch", headers: {} }).response, { code: "unreachable" });
 });
 
-test("an expired first attempt gets a new number", async () => {
-  const { sent, session } = fakeSession(() => (sent.length === 1 ? refusal(410, "request_expired") : {}));
-  await session.requests.send(change);
-  assert.match(sent[1].headers["Leasehold-Request"], /^[0-7][0-9a-f]{15}-2$/);
+const acquire = { ...change, path: "acquire" };
+const instancesOf = (sent) => sent.map(({ headers }) => headers["Leasehold-Request"].slice(0, 16));
+
+test("a refused request ID is replaced once, with a new instance", async () => {
+  for (const error of [refusal(410, "request_expired"), refusal(422, "key_reused")]) {
+    const { sent, session } = fakeSession(() => error);
+    await assert.rejects(session.requests.send(change), { code: error.error });
+    assert.equal(sent.length, 2);
+    assert.notEqual(...instancesOf(sent));
+    assert.match(sent[1].headers["Leasehold-Request"], /^[0-7][0-9a-f]{15}-1$/);
+  }
+});
+
+test("an acquire whose ID a copy may use is not cancelled", async () => {
+  const { clock, sent, session } = fakeSession(() => (sent.length === 1 ? SILENT : refusal(410, "request_expired")));
+  const undo = (id, cluster, beforeAttempt) => session.cancel({ name: "a", cluster, ttlMs: 3000 }, id, beforeAttempt);
+  const outcome = observe(session.requests.send({ ...acquire, undo }));
+  await clock.advance(10_000);
+  assert.equal(outcome.error.code, "outcome_unknown");
+  assert.equal(count(sent, "cancel"), 0);
+});
+
+test("a series of changes keeps its instance", async () => {
+  const { sent, session } = fakeSession(() => (sent.length === 2 ? refusal(422, "key_reused") : {}));
+  const series = {};
+  for (const request of [{ ...change, series }, change, { ...change, series }]) await session.requests.send(request);
+  assert.equal(instancesOf(sent)[3], instancesOf(sent)[0]);
+});
+
+test("acquires share one survey that waits 100 ms for a silent node", async () => {
+  const { clock, sent, surveyed, session } = fakeSession(() => ({}), {
+    clusterAt: (node) => (node === 2 ? SILENT : {}),
+  });
+  for (let index = 0; index < 3; index++) observe(session.requests.send(acquire));
+  await clock.advance(5000);
+  await session.requests.send(acquire);
+  assert.deepEqual(
+    sent.map(({ at }) => at),
+    [100, 100, 100, 5000],
+  );
+  assert.deepEqual(surveyed, [0, 1, 2]);
+});
+
+test("different clusters stop acquires until only one has a leader", async () => {
+  let hasLeader = true;
+  const clusterAt = (node) => (node === 2 ? { cluster: "c2" } : { has_leader: hasLeader });
+  const { clock, sent, surveyed, session } = fakeSession(() => ({}), { clusterAt });
+  const message = /different clusters.*c1 at node-0, node-1; c2 at node-2/;
+  for (const _ of [1, 2]) await assert.rejects(session.requests.send(acquire), { code: "wrong_cluster", message });
+  assert.deepEqual([sent.length, surveyed.length], [0, 3]);
+  hasLeader = false;
+  await clock.advance(1000);
+  await session.requests.send(acquire);
+  assert.equal(sent[0].headers["Leasehold-Cluster"], "c2");
 });
 
 test("requests beyond the limit wait, and keep their timeout", async () => {
@@ -131,19 +181,30 @@ test("requests beyond the limit wait, and keep their timeout", async () => {
   assert.equal(outcomes.filter(({ error }) => error.code === "unreachable").length, 36);
 });
 
-test("only a majority that reports a new cluster for 10 s moves the client", () => {
-  for (const [reporters, expected] of [
-    [[0], "old"],
-    [[0, 1], "new"],
-  ]) {
+test("the client moves only to a cluster that alone has had a leader for 10 s", () => {
+  // Each letter is the cluster of an endpoint. A dash is a failure, a capital has no leader, and r was restored from a.
+  for (const [reports, expected] of Object.entries({
+    "b--": "a",
+    "bb-": "b",
+    "r--": "r",
+    rAB: "r",
+    RRR: "a",
+    "r-a": "a",
+    "r-b": "a",
+    "r-": "a",
+  })) {
     const view = new ClusterView(3);
-    view.recordResponse(0, "old", 5n, 0);
+    view.recordReport({ endpoint: 0, id: "a", hasLeader: true }, 0);
     for (let now = 0; now <= 10_000; now += 1000) {
-      assert.equal(view.id, "old");
-      for (const endpoint of reporters) view.recordResponse(endpoint, "new", 1n, now);
-      for (const endpoint of [1, 2]) view.recordFailure(endpoint);
+      assert.equal(view.id, "a");
+      for (const [endpoint, letter] of [...reports].entries()) {
+        const id = letter.toLowerCase();
+        const predecessor = id === "r" ? "a" : null;
+        if (id !== "-") view.recordReport({ endpoint, id, hasLeader: id === letter, predecessor }, now);
+        view.recordFailure(endpoint);
+      }
       view.adoptReplacement(now);
     }
-    assert.equal(view.id, expected);
+    assert.equal(view.id, expected, reports);
   }
 });

@@ -1,4 +1,4 @@
-"""Rules 19 to 22: the environment, TLS, credentials, nginx, other clusters, and handshakes."""
+"""Rules 19, 20 and 22: the environment, TLS, credentials, nginx, and handshakes."""
 
 import contextlib
 import os
@@ -250,32 +250,6 @@ def test_rule20_client_works_behind_the_nginx_of_the_manual(lab, secure):
     wait_for(lambda: [change["kind"] for change in watch.changes].count("granted") == 2, 10, "the events behind nginx")
 
 
-def test_rule21_endpoint_of_another_cluster_grants_nothing(lab):
-    proxy, other = lab.proxy(), start_http(lab.stage)
-    lab.start().hold(lab.name).started()
-    proxy_and_other = proxy.addresses + lab.addresses(other.nodes.values())
-    other.nodes[1].kill()
-    driver = lab.start(proxy_and_other, timeout=3)
-    driver.hold(lab.name).error("held")
-    other.start()
-    proxy.refuse()
-    call = driver.hold(lab.name)
-    wait_for(lambda: call.done or call.tenures, 20, "the end of the acquire")
-    assert not call.tenures, "another cluster has granted the lease"
-
-
-def test_rule21_candidate_moves_to_a_reinstalled_cluster(lab):
-    lab.cluster = start_http(lab.stage)
-    call = lab.start().send("lead", name=lab.name, ttl_ms=2000)
-    call.started()
-    node = lab.cluster.nodes[1]
-    node.kill()
-    shutil.rmtree(node.data)
-    lab.cluster.is_founded = False
-    lab.cluster.start()
-    call.started(2, seconds=45)
-
-
 def test_rule22_clients_begin_at_different_nodes(lab):
     proxy = lab.proxy()
     proxy.silence()
@@ -302,6 +276,15 @@ def test_rule22_node_without_a_leader_keeps_its_connection(lab):
     call.result()
     # Three are enough, unless the machine stalls for a second.
     assert len(proxy.connections) <= 7, f"{len(proxy.connections)} connections for {len(proxy.requests)} attempts"
+
+
+@speaks_http
+def test_rule22_connections_of_the_survey_are_closed(lab):
+    driver, proxy = lab.start_behind_proxy()
+    for number in range(3):
+        driver.hold(f"{lab.name}/{number}").started()
+    assert {connection.node for connection in proxy.connections} == {1, 2, 3}, "the survey has left out a node"
+    wait_for(lambda: sum(is_connected(driver.process, address) for address in proxy.addresses) == 1, 5, "the end of the survey")
 
 
 @speaks_http

@@ -5,6 +5,7 @@ from harness.wrong_client import WrongClient
 
 CLAIMS, REQUESTS, RENEWALS = "_core/claims.py", "_core/requests.py", "_core/renewals.py"
 CLEANUPS, MEMBERSHIP, GROUP = "_core/cleanups.py", "_core/membership.py", "_core/group.py"
+CLUSTER, SURVEY = "_core/cluster.py", "_core/survey.py"
 RENEWAL_DEADLINE = "min(now + RENEWAL_TIMEOUT, valid_until)"
 PAUSE = "self.random.uniform(0.5, 1.0) * min(request.silence, 0.05 * rounds)"
 
@@ -304,7 +305,7 @@ WRONG_CLIENTS = [
         [
             ("_core/records.py", "**write_fields(tenure.record_version)", '**write_fields(1), "If-Match": "*"'),
             # The cluster also refuses an attempt that a later request of the same instance has overtaken.
-            (REQUESTS, "{self._instance.id:016x}", "{self._instance.id ^ request.sequence:016x}"),
+            (REQUESTS, "{self.instance.id:016x}", "{self.instance.id ^ self.sequence:016x}"),
         ],
     ),
     WrongClient(
@@ -433,7 +434,7 @@ WRONG_CLIENTS = [
         "rule21_endpoint_of_another_cluster_grants_nothing",
         "another cluster has granted the lease",
         [
-            ("_core/cluster.py", "self.id = self.id or cluster", "self.id, self.log_time = cluster, log_time or 0"),
+            (CLUSTER, "self.id = self.id or report.cluster", "self.id, self.log_time = report.cluster, report.log_time or 0"),
             (REQUESTS, "if request.cluster not in (None, self.cluster.id):", "if False:"),
             (REQUESTS, "str(request.log_time)", "str(self.cluster.log_time)"),
         ],
@@ -443,6 +444,44 @@ WRONG_CLIENTS = [
         "rule21_candidate_moves_to_a_reinstalled_cluster",
         "timeout after 45 s: the start of the work",
         [("_core/core.py", "if cluster.is_replaced(now) and", "if False and")],
+    ),
+    WrongClient(
+        "rule21_ignores_its_survey",
+        "rule21_endpoints_of_different_clusters_start_no_work",
+        "the work has started beside another cluster",
+        [(SURVEY, "len(self._names_by_cluster) == 1", "True")],
+    ),
+    WrongClient(
+        "rule21_asks_one_address_of_a_name",
+        "rule21_addresses_of_one_name_must_belong_to_one_cluster",
+        "the work has started beside another cluster",
+        [(SURVEY, "[: 1 + self._spare_addresses]", "[:1]")],
+        case="plain",
+    ),
+    WrongClient(
+        "rule21_counts_a_cluster_without_a_leader",
+        "rule21_cluster_without_a_leader_stops_no_work",
+        "different clusters",
+        [(SURVEY, "if report.has_leader:", "if True:")],
+    ),
+    WrongClient(
+        "rule21_needs_a_majority_after_a_restore",
+        "rule21_candidate_follows_a_restore_at_one_of_three_endpoints",
+        "timeout after 45 s: the start of the work",
+        [(CLUSTER, "1 if self._is_other_restored else ", "")],
+        case="alone",
+    ),
+    WrongClient(
+        "rule21_leaves_a_cluster_that_leads",
+        "rule21_client_follows_no_restore_while_the_old_cluster_leads",
+        "the client has left a cluster that has a leader",
+        [(CLUSTER, "            self._other = None\n", "")],
+    ),
+    WrongClient(
+        "rule22_keeps_the_connections_of_its_survey",
+        "rule22_connections_of_the_survey_are_closed",
+        "the end of the survey",
+        [("_transport.py", " and not exchange.attempt.address", "")],
     ),
     WrongClient(
         "rule22_begins_at_the_first_endpoint",
@@ -480,7 +519,7 @@ WRONG_CLIENTS = [
         "rule23_compares_with_the_newest_token",
         "rule23_grant_that_was_overtaken_is_no_rollback",
         "cluster_rolled_back",
-        [("_core/cluster.py", "token <= floor", "token < self.highest_token")],
+        [(CLUSTER, "token <= floor", "token < self.highest_token")],
     ),
     WrongClient(
         "rule24_takes_an_answer_for_silence",
@@ -495,6 +534,25 @@ WRONG_CLIENTS = [
         "was lost",
         [("_transport.py", "return self._known_addresses[key]", "return self._known_addresses.pop(key)")],
         case="refused",
+    ),
+    WrongClient(
+        "rule33_sends_no_nonce",
+        "rule33_copy_does_not_get_the_grant_of_the_original",
+        "the copy shares the grant",
+        [(CLAIMS, '"nonce": str(random_id()),', "")],
+    ),
+    WrongClient(
+        "rule33_draws_its_nonce_once",
+        "rule33_each_acquire_has_one_nonce_of_its_own",
+        "the nonces are",
+        [(CLAIMS, "str(random_id())", 'vars(self).setdefault("nonce", str(random_id()))')],
+    ),
+    WrongClient(
+        "rule33_keeps_its_instance",
+        "rule33_refused_request_id_is_replaced_with_a_new_instance",
+        "the client has kept its instance",
+        [(REQUESTS, "self._instances.retire(request.instance)", "pass")],
+        case="key_reused",
     ),
     *WRONG_CLIENTS_FOR_WORK,
 ]

@@ -1,0 +1,148 @@
+"""Rule 21: endpoints of several clusters, and clusters that replace another."""
+
+import contextlib
+import shutil
+import time
+
+import pytest
+
+from harness.cluster import Cluster
+from harness.command_line import CommandLine
+from harness.fault_proxy import DROP
+from harness.gateway import SecureCluster, start_http
+from harness.network import Names
+from harness.ports import free_base
+from harness.relay import Relay
+from harness.timing import wait_for
+
+
+def check_refused(call, *addresses):
+    wait_for(lambda: call.done or call.tenures, 30, "the end of the acquire")
+    assert not call.tenures, "the work has started beside another cluster"
+    error = call.error("wrong_cluster")
+    assert "different clusters" in error["message"], error
+    # A node that answers late is left out.
+    assert sum(address in error["message"] for address in addresses) >= 2, error
+
+
+def save_backup(lab):
+    file = f"{lab.cluster.directory}/backup"
+    lab.line.value(None, "backup", "save", file)
+    return file
+
+
+def restore(node, file):
+    """Starts a stopped node as the only one of a restored cluster."""
+    shutil.rmtree(node.data, ignore_errors=True)
+    flags = ["--data", node.data, "--nodes", node.client_address, "--quarantine", "0s"]
+    CommandLine(node.cluster.binary, node.client_address).value(None, "backup", "restore", file, *flags)
+    node.declare(node.id)
+    node.start()
+
+
+@pytest.mark.short
+@pytest.mark.for_run(is_short=True)
+def test_rule21_endpoints_of_different_clusters_start_no_work(lab):
+    lab.cluster, others = start_http(lab.stage), [Cluster(lab.stage, name, nodes=1, http=True) for name in "bc"]
+    addresses = lab.addresses([cluster.nodes[1] for cluster in (lab.cluster, *others)])
+    tenure = lab.start(addresses).hold(f"{lab.name}/earlier", ttl=3).started()
+    for cluster in others:
+        cluster.start()
+    driver = lab.start(addresses)
+    check_refused(driver.hold(lab.name), *addresses)
+    candidate = driver.lead(lab.name)
+    driver.wait_for_warning("different clusters")
+    tenure.check_held(3)
+    assert not candidate.tenures and not candidate.done, "the candidate has not waited"
+    for cluster in (lab.cluster, *others):
+        line = CommandLine(cluster.binary, cluster.endpoints)
+        assert not line.value(None, "get", lab.name)["holders"], "a cluster has granted the lease"
+    for cluster in others:
+        cluster.nodes[1].kill()
+    candidate.started()
+
+
+@pytest.mark.for_run
+@pytest.mark.parametrize("has_tls", [False, True], ids=["plain", "tls"])
+def test_rule21_addresses_of_one_name_must_belong_to_one_cluster(lab, namespace, has_tls):
+    name, port, hosts = "nodes.example", free_base() + 1, ["127.0.0.2", "127.0.0.3"]
+    if has_tls:
+        lab.cluster = SecureCluster(lab.stage, hosts=name, http_host=name)
+        other = Cluster(lab.stage, "other", nodes=1, identity=lab.cluster.identity, http=True, **lab.cluster.options)
+        other.start()
+    else:
+        lab.cluster, other = (start_http(lab.stage, http_host=name) for _ in range(2))
+    names = Names(lab.stage.directory, *(f"{host} {name}" for host in hosts))
+    with contextlib.ExitStack() as stack:
+        for host, cluster in zip(hosts, (lab.cluster, other)):
+            stack.callback(Relay(f"{host}:{port}", lab.addresses([cluster.nodes[1]])).close)
+        driver = lab.start([f"{name}:{port}"], prefix=names.prefix, LEASEHOLD_TLS=lab.cluster.identity or "")
+        check_refused(driver.hold(lab.name), *hosts)
+
+
+def test_rule21_cluster_without_a_leader_stops_no_work(lab):
+    other = start_http(lab.stage, nodes=3)
+    for number in (2, 3):
+        other.nodes[number].kill()
+    wait_for(lambda: (other.nodes[1].status() or {"leader": True})["leader"] in (0, None), 30, "the loss of the leader")
+    # A server can take 2 s to notice that.
+    time.sleep(2)
+    lab.start(lab.addresses([other.nodes[1], lab.cluster.nodes[1]])).hold(lab.name).started()
+
+
+def test_rule21_endpoint_of_another_cluster_grants_nothing(lab):
+    proxy, other = lab.proxy(), start_http(lab.stage)
+    lab.start().hold(lab.name).started()
+    proxy_and_other = proxy.addresses + lab.addresses(other.nodes.values())
+    other.nodes[1].kill()
+    driver = lab.start(proxy_and_other, timeout=3)
+    driver.hold(lab.name).error("held")
+    other.start()
+    proxy.refuse()
+    call = driver.hold(lab.name)
+    wait_for(lambda: call.done or call.tenures, 20, "the end of the acquire")
+    assert not call.tenures, "another cluster has granted the lease"
+
+
+def test_rule21_candidate_moves_to_a_reinstalled_cluster(lab):
+    lab.cluster = start_http(lab.stage)
+    call = lab.start().send("lead", name=lab.name, ttl_ms=2000)
+    call.started()
+    node = lab.cluster.nodes[1]
+    node.kill()
+    shutil.rmtree(node.data)
+    lab.cluster.is_founded = False
+    lab.cluster.start()
+    call.started(2, seconds=45)
+
+
+@pytest.mark.for_run
+@pytest.mark.parametrize("survivor", [False, True], ids=["alone", "beside_an_old_node"])
+def test_rule21_candidate_follows_a_restore_at_one_of_three_endpoints(lab, survivor):
+    lab.cluster = start_http(lab.stage, nodes=3)
+    file, holder = save_backup(lab), lab.caller().post("acquire", name=lab.name, ttl="10m")
+    candidate = lab.start().lead(lab.name, ttl=3)
+    lab.wait_for_claims(1, 1)
+    for number in (1, 2) if survivor else (1, 2, 3):
+        lab.cluster.nodes[number].kill()
+    restore(lab.cluster.nodes[1], file)
+    assert candidate.started(seconds=45).token > int(holder["token"])
+
+
+def test_rule21_client_follows_no_restore_while_the_old_cluster_leads(lab):
+    lab.cluster, restored = start_http(lab.stage), Cluster(lab.stage, "restored", nodes=1, http=True).nodes[1]
+    proxy = lab.proxy()
+    driver = lab.start(proxy.addresses + lab.addresses([restored]), timeout=3)
+    first = driver.hold(lab.name)
+    first.started()
+    first.finish()
+    restore(restored, save_backup(lab))
+    restored.cluster.ready()
+    # The client must try the other endpoint.
+    proxy.rule = lambda request: DROP if request.is_command("acquire") else None
+    candidate = driver.lead(lab.name)
+    time.sleep(18)
+    assert not candidate.tenures, "the client has left a cluster that has a leader"
+    proxy.heal()
+    candidate.started()
+    lab.wait_for_claims(1)

@@ -464,13 +464,13 @@ extension PlantedBug {
         case .rolledBackNodeVotesAgain:
             Trial([52], "declared", seeds: 200, "a node that was rolled back returns to consensus after a restart")
         case .divergedNodeStays:
-            Trial([54], "mistakes", seeds: 300, "a node whose state differs from the majority's keeps serving")
+            Trial([54], "mistakes", seeds: 1500, "a node whose state differs from the majority's keeps serving")
         case .voteBeforeObjections:
             Trial(
-                [54], "sequences", seeds: 1000,
+                [54], "sequences", seeds: 5000,
                 "a node votes and leads although another one has seen a later state of it")
         case .rivalIgnored:
-            Trial([54], "sequences", seeds: 100, "a quarantine ends although a declared node leads another cluster")
+            Trial([54], "sequences", seeds: 300, "a quarantine ends although a declared node leads another cluster")
         case .cloneTrustedAtAnyAddress:
             Trial([52], "declared", seeds: 200, "a clone asks to join as the successor of its original")
         case .liveMemberReplaced:

@@ -7,12 +7,16 @@ internal import Raft
 extension Automation {
     mutating func updateTimers(_ raft: borrowing RaftNode, _ context: AutomationContext) {
         if raft.isLeader, context.isReady { return timers.sample(raft.peers, in: raft.term, now: context.now) }
-        let leader = context.leader.flatMap(context.membership.member)
-        guard context.isReady, let leader, let contact = discovery.contact(named: leader.peerAddress),
-            contact.report.identity.incarnation == leader.incarnation, !contact.report.timers.isEmpty
-        else { return timers.rewind(until: context.now) }
-        timers.copy(contact.report.timers, now: contact.receivedAt)
-        timers.rewind(until: context.now, except: AutomationTimes.reportInterval)
+        // A leader that has restarted may win the next election, so a node without timers takes those of any member.
+        for member in context.membership.members {
+            let isWatching = context.isReady && member.id == context.leader
+            guard isWatching || timers.timers.isEmpty, let contact = discovery.contact(named: member.peerAddress),
+                contact.report.identity.incarnation == member.incarnation, !contact.report.timers.isEmpty
+            else { continue }
+            timers.copy(contact.report.timers, now: contact.receivedAt)
+            return timers.rewind(until: context.now, except: isWatching ? AutomationTimes.reportInterval : .zero)
+        }
+        timers.rewind(until: context.now)
     }
 
     mutating func planMembership(

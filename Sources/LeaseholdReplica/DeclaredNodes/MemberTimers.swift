@@ -52,7 +52,7 @@ struct MemberTimers: Sendable {
         }
     }
 
-    /// Takes the timers from a current report of the leader.
+    /// Takes the timers from the report of another node.
     mutating func copy(_ reported: [MemberTimer], now: MonotonicTime) { (timers, sampledAt) = (reported, now) }
 
     /// Subtracts the time since the last call, in which no leader is known to have watched the members.

@@ -548,6 +548,12 @@ WRONG_CLIENTS = [
         [(CLAIMS, "str(random_id())", 'vars(self).setdefault("nonce", str(random_id()))')],
     ),
     WrongClient(
+        "rule33_cancels_without_the_nonce",
+        "rule33_cancel_of_a_copy_spares_the_grant_of_the_original",
+        "the copy has ended the grant",
+        [(CLEANUPS, "if acquire.body and not", "if False and not")],
+    ),
+    WrongClient(
         "rule33_keeps_its_instance",
         "rule33_refused_request_id_is_replaced_with_a_new_instance",
         "the client has kept its instance",

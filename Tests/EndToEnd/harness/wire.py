@@ -17,7 +17,7 @@ CHANNEL_OPEN, CHANNEL_DATA, CHANNEL_CLOSE = 1, 2, 3
 
 COMMAND, GET, LIST, STATUS, SETTINGS, MEMBERS, TOKEN, WATCH, QUEUE = 1, 2, 3, 4, 5, 8, 10, 12, 14
 OUTCOME, LEASE, PAGE, STATUS_ANSWER, SETTINGS_ANSWER, NOT_LEADER, REFUSED, UNKNOWN, DECLINED = range(1, 10)
-COMMAND_KINDS = {"acquire": 1, "renew": 2, "release": 3, "update": 5, "transfer": 8}
+COMMAND_KINDS = {"acquire": 1, "renew": 2, "release": 3, "cancel": 4, "update": 5, "transfer": 8}
 #: The kinds of disruption budgets that count members.
 MAX_UNAVAILABLE, MIN_AVAILABLE = 1, 3
 

@@ -233,8 +233,9 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	if a.mark, rollback = c.cluster.mark(); rollback != nil {
 		return claimStatus{err: rollback}
 	}
+	body := a.toJSON(a.name, c.config.Holder)
 	r := &request{
-		message:  post("acquire", a.toJSON(a.name, c.config.Holder)),
+		message:  post("acquire", body),
 		parse:    decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
 		slots:    c.requestSlots,
 		silence:  silenceFor(a.TTL),
@@ -247,7 +248,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	err := c.send(ctx, r)
 	// A grant that an administrator is ending blocks the lease until it is given up.
 	if failure, ok := err.(*Error); ok && (failure.Code == ErrOutcomeUnknown || failure.Class == ClassEnded && failure.Remaining > 0) {
-		a.cleanup = c.cancelAcquire(r, a.name, a.TTL)
+		a.cleanup = c.cancelAcquire(r, a.name, body.Nonce, a.TTL)
 	} else {
 		r.finishNumber()
 	}
@@ -318,7 +319,7 @@ func (a *acquisition) notGrantedError() *Error {
 func (a *acquisition) leaveQueue() {
 	if a.claimID != 0 && a.job.Occurrence != "" {
 		// The release of an unused grant would count as a failed attempt.
-		a.cleanup = a.client.cancelAcquire(a.accepted, a.name, a.TTL)
+		a.cleanup = a.client.cancelAcquire(a.accepted, a.name, 0, a.TTL)
 	} else if a.claimID != 0 {
 		a.cleanup = a.client.release(a.claim(), a.cluster, a.TTL, false)
 	}

@@ -2,6 +2,7 @@ package leasehold
 
 import (
 	"context"
+	"fmt"
 	"sync"
 	"time"
 )
@@ -84,14 +85,13 @@ func (c *Client) release(claim claimJSON, cluster string, ttl time.Duration, com
 }
 
 // cancelAcquire ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later.
-func (c *Client) cancelAcquire(acquire *request, name string, ttl time.Duration) *cleanup {
-	r := &request{
-		message:     post("cancel", map[string]string{"name": name, "request": acquire.ids.format(acquire.number)}),
-		onlyCluster: acquire.cluster,
+// The acquire's nonce spares the claim of a copy of this process (rule 33). It is zero if the claim is known.
+func (c *Client) cancelAcquire(acquire *request, name string, nonce uint64, ttl time.Duration) *cleanup {
+	body := map[string]string{"name": name, "request": acquire.ids.format(acquire.number)}
+	if nonce != 0 {
+		body["nonce"] = fmt.Sprint(nonce)
 	}
-	if !acquire.isAnswered {
-		r.cancelledIDs = acquire.ids
-	}
+	r := &request{message: post("cancel", body), onlyCluster: acquire.cluster}
 	// If the number were finished earlier, the cluster could forget the acquire before the cancel arrives.
 	return c.startCleanup(r, name, ttl, func(*cleanup, error) { acquire.finishNumber() })
 }

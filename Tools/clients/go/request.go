@@ -41,8 +41,6 @@ type request struct {
 	keepsNumber bool
 	// ids is the instance of the ID. The default is the client's current one.
 	ids *requestIDs
-	// cancelledIDs is set for the cancel of an acquire whose outcome is unknown. It is the instance of that acquire.
-	cancelledIDs *requestIDs
 	// adoptsNoCluster leaves it to the survey to choose the cluster of a client that has none.
 	adoptsNoCluster bool
 
@@ -123,7 +121,6 @@ func (c *Client) sendInTurn(ctx context.Context, r *request) *Error {
 		}
 		isRefused := r.isChange && (failure.Code == errKeyReused || failure.Code == errRequestExpired)
 		if isRefused {
-			r.ids.isRetired.Store(true)
 			c.ids.CompareAndSwap(r.ids, newRequestIDs())
 		}
 		if failure.Code == errKeyReused {
@@ -156,10 +153,6 @@ func (c *Client) prepare(ctx context.Context, r *request) *Error {
 	}
 	if r.onlyCluster != "" && r.onlyCluster != id {
 		return replacedError()
-	}
-	if r.cancelledIDs != nil && r.cancelledIDs.isRetired.Load() {
-		// The cancel could end the claim of the copy, which would go on working.
-		return newError(errKeyReused, "a copy of this process may use its request ID")
 	}
 	r.cluster = id
 	if r.isChange {

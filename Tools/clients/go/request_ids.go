@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"sync"
-	"sync/atomic"
 )
 
 // sequenceWindow is the server's limit on the distance from a request to the lowest unanswered one.
@@ -14,8 +13,6 @@ const sequenceWindow = 1 << 20
 // requestIDs numbers the changes of a client, so that the cluster executes each at most once.
 type requestIDs struct {
 	instance uint64
-	// isRetired says that the cluster has refused one of its IDs. A copy of this process may use them too (rule 33).
-	isRetired atomic.Bool
 
 	mu           sync.Mutex
 	last, lowest uint64

@@ -61,7 +61,7 @@ func TestReusedRequestIDIsReplacedAndKeepsItsNonce(t *testing.T) {
 	})
 }
 
-func TestAcquireWhoseIDACopyMayUseIsNotCancelled(t *testing.T) {
+func TestCancelHasTheNonceOfItsAcquire(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		replies := []*fakeReply{{}, {status: 410, body: `{"error": "request_expired", "class": "busy"}`}, nil}
 		f.setRule(func(r fakeRequest) (reply *fakeReply) {
@@ -71,6 +71,6 @@ func TestAcquireWhoseIDACopyMayUseIsNotCancelled(t *testing.T) {
 			return reply
 		})
 		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
-		expect(t, "cancels", len(f.received("cancel")), 0)
+		expect(t, "nonce", f.received("cancel")[0].Nonce, f.received("acquire")[0].Nonce)
 	})
 }

@@ -193,7 +193,9 @@ class Cluster:
         self.claims[claim].reason = "revoked"
         return 200, {"claim": claim}
 
-    def cancel(self, name, request):
+    def cancel(self, name, request, nonce=None):
+        if nonce and request in self._contents and nonce.encode() not in self._contents[request]:
+            return 200, {}
         answer = self._answers.setdefault(request, error(410, "lost", reason="cancelled"))
         if not isinstance(answer, tuple):
             answer.reason = answer.reason or "cancelled"

@@ -51,7 +51,7 @@ class RequestIDTests(WorldTest):
     def test_node_that_was_cut_off_long_ago_does_not_fail_an_acquire(self):
         self.cut_off_first_node(self.world.silent)
         self.hold()
-        self.assertEqual(self.world.cluster.executed, ["acquire"])
+        self.assertEqual(sorted(self.world.cluster.executed), ["acquire", "cancel"])
 
     def test_revoke_names_the_claim_so_that_a_retry_spares_the_next_holder(self):
         held = self.hold()
@@ -254,7 +254,6 @@ class CopiedMemoryTests(WorldTest):
         self.assertEqual(self.finish(self.start(core=self.copy)).error.code, "held")
         self.world.run(30)
         self.assert_held(held)
-        self.assertEqual(self.sent("cancel"), [])
 
     def test_updates_of_a_claim_keep_their_instance(self):
         def update(value):

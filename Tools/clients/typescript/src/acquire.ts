@@ -210,8 +210,8 @@ export class Acquisition {
       ttlMs,
       signal: this.#signal,
       parse: (response) => parseStatus(parseBody(response), name),
-      undo: (requestID, cluster, beforeAttempt) => {
-        this.cleanup = this.#session.cancel({ name, cluster, ttlMs }, requestID, beforeAttempt);
+      undo: (requestID, cluster) => {
+        this.cleanup = this.#session.cancel({ name, cluster, ttlMs }, requestID, body.nonce);
         return this.cleanup;
       },
     });

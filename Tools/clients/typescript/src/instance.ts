@@ -28,6 +28,4 @@ export class Instance {
   /** In ascending order. */
   readonly unanswered = new Set<number>();
   lastNumber = 0;
-  /** Whether the cluster has refused one of its IDs. A copy of this process may use them too (rule 33). */
-  isRetired = false;
 }

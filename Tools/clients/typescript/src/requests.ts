@@ -29,7 +29,7 @@ export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadli
   /** Marks a change, which gets a request ID. A second execution of a `repeatable` one does no harm. */
   readonly change?: "once" | "repeatable";
   /** Cancels a change that may have taken effect. Its ID counts as unanswered until the promise resolves (rule 12). */
-  readonly undo?: (requestID: string, cluster: string | undefined, beforeAttempt?: () => void) => Promise<unknown>;
+  readonly undo?: (requestID: string, cluster: string | undefined) => Promise<unknown>;
   /** Changes with the same object keep their instance, because the cluster orders them only within one (rule 15). */
   readonly series?: { instance?: Instance };
   /** Ends the retries by throwing. */
@@ -132,20 +132,12 @@ export class Requests implements Network {
       // It is false after `key_reused`: an ID that belongs to other content has never executed this request.
       const { mayTakeEffect } = exchange;
       const isRefused = codeOf(error) === "key_reused" || codeOf(error) === "request_expired";
-      instance.isRetired ||= isRefused;
-      if (this.#instance.isRetired) this.#instance = new Instance();
+      if (isRefused && this.#instance === instance) this.#instance = new Instance();
       // A grant that an administrator is ending blocks the lease until it is given up.
       const isEnding =
         error instanceof LeaseholdError && error.errorClass === "ended" && "remaining_ms" in error.details;
-      // The cancel could end the claim of the copy, which would go on working.
-      const spareCopy = () => {
-        if (instance.isRetired) throw new LeaseholdError("key_reused", "a copy of this process may use its request ID");
-      };
-      if (undo && (mayTakeEffect || isEnding)) {
-        void undo(id, cluster, mayTakeEffect ? spareCopy : undefined).then(() => unanswered.delete(number));
-      } else {
-        unanswered.delete(number);
-      }
+      if (undo && (mayTakeEffect || isEnding)) void undo(id, cluster).then(() => unanswered.delete(number));
+      else unanswered.delete(number);
       if (isRefused && !isRenumbered && (!mayTakeEffect || request.change === "repeatable")) {
         return this.#change(request, deadline, true);
       }

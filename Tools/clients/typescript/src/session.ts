@@ -76,12 +76,8 @@ export class Session {
   }
 
   /** Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later. */
-  cancel(
-    acquire: Omit<Claim, "claim">,
-    requestID: string,
-    beforeAttempt?: () => void,
-  ): Promise<LossReason | undefined> {
-    return this.#cleanUp("cancel", acquire, { request: requestID }, beforeAttempt);
+  cancel(acquire: Omit<Claim, "claim">, requestID: string, nonce?: string): Promise<LossReason | undefined> {
+    return this.#cleanUp("cancel", acquire, { request: requestID, nonce });
   }
 
   /** Waits for the remaining cleanup until a time, and closes the connections. */
@@ -94,7 +90,6 @@ export class Session {
     path: string,
     { name, cluster, ttlMs }: Omit<Claim, "claim">,
     keys: object,
-    beforeAttempt?: () => void,
   ): Promise<LossReason | undefined> {
     const cleanup = this.requests
       .send({
@@ -105,7 +100,6 @@ export class Session {
         lane: "cleanup",
         isBackground: true,
         cluster,
-        beforeAttempt,
         deadline: this.clock.now() + Math.max(this.requests.timeoutMs, Math.min(MAX_CLEANUP_MS, 2 * ttlMs)),
         silenceMs: Math.min(CLEANUP_SILENCE_MS, silenceFor(ttlMs)),
         parse(response) {

@@ -6,7 +6,7 @@ import { ClusterView } from "../dist/cluster.js";
 import { HTTPEndpoint } from "../dist/endpoint.js";
 import { renewal } from "../dist/renewer.js";
 import { parseBody } from "../dist/wire.js";
-import { count, fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.mjs";
+import { fakeSession, observe, REFUSED, refusal, SILENT } from "./fakes.mjs";
 
 const change = { method: "POST", path: "update", body: "{}", change: "once", parse: parseBody };
 
@@ -127,15 +127,6 @@ test("a refused request ID is replaced once, with a new instance", async () => {
     assert.notEqual(...instancesOf(sent));
     assert.match(sent[1].headers["Leasehold-Request"], /^[0-7][0-9a-f]{15}-1$/);
   }
-});
-
-test("an acquire whose ID a copy may use is not cancelled", async () => {
-  const { clock, sent, session } = fakeSession(() => (sent.length === 1 ? SILENT : refusal(410, "request_expired")));
-  const undo = (id, cluster, beforeAttempt) => session.cancel({ name: "a", cluster, ttlMs: 3000 }, id, beforeAttempt);
-  const outcome = observe(session.requests.send({ ...acquire, undo }));
-  await clock.advance(10_000);
-  assert.equal(outcome.error.code, "outcome_unknown");
-  assert.equal(count(sent, "cancel"), 0);
 });
 
 test("a series of changes keeps its instance", async () => {

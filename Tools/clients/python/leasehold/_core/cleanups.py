@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import math
 from typing import Any
 
@@ -29,6 +30,9 @@ class Cleanups:
     def cancel(self, acquire: Request, name: str, ttl: float, now: float, claim: Claim | None = None) -> None:
         """Ends the claim of an acquire whose outcome is unknown, or prevents it if the acquire arrives later."""
         body = {"name": name, "request": acquire.id}
+        if acquire.body and not (claim and claim.id):
+            # The ID alone may name the claim of a copy of this process (rule 33).
+            body["nonce"] = json.loads(acquire.body).get("nonce")
         self._send("cancel", body, acquire.cluster, ttl, claim, acquire, now)
 
     def release(self, claim: Claim, now: float) -> None:
@@ -85,7 +89,6 @@ class Cleanups:
                 cluster=cluster,
                 silence=min(MAX_SILENCE, ttl / 10),
                 lane="cleanups",
-                cancelled_instance=acquire.instance if acquire and not (claim and claim.id) else None,
             )
         )
         self.count += 1

@@ -19,8 +19,6 @@ class Instance:
     last_sequence: int = 0
     #: In ascending order.
     unanswered: dict[int, None] = field(default_factory=dict)
-    #: Whether the cluster has refused one of its IDs. A copy of this process may use them too (rule 33).
-    is_retired: bool = False
 
 
 @dataclass(eq=False)
@@ -31,6 +29,5 @@ class Instances:
 
     def retire(self, instance: Instance) -> None:
         """Gives later requests another instance. Requests in flight keep their IDs."""
-        instance.is_retired = True
         if self.current is instance:
             self.current = Instance()

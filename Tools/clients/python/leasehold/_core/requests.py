@@ -94,8 +94,6 @@ class Request:
     on_failure: Callable[[FailedAttempt, float], None] | None = None
     #: The instance of the request ID. The default is the current one at the first attempt.
     instance: Instance | None = None
-    #: For the cancel of an acquire whose outcome is unknown: the instance of that acquire.
-    cancelled_instance: Instance | None = None
 
     sequence: int | None = None
     log_time: int = 0
@@ -238,9 +236,6 @@ class RequestTable:
     def _handle_timer(self, request: Request, now: float) -> None:
         if request.cluster not in (None, self.cluster.id):
             self._give_up(request, LeaseholdError("wrong_cluster", "the cluster of the lease was replaced"), now)
-        elif request.cancelled_instance and request.cancelled_instance.is_retired:
-            # The cancel could end the claim of the copy, which would go on working.
-            self._give_up(request, LeaseholdError("key_reused", "a copy of this process may use its request ID"), now)
         elif now >= request.deadline:
             self._give_up(request, request.last_error or self._silence_error(request), now)
         else:

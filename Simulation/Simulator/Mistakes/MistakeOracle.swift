@@ -154,7 +154,7 @@ extension SimulatedNode {
         let isLeader: Bool
         let isReady: Bool
         let hasFault: Bool
-        /// The cluster from whose backup its own was restored, if that one grants leases.
+        /// The cluster from whose backup its own was restored. Nil unless its own grants leases.
         let replaced: ClusterID?
     }
 

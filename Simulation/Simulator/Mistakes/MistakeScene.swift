@@ -113,6 +113,7 @@ final class MistakeScene {
                 isSoleVoter: spare.facts?.voterCount ?? 0 == 1
                     || node.declared.list.count == 1 && spare.facts?.voterCount == 0)
         case .wipe:
+            tell("the operator empties the directory of \(node.label)")
             world.crash(node, losingPower: false)
             world.loseDisk(of: node)
             world.start(node)

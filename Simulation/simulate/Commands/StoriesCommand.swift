@@ -16,12 +16,16 @@ extension Subcommand {
             let report = Run(story.plan).run(recorder: recorder)
             let lines = transcript(of: recorder.events) + report.violations.map { "VIOLATED \($0)" }
             try TextFile.write(
-                ([story.summary, ""] + lines).joined(separator: "\n") + "\n", to: "\(directory)/\(story.name).txt")
+                ([story.summary, legend, ""] + lines).joined(separator: "\n") + "\n",
+                to: "\(directory)/\(story.name).txt")
             Terminal.printLine("\(story.name): \(lines.count) lines")
             hasFailed = hasFailed || !report.violations.isEmpty
         }
         return hasFailed ? Outcome.safety.exitCode : 0
     }
+
+    private static let legend =
+        "* is an operator or a client. Other lines are the log or the status of a machine, whose node ID can change."
 
     /// Events of the log that a reader does not need.
     private static let noise = [
@@ -34,6 +38,8 @@ extension Subcommand {
     private static func transcript(of events: [TraceEvent]) -> [String] {
         events.filter { $0.kind == .log }.drop { !$0.text.contains("init founds") }.flatMap { event -> [String] in
             var words = event.text.split(separator: " ").map(String.init)
+            // The step of the operator has said that already.
+            if event.text.hasSuffix("loses its disk") { return [] }
             let isOfNode = ["info", "warning", "error", "status"].contains(words.first ?? "")
             if isOfNode, noise.contains(where: words.dropFirst().joined(separator: " ").hasPrefix) { return [] }
             // Cluster IDs are long, and their beginnings differ.

@@ -39,8 +39,8 @@ extension Subcommand {
             guard error.code == .quarantined else { throw error }
             throw CommandError(
                 .wrongCluster,
-                "nothing was done: a declared node belongs to another cluster that has a leader; leasehold status says "
-                    + "which nodes to stop or empty")
+                "nothing was done: a declared node belongs to another cluster that has a leader; run leasehold status "
+                    + "at one endpoint to see which nodes to stop or empty")
         }
         guard case .outcome(.quarantineEnded(let remaining)) = answer else {
             throw ClientSession.unexpectedAnswerError(answer)

@@ -60,15 +60,13 @@ extension Automation {
     func rivalProblem(in cluster: ClusterID, givesWay: Bool) -> Problem? {
         let rivals = rivals(of: cluster)
         guard !rivals.isEmpty else { return nil }
-        let names = rivals.map(\.peerAddress).joined(separator: ", ")
-        let effect =
-            givesWay
-            ? "so this restored cluster grants no leases"
-            : rivals.contains { !$0.restore.isUnused }
-                ? "and both may grant leases" : "which is restored and grants nothing"
+        let names = rivals.map(\.clientAddress).sorted().joined(separator: ", ")
+        let mayGrant = rivals.contains { !$0.restore.isUnused }
+        let effect = givesWay ? "; this restored cluster grants no leases" : ""
         return Problem(
-            .restoreConflict, "another cluster has a leader at \(names), \(effect)",
-            next: "choose the cluster to keep; stop the nodes of the other, and start them with empty directories "
-                + "(manual: operate/backup-and-restore.md)")
+            .restoreConflict,
+            "\(names) \(rivals.count == 1 ? "belongs to another cluster" : "belong to other clusters"), "
+                + "which \(mayGrant ? "may have granted leases" : "granted nothing since a restore")\(effect)",
+            next: Enrollment.rivalAdvice)
     }
 }

@@ -50,6 +50,10 @@ struct Enrollment {
     static let divergenceAdvice =
         "keep all data directories, and run leasehold backup restore (manual: operate/backup-and-restore.md, Two histories)"
 
+    static let rivalAdvice =
+        "keep the cluster that has granted leases, or any one; start the other nodes with empty directories "
+        + "(manual: operate/backup-and-restore.md, If the restore was a mistake)"
+
     /// The machine or its program would damage the next directory too.
     static let repeatedDivergenceAdvice = "repair or replace the machine, and start it with an empty directory"
 
@@ -100,7 +104,7 @@ struct Enrollment {
         if working.count > 1 {
             let ids = working.map(\.description).joined(separator: " and ")
             return .wait(
-                "the declared nodes belong to clusters \(ids); correct the list, or \(Self.divergenceAdvice)")
+                "the declared nodes belong to clusters \(ids); correct the list, or \(Self.rivalAdvice)")
         }
         if let report = reports.first {
             return .wait(

@@ -115,7 +115,7 @@ struct MembershipPlanner {
             }
             guard report.cluster == membership.predecessor, !own.restore.hasMetRival else {
                 return .blocked(
-                    "\(name) belongs to another cluster, \(report.cluster); correct the list or the volume, or \(Enrollment.divergenceAdvice)"
+                    "\(name) belongs to another cluster, \(report.cluster); correct the list or the volume, or \(Enrollment.rivalAdvice)"
                 )
             }
             return .later("\(name) follows the restore once it has had no leader for \(AutomationTimes.restoreDelay)")

@@ -38,8 +38,8 @@ def test_node_with_another_state_than_the_majority_is_replaced(cluster):
     node.await_log("has added this node as learner 4")
     wait_for(lambda: os.path.exists(f"{node.data}/previous/identity"), 30, "the old data in the folder previous")
     assert '"held"' in str(cluster.line.run("acquire", "ledger-a", "-o", "json"))
-    backup = f"{cluster.directory}/backup"
-    assert "differs" in cluster.line.failure(65, "corrupt", "backup", "save", backup, "--data", f"{node.data}/previous")["message"]
+    error = cluster.line.failure(65, "corrupt", "backup", "save", f"{cluster.directory}/backup", "--data", f"{node.data}/previous")
+    assert "differs" in error["message"]
 
 
 def test_mismatch_without_a_majority_is_reported_and_stops_nobody(cluster):
@@ -70,7 +70,7 @@ def test_restores_on_every_node_grant_nothing_until_one_is_left(cluster):
         node.await_log(" restore_conflict ")
     cluster.line.failure(78, "wrong_cluster", "acquire", "job")
     cluster.line.environment["LEASEHOLD_ENDPOINTS"] = kept.client_address
-    await_problem(kept, "restore_conflict", others[0].peer_address, line=cluster.line)
+    await_problem(kept, "restore_conflict", others[0].client_address, line=cluster.line)
     cluster.line.failure(78, "wrong_cluster", "backup", "end-quarantine", "--force")
     assert '"quarantined"' in str(cluster.line.run("acquire", "job", "-o", "json"))
     assert cluster.line.run("node", "health", kept.client_address, "--ready")[0] == 69

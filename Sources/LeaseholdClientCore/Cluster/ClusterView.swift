@@ -6,7 +6,7 @@ import LeaseholdWire
 ///
 /// A cluster that was restored from a backup has a new ID, usually at the same addresses. A client without a configured
 /// cluster ID stays with the first cluster that it reached. It moves to another one only when it holds no lease, and
-/// when that one has been the only cluster with a leader at its endpoints for longer than requests last.
+/// when the other has been the only cluster with a leader at its endpoints for longer than requests last.
 ///
 /// One endpoint is enough if the other cluster names the client's as its predecessor. Any other cluster needs a majority of
 /// the endpoints, so that one wrong address or DNS record attracts no client. A configured cluster ID prevents any move.

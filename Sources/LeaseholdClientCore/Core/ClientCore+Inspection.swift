@@ -15,7 +15,7 @@ extension ClientCore {
     /// The ID of the cluster: the configured one, or that of the first node that answered. Without a configured ID, the
     /// client may move to a cluster that has replaced its own (``ClientEffect/clusterChanged(from:to:)``).
     package var clusterID: ClusterID { cluster.id }
-    /// The cluster from whose backup that one was restored, or uninitialized.
+    /// The cluster from whose backup the client's cluster was restored, or uninitialized.
     package var predecessorID: ClusterID { cluster.predecessor }
     /// The code and message of the last connection error that a node sent. Nil if no node has sent one.
     package var connectionError: ConnectionErrorMessage? {

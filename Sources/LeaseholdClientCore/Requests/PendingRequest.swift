@@ -50,7 +50,7 @@ struct PendingRequest: Sendable {
     var sequence: RequestSequence?
     /// The instance under which it has got that number.
     var instance = ClientInstance(0)
-    /// The nonce with which an acquire was encoded.
+    /// The nonce with which an acquire was encoded, until it is queued.
     var nonce: UInt64 = 0
     /// The ID that the caller has chosen for this command. ``sequence`` is then not one of the client's numbers.
     var callerID: CallerRequestID?

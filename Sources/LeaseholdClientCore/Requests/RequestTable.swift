@@ -292,6 +292,8 @@ struct RequestTable: Sendable {
     /// Moves an acquire from the requests to the queue of its lease.
     mutating func setQueued(_ index: Int, claim: LeaseHandle) {
         slots[index].isQueued = true
+        // The claim is known to be this client's. With the nonce, a cancel would not find an answered acquire.
+        slots[index].nonce = 0
         slots[index].lease = claim
         callerRequestCount -= 1
         queuedCount += 1

@@ -217,6 +217,7 @@ def test_every_operation_responds_exactly_as_described(stage):
         use(call)
     for operation in ("getCluster", "getStatus", "getDescription", "getLiveness", "getReadiness", "getMetrics", "getPage"):
         call(operation)
+    call("getCluster", 409, {"Leasehold-Cluster": "1" * 32})
     next(node for node in cluster.running if node is not leader).kill()
     wait_for(lambda: call("getStatus")["problems"], 60, "a problem", 0.2)
     assert call.unseen == set(), "the description has responses or keys that never occurred"

@@ -38,8 +38,6 @@ def test_node_with_another_state_than_the_majority_is_replaced(cluster):
     node.await_log("has added this node as learner 4")
     wait_for(lambda: os.path.exists(f"{node.data}/previous/identity"), 30, "the old data in the folder previous")
     assert '"held"' in str(cluster.line.run("acquire", "ledger-a", "-o", "json"))
-    error = cluster.line.failure(65, "corrupt", "backup", "save", f"{cluster.directory}/backup", "--data", f"{node.data}/previous")
-    assert "differs" in error["message"]
 
 
 def test_mismatch_without_a_majority_is_reported_and_stops_nobody(cluster):

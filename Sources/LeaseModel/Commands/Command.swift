@@ -46,7 +46,7 @@ package struct Command: Hashable, Sendable {
         case writeRecord(RecordWrite)
         /// Removes what the cluster remembers about a scheduled job. Encoded as the name with a two-byte length.
         case forgetJob(name: String)
-        /// Keeps a restored cluster in its quarantine for a few seconds, because another cluster is alive. If that one may
+        /// Keeps a restored cluster in its quarantine for a few seconds, because another cluster is alive. If it may
         /// have granted leases, the whole quarantine begins again. Only a leader proposes it. Encoded as one byte.
         case holdQuarantine(restarts: Bool)
     }

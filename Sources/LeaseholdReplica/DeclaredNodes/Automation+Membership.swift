@@ -10,8 +10,9 @@ extension Automation {
         // A leader that has restarted may win the next election, so a node without timers takes those of any member.
         for member in context.membership.members {
             let isWatching = context.isReady && member.id == context.leader
-            guard isWatching || timers.timers.isEmpty, let contact = discovery.contact(named: member.peerAddress),
-                contact.report.identity.incarnation == member.incarnation, !contact.report.timers.isEmpty
+            guard let contact = discovery.contact(named: member.peerAddress),
+                contact.report.identity.incarnation == member.incarnation, !contact.report.timers.isEmpty,
+                isWatching || timers.timers.areZero && !contact.report.timers.areZero
             else { continue }
             timers.copy(contact.report.timers, now: contact.receivedAt)
             return timers.rewind(until: context.now, except: isWatching ? AutomationTimes.reportInterval : .zero)

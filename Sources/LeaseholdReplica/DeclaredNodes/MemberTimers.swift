@@ -64,3 +64,8 @@ struct MemberTimers: Sendable {
         }
     }
 }
+
+extension [MemberTimer] {
+    /// Whether no time was counted, as in a node that has just started.
+    var areZero: Bool { allSatisfy { $0.silent == .zero && $0.caughtUp == .zero } }
+}

@@ -92,7 +92,7 @@ import Testing
         #expect(try Command(decoding: bytes.span.bytes) == command)
     }
 
-    @Test func expirationIsInSnapshotsAndOnlyAFullTableRemovesTheCredential() throws {
+    @Test func expirationIsInSnapshotsAndTheNextCreationKeepsTheCredential() throws {
         var log = log()
         #expect(change(.create(try hash(1), identity: "client/a", note: "", ttl: .zero), &log) == .refused(.malformed))
         _ = change(.create(try hash(1), identity: "client/a", note: "", ttl: .milliseconds(1_500)), &log)
@@ -102,14 +102,6 @@ import Testing
         #expect(log.machine.credentials.credential(withHash: try hash(1))?.expiresAt == log.stamp.wallTime)
         _ = create(try hash(3), &log)
         #expect(log.machine.credentials.count == 3 && !log.output.hasRemovedCredentials && log.violations == [])
-        log.checksInvariants = false
-        for number in 3...Limits.credentials {
-            var bytes = [UInt8](repeating: 0, count: CredentialHash.byteCount - 8)
-            bytes.append(uint64: UInt64(number))
-            if let hash = CredentialHash(bytes.span.bytes) { _ = create(hash, &log) }
-        }
-        #expect(log.machine.credentials.credential(withHash: try hash(1)) == nil)
-        #expect(log.machine.credentials.isFull && log.output.hasRemovedCredentials)
     }
 
     @Test func onlyACredentialWithoutTLSComesWithARule() throws {

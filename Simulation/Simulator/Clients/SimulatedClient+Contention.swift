@@ -26,6 +26,9 @@ extension SimulatedClient {
             acquire.capacity = capacities[Int(mixture.below(UInt64(capacities.count)))]
         }
         if waits { acquire.wait = waitsForever ? .forever : .upTo(time) }
+        // Programs wait with at most 15 s, which simulated TTLs do not exceed.
+        var shortening = randomSource(.contention, operationCount | 1 << 41)
+        if waits, shortening.chance(1, in: 3) { acquire.waitingTTL = shortening.duration(in: workload.ttl) }
         if isDelayed { acquire.lockDelay = delay }
         if acquire.capacity == 1 { acquire.job = drawJob(world) }
         if random.below(100) < UInt64(contention.budgets) { acquire.budget = budget(for: acquire.name, &random, world) }

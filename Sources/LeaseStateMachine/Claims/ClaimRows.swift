@@ -92,6 +92,8 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var lockDelay = Nanoseconds.zero
     /// When the claim stops waiting.
     var waitDeadline = LogTime.never
+    /// The TTL that the first renewal after the grant gives to a claim with a waiting TTL. Otherwise zero.
+    var fullTTL = Nanoseconds.zero
     var revocation = Revocation.none
     /// The encoded ``EndNote`` of the forced end.
     var noteLength: UInt16 = 0
@@ -112,7 +114,6 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
 
     var isEmpty: Bool {
         lockDelay == .zero && waitDeadline == .never && revocation == .none && budget == .none && !isRun
-            && capacity == 1
-            && worker.id == .none
+            && capacity == 1 && worker.id == .none && fullTTL == .zero
     }
 }

@@ -39,6 +39,7 @@ extension ClaimStore {
         hash.add(claims[slot].id.rawValue)
         hash.add(UInt64(bitPattern: details.lockDelay.rawValue))
         hash.add(details.waitDeadline.rawValue)
+        hash.add(UInt64(bitPattern: details.fullTTL.rawValue))
         hash.add(UInt64(details.capacity) << 8 | UInt64(details.revocation.rawValue))
         hash.add(texts.bytes(details.noteSlot, length: Int(details.noteLength)))
         if details.budget != .none {

@@ -148,6 +148,7 @@ extension ClaimStore {
             let details = details[claim.details]
             bytes.append(uint64: UInt64(bitPattern: details.lockDelay.rawValue))
             bytes.append(uint64: details.waitDeadline.rawValue)
+            bytes.append(uint64: UInt64(bitPattern: details.fullTTL.rawValue))
             bytes.append(shortBytes: occurrence(ofClaim: slot))
             if details.isRun { details.job.encode(into: &bytes) }
             bytes.append(uint32: details.capacity)
@@ -327,6 +328,7 @@ extension SnapshotLoader {
     private mutating func readDetails(_ body: inout ByteReader) throws -> ClaimDetails {
         var details = ClaimDetails(
             lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
+        details.fullTTL = Nanoseconds(Int64(clamping: try body.uint64()))
         try readRun(&body, into: &details)
         try readCapacity(&body, into: &details)
         details.worker = try GroupWorker(decoding: &body)
@@ -334,7 +336,7 @@ extension SnapshotLoader {
         details.revocation = revocation
         let note = try body.slice(Int(try body.uint16()))
         guard details.lockDelay <= Limits.ttl.upperBound, note.byteCount <= Limits.storedNoteBytes,
-            revocation != .none || note.byteCount == 0
+            revocation != .none || note.byteCount == 0, details.fullTTL == .zero || Limits.ttl.contains(details.fullTTL)
         else { throw SnapshotItemError("invalid details of a claim") }
         details.noteSlot = machine.claimStore.texts.insert(note)
         details.noteLength = UInt16(truncatingIfNeeded: note.byteCount)

@@ -144,6 +144,9 @@ extension StateMachine {
         } else {
             marks.hit(.queued)
             if case .upTo(let time) = command.wait { details.waitDeadline = logTime + time }
+            if let waitingTTL = command.waitingTTL, waitingTTL < ttl {
+                (claim.ttl, claim.deadline, details.fullTTL) = (waitingTTL, logTime + waitingTTL, ttl)
+            }
         }
         let lease = lease ?? claimStore.addLease(named: command.name, isService: isMember, hash: nameHash)
         let slot = claimStore.add(

@@ -68,7 +68,7 @@ extension StateMachine {
 
     /// Renews a claim that has not expired.
     private mutating func extend(_ slot: ClaimSlot, into output: inout ApplyOutput) -> ClaimStatus {
-        let row = claimStore.claims[slot]
+        var row = claimStore.claims[slot]
         if isRestored(row.id) {
             marks.hit(.renewalOfRestored)
             return .ended(.restored)
@@ -76,6 +76,7 @@ extension StateMachine {
         if row.details == .none || !hasForcedEnd(slot) {
             if hasLostRight(slot) { return renewWithoutRight(slot, into: &output) }
             output.renewalMargins.append(row.deadline - logTime)
+            if claimStore.awaitsFullTTL(slot) { row.ttl = claimStore.giveFullTTL(to: slot) }
             claimStore.extendDeadline(of: slot, to: logTime + row.ttl)
             // One entry may renew a session many times.
             if recordStore.hasLockedKeys, row.deadline < logTime + row.ttl { extendKeys(ofSession: slot) }

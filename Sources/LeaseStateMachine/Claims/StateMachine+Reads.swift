@@ -41,7 +41,7 @@ extension StateMachine {
             guard let slot = claimStore.claim(item.claimID) else { return false }
             let claim = claimStore.claims[slot]
             guard claim.phase == .holding, claim.deadline >= time + claim.ttl / 2,
-                claim.deadline <= time + (claim.ttl - .seconds(1))
+                claim.deadline <= time + (claim.ttl - .seconds(1)), !claimStore.awaitsFullTTL(slot)
             else { return false }
         }
         return true

@@ -174,6 +174,24 @@ extension ClaimStore {
         digest &+= hashOfClaim(slot)
     }
 
+    /// Whether a claim holds its lease, and still has its waiting TTL.
+    func awaitsFullTTL(_ slot: ClaimSlot) -> Bool {
+        let claim = claims[slot]
+        return claim.details != .none && claim.phase == .holding && details[claim.details].fullTTL > .zero
+    }
+
+    /// Replaces the waiting TTL of a holder, and returns its TTL.
+    mutating func giveFullTTL(to slot: ClaimSlot) -> Nanoseconds {
+        if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
+        let ttl = longestTTL(ofClaim: slot)
+        setTTL(of: slot, to: ttl)
+        updateDetails(of: slot) { $0.fullTTL = .zero }
+        return ttl
+    }
+
+    /// The most by which a renewal can ever extend a claim.
+    func longestTTL(ofClaim slot: ClaimSlot) -> Nanoseconds { max(claims[slot].ttl, details(ofClaim: slot).fullTTL) }
+
     private mutating func updateClaim(_ slot: ClaimSlot, _ body: (inout ClaimRow) -> Void) {
         if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
         unlink(slot)

@@ -170,9 +170,9 @@ extension StateMachine {
     private var longestLiveHold: Nanoseconds {
         var longest = Nanoseconds.zero
         for slot in claimStore.claims.allSlots where claimStore.claims[slot].id.rawValue > 0 {
-            let (claim, lockDelay) = (claimStore.claims[slot], claimStore.details(ofClaim: slot).lockDelay)
+            let (ttl, lockDelay) = (claimStore.longestTTL(ofClaim: slot), claimStore.details(ofClaim: slot).lockDelay)
             let capacity = claimStore.capacity(ofClaim: slot)
-            longest = max(longest, LongestHold.holdTime(ttl: claim.ttl, lockDelay: lockDelay, capacity: capacity))
+            longest = max(longest, LongestHold.holdTime(ttl: ttl, lockDelay: lockDelay, capacity: capacity))
         }
         return longest
     }

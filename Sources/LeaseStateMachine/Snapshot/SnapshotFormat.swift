@@ -40,7 +40,7 @@ internal import LeaseholdBase
 ///                deadline), instance 8, sequence 8, granted 8 in log time and 8 in wall-clock time, label length 1,
 ///                identity length 1, value length 2, whether details follow 1, details, label, identity, value;
 ///                in the order of IDs.
-///                Details: lock-delay 8, wait deadline 8, occurrence length 2, occurrence, with an
+///                Details: lock-delay 8, wait deadline 8, full TTL 8, occurrence length 2, occurrence, with an
 ///                occurrence ``JobTerms``, capacity 4 (1 for a member of a service), reason of a forced
 ///                end 1, note length 2, note, budget kind 1 (zero for none), and with a budget amount 4, member 8,
 ///                service length 2, service
@@ -52,8 +52,8 @@ internal import LeaseholdBase
 ///                last renewal 8 in wall-clock time (zero if unknown), time without a leader 8,
 ///                reason 1, name length 1, label length 1, note length 2, name, label, note,
 ///                identity length 1, identity; in the order of recording
-///     job        period 8, awaited since 8, name and owner with two-byte lengths, last success and last failure as
-///                ``JobRun``, count 1, each ``Completion``, count 1, each ``FailedAttempts``; after the tenures, in the
+///     job        period 8, awaited since 8, last run 8, name and owner with two-byte lengths, last success and last
+///                failure as ``JobRun``, count 1, each ``Completion``, count 1, each ``FailedAttempts``; after the tenures, in the
 ///                byte order of names
 ///     record     ``StoredRecord``, expiration 8, session 8, whether it is deleted with the session 1, creator with a
 ///                two-byte length; after the jobs, in the byte order of names

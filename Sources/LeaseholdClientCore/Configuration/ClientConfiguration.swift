@@ -61,6 +61,8 @@ enum ClientTiming {
     /// How long all endpoints must report another cluster before the client moves there. At least the timeout of a
     /// request applies.
     static let clusterChangeDelay: Nanoseconds = .seconds(10)
+    /// The longest TTL of a managed claim while it waits: a waiter that has died blocks its lease for that time.
+    static let waitingTTL: Nanoseconds = .seconds(15)
     /// The delay between attempts of a request.
     static let retryBackoff = Backoff(shortest: .milliseconds(10), longest: .milliseconds(500))
     /// The delay between dials of one endpoint.

@@ -30,7 +30,8 @@ extension ClientCore {
         advance(to: now)
         for lease in leases.indices where leases[lease].isWaiting {
             guard let notice = leases.grantNotices[leases[lease].details.claim] else { continue }
-            guard let extendedAt = leases[lease].extendedAt,
+            // Work never starts with a waiting TTL.
+            guard leases[lease].fullTTL == nil, let extendedAt = leases[lease].extendedAt,
                 let claim = provenState(notice, extendedAt: extendedAt, needsRecord: leases[lease].wantsRecord)
             else {
                 context.marks.hit(.grantNoticeFollowed)
@@ -78,17 +79,18 @@ extension ClientCore {
     /// Whether the cluster had queued a managed acquire that has failed in this turn.
     package func wasQueued(_ request: RequestHandle) -> Bool { context.failedWaiters.contains(request) }
 
-    /// Lets an acquire wait for the grant of its queued claim.
-    mutating func enqueue(
+    /// Lets an acquire wait for the grant of its queued claim, and returns the slot of that claim.
+    @discardableResult mutating func enqueue(
         _ index: Int, _ claim: ClaimID, _ acquire: Acquire, _ request: RequestID, position: UInt32,
         sentAt: MonotonicTime
-    ) {
+    ) -> Int {
         context.marks.hit(.acquireQueued)
         requests.beginWait(index, for: acquire.wait, position: position, now: context.now)
         let details = HeldLease(
-            name: acquire.name, claim: claim, token: FencingToken(0), ttl: acquire.ttl, heldUntil: .zero,
+            name: acquire.name, claim: claim, token: FencingToken(0), ttl: acquire.ttlInQueue, heldUntil: .zero,
             requestID: request, clusterID: cluster.id)
-        let lease = leases.add(details, .waiting, expiresAt: sentAt + acquire.ttl, sentAt: sentAt, &context)
+        let lease = leases.add(details, .waiting, expiresAt: sentAt + details.ttl, sentAt: sentAt, &context)
+        if details.ttl < acquire.ttl { leases[lease].fullTTL = acquire.ttl }
         // Any attempt may have created the claim, and a repeated one does not extend it.
         leases[lease].extendedAt = requests[index].firstSentAt
         #if PLANTED_BUGS
@@ -99,6 +101,7 @@ extension ClientCore {
         leases[lease].waitingRequest = requests.handle(index)
         requests.setQueued(index, claim: leases.handle(lease))
         leases.scheduleQueuedRenewal(lease, sentAt: sentAt, &context)
+        return lease
     }
 
     /// Asks for a previous claim before the acquire is sent, by renewing it like a queued one.

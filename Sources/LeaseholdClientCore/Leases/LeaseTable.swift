@@ -270,6 +270,7 @@ struct LeaseTable: Sendable {
     ) {
         leases[index].phase = .held
         leases[index].waitingRequest = nil
+        if let ttl = leases[index].fullTTL.take() { leases[index].details.ttl = ttl }
         (leases[index].details.token, leases[index].details.heldUntil) = (token, end)
         (leases[index].expiresAt, leases[index].waitEndsAt) = (end, .never)
         (leases[index].failures, leases[index].isUrgent) = (0, false)

@@ -28,6 +28,8 @@ struct ManagedLease: Sendable {
     var expiresAt = MonotonicTime.zero
     /// The cluster has given the queued claim its whole TTL after this time. Nil if no such time is known.
     var extendedAt: MonotonicTime?
+    /// The TTL that a queued claim gets from its first renewal as a holder, if it waits with a shorter one.
+    var fullTTL: Nanoseconds?
     var nextRenewalAt = MonotonicTime.never
     /// The claim is renewed on time, without waiting for others. If it is set during a renewal, another one follows:
     /// the first may have been sent too early to report the change.

@@ -302,7 +302,13 @@ extension ClientCore {
         switch status {
         case .holding where isCancelled, .waiting where isCancelled: (status, mustCancel) = (.ended(.cancelled), true)
         case .waiting(let position) where waitsHere:
-            return enqueue(index, claim, acquire, request, position: position, sentAt: attempt.sentAt)
+            enqueue(index, claim, acquire, request, position: position, sentAt: attempt.sentAt)
+            return
+        // An earlier attempt may have queued the claim. Then it needs a renewal to get its full TTL.
+        case .holding(_, let validFor)
+        where waitsHere && acquire.ttlInQueue < acquire.ttl && validFor <= acquire.ttlInQueue:
+            let lease = enqueue(index, claim, acquire, request, position: 1, sentAt: attempt.sentAt)
+            return leases.renewNow(lease, now: context.now)
         // The acquire waited until the work was done, or given up. This answers a retry.
         case .ended(_, .alreadyDone(let completion)): return complete(index, refusingRun: .alreadyDone(completion))
         case .ended(_, .attemptsExhausted(let attempts)):

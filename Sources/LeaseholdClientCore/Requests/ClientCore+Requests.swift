@@ -53,6 +53,10 @@ extension ClientCore {
         let index = try submit(.acquire, timeout: timeout, now: now)
         if mayWait { requests.setMayWait(index) }
         requests[index].responseTimeout = requests[index].deadline - now
+        var acquire = acquire
+        if isManaged, mayWait, acquire.ttlInQueue > ClientTiming.waitingTTL {
+            acquire.waitingTTL = ClientTiming.waitingTTL
+        }
         requests[index].command = .acquire(acquire)
         requests[index].isManaged = isManaged
         needsNonce = true

@@ -153,6 +153,12 @@ package enum APIRequest: Hashable, Sendable {
             ttl: try arguments.duration("ttl") ?? .seconds(15),
             value: try value(arguments) ?? [], capacity: capacity, wait: wait, lockDelay: lockDelay)
         acquire.job = try job(arguments, capacity: capacity)
+        acquire.waitingTTL = try arguments.duration("waiting_ttl")
+        if let ttl = acquire.waitingTTL, !Limits.ttl.contains(ttl) {
+            throw .usage(
+                "'waiting_ttl' takes \(formatDuration(Limits.ttl.lowerBound)) to \(formatDuration(Limits.ttl.upperBound))"
+            )
+        }
         return acquire
     }
 

@@ -92,6 +92,8 @@ package struct APIRoute: Sendable {
                 name, APIParameter("ttl", .duration(), "how long the lease lives without renewal (default 15s)"),
                 APIParameter("holder", .text, "a label for people (default: the address of the caller)"),
                 APIParameter("wait", .duration(or: "forever"), "how long to wait in the queue (default 0s)"),
+                APIParameter(
+                    "waiting_ttl", .duration(), "a shorter TTL for the queue, until the first renewal after the grant"),
                 APIParameter("block", .boolean, "false: answer 202 at once if the claim waits (default true)"),
                 APIParameter(
                     "capacity", .number(1...Int(Limits.shared) - 1, or: ["shared", "unlimited"]),

@@ -100,7 +100,7 @@ struct BackupCheck {
         where tracked.claim.rawValue <= backup.header.lastIndex.rawValue {
             // A member of a service excludes nobody.
             guard !tracked.isRevoked, tracked.capacity != Limits.unlimited,
-                tracked.ttl + tracked.lockDelay > UInt64(proposal.rawValue)
+                max(tracked.ttl, tracked.fullTTL) + tracked.lockDelay > UInt64(proposal.rawValue)
             else { continue }
             world.violate(
                 11, by: label, "its backup proposes a quarantine of \(proposal)",

@@ -67,10 +67,11 @@ extension ClaimLedger {
                 checkRight(
                     of: tracked.identity, .hold, leases[lease].name, entry, "renews claim \(item.claimID)", &findings)
             }
-            if tracked.deadline < entry.logTime + tracked.ttl {
-                extendKeys(of: tracked.claim, to: entry.logTime + tracked.ttl, entry)
-            }
-            leases[lease].claims[claimIndex].deadline = entry.logTime + tracked.ttl
+            let ttl = tracked.isWaiting ? tracked.ttl : max(tracked.ttl, tracked.fullTTL)
+            if tracked.deadline < entry.logTime + ttl { extendKeys(of: tracked.claim, to: entry.logTime + ttl, entry) }
+            leases[lease].claims[claimIndex].ttl = ttl
+            if !tracked.isWaiting { leases[lease].claims[claimIndex].fullTTL = 0 }
+            leases[lease].claims[claimIndex].deadline = entry.logTime + ttl
             leases[lease].claims[claimIndex].renewedAt = entry.stampedAt
             leases[lease].claims[claimIndex].renewedAtLogTime = entry.logTime
         case .ended, .unknown:

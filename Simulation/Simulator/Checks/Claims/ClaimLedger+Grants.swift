@@ -8,7 +8,8 @@ extension ClaimLedger {
         _ claim: ClaimID, _ name: String, _ entry: StampedEntry, _ command: Command?, _ findings: inout Findings
     ) {
         let leasePosition = leaseIndex(of: name)
-        guard let tracked = makeTrackedClaim(claim, name, leasePosition, entry, command, "queues", &findings) else {
+        guard let tracked = makeTrackedClaim(claim, name, leasePosition, entry, command, isQueued: true, &findings)
+        else {
             return
         }
         leases[leasePosition].claims.append(tracked)
@@ -32,7 +33,8 @@ extension ClaimLedger {
             queuedGrants += 1
             leases[leasePosition].claims.remove(at: waiting)
         } else {
-            guard let new = makeTrackedClaim(claim, name, leasePosition, entry, command, "grants", &findings) else {
+            guard let new = makeTrackedClaim(claim, name, leasePosition, entry, command, isQueued: false, &findings)
+            else {
                 return
             }
             tracked = new
@@ -67,9 +69,9 @@ extension ClaimLedger {
     /// Creates the record of the claim that the entry requests. Each request may create one claim.
     private func makeTrackedClaim(
         _ claim: ClaimID, _ name: String, _ leasePosition: Int, _ entry: StampedEntry, _ command: Command?,
-        _ action: String,
-        _ findings: inout Findings
+        isQueued: Bool, _ findings: inout Findings
     ) -> TrackedClaim? {
+        let action = isQueued ? "queues" : "grants"
         guard let (header, acquire, session) = acquire(in: command) else {
             findings.add(
                 15, by: entry.label, "\(action) \(name) to claim \(claim)", "the command does not acquire a lease")
@@ -97,6 +99,10 @@ extension ClaimLedger {
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
             job: acquire.job, capacity: acquire.capacity)
         tracked.session = session
+        if isQueued {
+            (tracked.ttl, tracked.fullTTL) = (length(acquire.ttlInQueue), tracked.ttl)
+            tracked.deadline = entry.logTime + tracked.ttl
+        }
         if case .upTo(let time) = acquire.wait { tracked.waitsUntil = entry.logTime + length(time) }
         return tracked
     }

@@ -14,6 +14,8 @@ struct TrackedClaim: Hashable {
     var identity = ""
     /// In nanoseconds.
     var ttl: UInt64
+    /// The TTL that replaces a waiting TTL at the first renewal after the grant. Otherwise zero.
+    var fullTTL: UInt64 = 0
     /// Log time at which the claim ends unless it is renewed.
     var deadline: UInt64
     /// When the entry was created that set the deadline (the acquire, the last renewal or an administrator's command),

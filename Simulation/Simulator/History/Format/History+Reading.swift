@@ -173,6 +173,7 @@ extension Acquire {
         if fields.has("wait") {
             wait = try fields.number("wait") == .max ? .forever : .upTo(try fields.time("wait"))
         }
+        if fields.has("waitingTTL") { waitingTTL = try fields.time("waitingTTL") }
         if fields.has("lockDelay") { lockDelay = try fields.time("lockDelay") }
         if fields.has("occurrence") {
             job = JobRequest(

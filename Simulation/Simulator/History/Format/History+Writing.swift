@@ -133,6 +133,7 @@ extension Acquire {
         case .upTo(let time): members.append(field("wait", time))
         case .forever: members.append(field("wait", UInt64.max))
         }
+        if let waitingTTL { members.append(field("waitingTTL", waitingTTL)) }
         if lockDelay != .zero { members.append(field("lockDelay", lockDelay)) }
         if let job {
             members += [

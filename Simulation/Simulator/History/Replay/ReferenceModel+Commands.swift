@@ -27,6 +27,9 @@ extension ReferenceModel {
             lockDelay: acquire.lockDelay, budget: acquire.budget, job: acquire.job)
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
         claim.worker = acquire.worker
+        if !holds, let waitingTTL = acquire.waitingTTL, waitingTTL < acquire.ttl {
+            (claim.ttl, claim.deadline, claim.fullTTL) = (waitingTTL, logTime + waitingTTL, acquire.ttl)
+        }
         if let refusal = limitError(for: claim, holds: holds) {
             if recordExpirationsForCapacity() { return self.acquire(acquire, header) }
             // More claims may have expired without being recorded.
@@ -69,6 +72,7 @@ extension ReferenceModel {
         guard acquire.capacity > 0, acquire.lockDelay >= .zero, acquire.lockDelay <= Limits.ttl.upperBound else {
             return .malformed
         }
+        if let ttl = acquire.waitingTTL, ttl < .milliseconds(500) || ttl > .seconds(86_400) { return .malformed }
         if let job = acquire.job {
             let period = job.terms.period
             guard period == .zero || period >= .seconds(60) && period <= .seconds(366 * 86_400), acquire.capacity == 1,
@@ -140,6 +144,9 @@ extension ReferenceModel {
                 return .ended(.revoked, note: note)
             }
             return .ending(.revoked, validFor: claim.deadline - logTime, note: note)
+        }
+        if claims[offset].scheduledEnd == nil, claims[offset].grant != nil, let ttl = claims[offset].fullTTL.take() {
+            claims[offset].ttl = max(claims[offset].ttl, ttl)
         }
         if claims[offset].scheduledEnd == nil, claims[offset].deadline < logTime + claims[offset].ttl {
             claims[offset].deadline = logTime + claims[offset].ttl

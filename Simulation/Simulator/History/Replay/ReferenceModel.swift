@@ -30,6 +30,8 @@ struct ReferenceModel {
         var worker: GroupWorker?
         /// When the claim stops waiting, or nil.
         var waitDeadline: LogTime?
+        /// The TTL of the acquire, until a renewal after the grant has replaced the waiting TTL.
+        var fullTTL: Nanoseconds?
         /// The start of the tenure, or nil while it waits.
         var grant: Grant?
         /// The end that an administrator has set.

@@ -73,7 +73,7 @@ struct LeaseHistory {
         if isManaged {
             // The core asks again if its claim has expired unused. Log time runs at most twice as fast as true time.
             let time = operation.completedAt - min(operation.invokedAt, operation.completedAt)
-            let count = min(time / max(1, acquire.ttl.rawValue.magnitude / 2), Self.maxUnusedTenures)
+            let count = min(time / max(1, acquire.ttlInQueue.rawValue.magnitude / 2), Self.maxUnusedTenures)
             for _ in 0..<count { indeterminateAcquires.append((operation.invokedAt, acquire.holder, nil)) }
         }
         if operation.isIndeterminate {

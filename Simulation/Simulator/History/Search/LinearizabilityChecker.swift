@@ -136,7 +136,7 @@ private struct HistoryByLease {
             if acquire.wait != .none {
                 all[position].calls.hasQueue = true
                 let time = operation.completedAt - min(operation.invokedAt, operation.completedAt)
-                if time > UInt64(max(0, acquire.ttl.rawValue)) { shared.insert(acquire.name) }
+                if time > UInt64(max(0, acquire.ttlInQueue.rawValue)) { shared.insert(acquire.name) }
             }
             if acquire.lockDelay != .zero { all[position].calls.hasLockDelays = true }
             if case .done(.outcome(.acquired(let claim, let status))) = operation.result {

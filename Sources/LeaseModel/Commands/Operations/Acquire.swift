@@ -51,6 +51,12 @@ package struct Acquire: Hashable, Sendable {
     /// A random number that was drawn for this acquire, or zero. Copies of one process use the same request IDs. With
     /// different numbers, one gets ``LeaseError/requestReused`` instead of the other's grant.
     package var nonce: UInt64 = 0
+    /// Replaces a longer ``ttl`` while the claim waits, so that a waiter that dies blocks the lease only briefly. The
+    /// first renewal after the grant gives the full TTL. Within ``Limits/ttl``.
+    package var waitingTTL: Nanoseconds?
+
+    /// How long the claim lives without a renewal while it waits.
+    package var ttlInQueue: Nanoseconds { min(ttl, waitingTTL ?? ttl) }
 
     package init(
         name: String, holder: String, ttl: Nanoseconds, value: [UInt8] = [], capacity: UInt32 = 1,
@@ -88,6 +94,7 @@ package struct AcquireView: ~Escapable {
     package let occurrence: RawSpan
     package var worker: GroupWorker?
     package var nonce: UInt64 = 0
+    package var waitingTTL: Nanoseconds?
 
     /// The bit of the options that announces a job.
     fileprivate static var hasJob: UInt8 { 0x80 }
@@ -95,6 +102,8 @@ package struct AcquireView: ~Escapable {
     fileprivate static var hasWorker: UInt8 { 0x40 }
     /// The bit of the options that announces a nonce.
     fileprivate static var hasNonce: UInt8 { 0x20 }
+    /// The bit of the options that announces a waiting TTL.
+    fileprivate static var hasWaitingTTL: UInt8 { 0x10 }
 
     @_lifetime(copy reader)
     init(_ reader: inout ByteReader) throws(ByteDecodingError) {
@@ -108,13 +117,14 @@ package struct AcquireView: ~Escapable {
         name = try reader.slice(nameBytes)
         holder = try reader.slice(holderBytes)
         value = try reader.slice(valueBytes)
-        let budgetKind = options & ~(Self.hasJob | Self.hasWorker | Self.hasNonce)
+        let budgetKind = options & ~(Self.hasJob | Self.hasWorker | Self.hasNonce | Self.hasWaitingTTL)
         if budgetKind > 0 { budget = try PackedBudgetRule(budgetKind, &reader) }
         service = try reader.slice(budgetKind > 0 ? Int(try reader.uint16()) : 0)
         if options & Self.hasWorker != 0 { worker = try GroupWorker(decoding: &reader) }
         let isRun = options & Self.hasJob != 0
         if isRun { job = try JobTerms(decoding: &reader) }
         occurrence = try reader.slice(isRun ? Int(try reader.uint16()) : 0)
+        if options & Self.hasWaitingTTL != 0 { waitingTTL = try reader.duration() }
         if options & Self.hasNonce != 0 { nonce = try reader.uint64() }
     }
 
@@ -138,6 +148,7 @@ package struct AcquireView: ~Escapable {
         if value.byteCount > Limits.valueBytes { return .valueTooLong }
         if let error = settings.error(forTTL: ttl) { return error }
         guard capacity > 0, lockDelay <= Limits.ttl.upperBound else { return .malformed }
+        if let waitingTTL, !Limits.ttl.contains(waitingTTL) { return .malformed }
         if let job {
             guard job.isValid, occurrence.isOccurrence, capacity == 1 else { return .malformed }
         }
@@ -154,9 +165,9 @@ package struct AcquireView: ~Escapable {
 }
 
 /// Layout: TTL 8, wait 8, lock-delay 8, capacity 4, options 1, name length 2, holder length 2, value length 4, name,
-/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 32 with a nonce, 64 with a worker and 128 with a job. A
-/// budget adds amount 4, member 8, service length 2, service. A worker adds ID 8, count 2. A job adds ``JobTerms``,
-/// occurrence length 2, occurrence. The nonce comes last, with 8 bytes.
+/// holder, value. The options are the ``PackedBudgetRule/Kind`` or zero, plus 16 with a waiting TTL, 32 with a nonce, 64
+/// with a worker and 128 with a job. A budget adds amount 4, member 8, service length 2, service. A worker adds ID 8,
+/// count 2. A job adds ``JobTerms``, occurrence length 2, occurrence. Then follow the waiting TTL 8 and the nonce 8.
 extension Acquire {
     init(_ view: borrowing AcquireView, wantsRecord: Bool) {
         self.init(
@@ -165,7 +176,7 @@ extension Acquire {
             budget: view.budget.map { BudgetRule($0, of: Text.string(view.service)) },
             job: view.job.map { JobRequest(Text.string(view.occurrence), terms: $0) })
         self.wantsRecord = wantsRecord
-        (worker, nonce) = (view.worker, view.nonce)
+        (worker, nonce, waitingTTL) = (view.worker, view.nonce, view.waitingTTL)
     }
 
     func encode(into bytes: inout [UInt8]) {
@@ -179,6 +190,7 @@ extension Acquire {
         if worker != nil { options |= AcquireView.hasWorker }
         if job != nil { options |= AcquireView.hasJob }
         if nonce != 0 { options |= AcquireView.hasNonce }
+        if waitingTTL != nil { options |= AcquireView.hasWaitingTTL }
         bytes.append(options)
         bytes.append(uint16: UInt16(clamping: name.utf8.count))
         bytes.append(uint16: UInt16(clamping: holder.utf8.count))
@@ -195,6 +207,7 @@ extension Acquire {
             job.terms.encode(into: &bytes)
             bytes.append(prefixedText: job.occurrence)
         }
+        if let waitingTTL { bytes.append(duration: waitingTTL) }
         if nonce != 0 { bytes.append(uint64: nonce) }
     }
 }

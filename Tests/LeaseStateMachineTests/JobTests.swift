@@ -151,8 +151,7 @@ struct JobTests {
         run("b", period: .seconds(120))
         run("c", period: .seconds(60))
         let runs = [run("d"), run("d"), run("c", period: .seconds(60))]
-        #expect(runs == [true, true, false] && jobs.map(\.name) == ["a", "b", "c"])
-        #expect(log.machine.unrecordedRunCount == 2)
+        #expect(runs == [false, false, false] && jobs.map(\.name) == ["a", "b", "c"])
         log.pulse(after: .seconds(60))
         run("d")
         #expect(jobs.map(\.name) == ["a", "b", "c"], "c is due, but on schedule")
@@ -161,12 +160,14 @@ struct JobTests {
         #expect(jobs.map(\.name) == ["a", "b", "d"] && log.violations == [])
     }
 
-    @Test mutating func successEndsItsWaitersEvenIfTheJobIsNotRemembered() throws {
+    @Test mutating func failedJobIsKeptForItsPeriod() {
         limitJobs(to: 1)
         run("a")
-        let (holder, waiter) = (start("b"), start("b"))
-        apply(.complete(try #require(holder)))
-        #expect(log.events.last == "cancelled b \(try #require(waiter).id.rawValue)" && jobs.map(\.name) == ["a"])
+        log.pulse(after: Self.hour * 2)
+        occurrence = "2"
+        fail("a")
+        start("b")
+        #expect(log.output.outcome == .refused(.stateFull(.jobs)) && jobs.map(\.isOverdue) == [true])
     }
 
     @Test mutating func identityWithAFullShareEvictsOnlyItsOwnJobs() throws {

@@ -6,7 +6,7 @@ import Testing
 /// What a full state refuses, and what goes on.
 struct StateLimitTests {
     private static let limit = 32 << 10
-    private let full = Outcome.refused(.stateFull)
+    private var full = Outcome.refused(.stateFull(.leases))
     private var log: TestLog
 
     init() {
@@ -45,21 +45,34 @@ struct StateLimitTests {
         if case .refused = send(operation, as: identity) { false } else { true }
     }
 
-    @Test(arguments: ["claims", "values", "records", "requests", "jobs"])
+    @Test(arguments: ["claims", "values", "records", "requests"])
     mutating func trap51_everyKindOfStateIsLimited(kind: String) throws {
         #expect(log.machine.fullnessWarning == nil)
+        full = .refused(.stateFull(StateKind.allCases.first { $0.name == kind } ?? .leases))
         fill { name in
             switch kind {
             case "claims": Self.acquire(name)
             case "values": Self.acquire(name, valueBytes: 4_096)
             case "records": Self.write(name, 2_000, .none)
-            case "requests": .writeRecord(RecordWrite(name: name, content: [], version: 7, claim: .none))
-            default: .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), job: JobRequest("1")))
+            default: .writeRecord(RecordWrite(name: name, content: [], version: 7, claim: .none))
             }
         }
         #expect(abs(log.machine.stateBytes - Self.limit) < 256)
         #expect(log.machine.fullnessWarning?.hasPrefix("the state is 10") == true)
         #expect(try StateMachine(snapshot: log.machine.snapshotBytes()).stateBytes == log.machine.stateBytes)
+    }
+
+    @Test(arguments: [("", 2), ("admin/a", 1)]) mutating func jobsLeaveRoomForLeases(identity: String, fitting: Int) {
+        let outcomes = (0..<5).map { number in
+            send(
+                .acquire(Acquire(name: "j\(number)", holder: "h", ttl: .seconds(1), job: JobRequest("1"))), as: identity
+            )
+        }
+        #expect(outcomes.dropFirst(fitting).allSatisfy { $0 == .refused(.stateFull(.jobs)) })
+        log.pulse(after: .seconds(2))
+        #expect(
+            log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 9, maxBytes: .max).jobs.count == fitting)
+        #expect(send(Self.acquire("lock"), as: identity) == granted(log.index) && log.machine.violations() == [])
     }
 
     @Test mutating func trap51_identityGetsHalfIncludingItsLockDelays() throws {
@@ -115,7 +128,7 @@ struct StateLimitTests {
     @Test(arguments: [("", 15_000), ("admin/a", 30_000)])
     mutating func limitCannotBeLoweredBelowTheState(identity: String, tooLow: Int) {
         send(Self.write("a", 14_000, .acquire(holder: "h", ttl: .seconds(10))), as: identity)
-        #expect(send(.settings([SettingChange(.stateBytes, UInt64(tooLow))])) == full)
+        #expect(send(.settings([SettingChange(.stateBytes, UInt64(tooLow))])) == .refused(.stateFull(.records)))
         #expect(send(.settings([SettingChange(.stateBytes, UInt64(tooLow + 2_000))])) == .settingsChanged)
         #expect(succeeds(Self.write("a", 14_000, .renew(ClaimID(1), ttl: .seconds(10))), as: identity) == true)
     }

@@ -151,7 +151,7 @@ struct MachineTrapTests {
         var log = TestLog(settings: settings)
         for number in 0..<3 { log.acquire("n\(number)") }
         let fourth = Command(log.header(), .acquire(Acquire(name: "n3", holder: "h", ttl: .seconds(10))))
-        #expect(log.apply(fourth) == .refused(.stateFull))
+        #expect(log.apply(fourth) == .refused(.stateFull(.leases)))
         // Commands that free room or need none are not refused. Afterwards the same request is granted.
         #expect(log.renew(1) == [.holding(token: FencingToken(1), validFor: .seconds(10))])
         #expect(log.release(1, 2) == .released(claim: ClaimID(1), .released))

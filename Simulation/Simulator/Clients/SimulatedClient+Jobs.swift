@@ -26,7 +26,7 @@ extension SimulatedClient {
                 try core.submit(.forgetJob(name: name), now: now)
             }
         case 1:
-            // The limit refuses no command, so the default need not be restored after the faults.
+            // The limit refuses only runs of new jobs, so the default need not be restored after the faults.
             let changes = [SettingChange(.jobs, 1 + random.below(8))]
             submitRecorded(.changeSettings(changes), .settingsChange, world) { core throws(SubmissionError) in
                 try core.submit(.settings(changes), timeout: .seconds(5), now: now)

@@ -38,8 +38,8 @@ package struct Settings: Hashable, Sendable {
     package var tenures: UInt64
     /// 1 if the leader changes the membership to match the declared nodes, 0 if that is paused.
     package var automation: UInt64
-    /// The maximum number of remembered scheduled jobs. A new job takes the place of one that is overdue, or has only
-    /// failed. If there is none, the new job is not remembered, and its occurrences may run again. Lowering the limit
+    /// The maximum number of scheduled jobs and their runs, if half of ``stateBytes`` holds as many. A new job takes the
+    /// place of one that has not run for a period and a quarter. If there is none, it is refused. Lowering the limit
     /// removes no job.
     package var jobs: UInt64
 

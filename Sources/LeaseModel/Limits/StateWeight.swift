@@ -32,3 +32,23 @@ package enum StateWeight {
     /// Arenas round sizes up, and leave the ends of pages unused.
     @inlinable static func padded(_ bytes: Int) -> Int { bytes + bytes / 2 }
 }
+
+/// What takes room in the state. Errors contain the numbers.
+package enum StateKind: UInt8, CaseIterable, Sendable {
+    /// Claims and lock-delays.
+    case leases = 1
+    case records = 2
+    case jobs = 3
+    /// Remembered clients and requests.
+    case requests = 4
+
+    /// The word for people and for scripts.
+    package var name: String {
+        switch self {
+        case .leases: "leases"
+        case .records: "records"
+        case .jobs: "jobs"
+        case .requests: "requests"
+        }
+    }
+}

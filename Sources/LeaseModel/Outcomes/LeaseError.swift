@@ -26,8 +26,9 @@ package enum LeaseError: Error, Hashable, Sendable {
     case requestReused
     /// A limit on a number is reached, such as the claims of one lease. Nothing was changed or stored.
     case overloaded
-    /// The state has reached ``Settings/stateBytes``, or an identity its half of that.
-    case stateFull
+    /// The state has reached ``Settings/stateBytes``, or an identity its half of that, or the jobs their share. Names
+    /// what takes the most room.
+    case stateFull(StateKind)
     /// The cluster was restored from a backup. It grants nothing until every claim that the old cluster may have
     /// granted has expired.
     case quarantined(remaining: Nanoseconds)
@@ -159,6 +160,7 @@ package enum LeaseError: Error, Hashable, Sendable {
 ///     budgetExceeded  available 4, expected 4, service with a two-byte length
 ///     alreadyDone     ``Completion``
 ///     attemptsExhausted    ``FailedAttempts``
+///     stateFull       ``StateKind`` 1
 ///     versionMismatch      version 8
 ///     partitionCountMismatch  count 2
 ///     recordQuotaExceeded  prefix with a two-byte length
@@ -197,6 +199,7 @@ extension LeaseError {
             bytes.append(prefixedText: service)
         case .alreadyDone(let completion): completion.encode(into: &bytes)
         case .attemptsExhausted(let attempts): attempts.encode(into: &bytes)
+        case .stateFull(let kind): bytes.append(kind.rawValue)
         case .versionMismatch(let version): bytes.append(uint64: version)
         case .partitionCountMismatch(let count): bytes.append(uint16: UInt16(clamping: count))
         case .recordQuotaExceeded(let prefix): bytes.append(prefixedText: prefix)
@@ -270,7 +273,7 @@ extension LeaseError {
         case 26: self = .nameReserved
         case 27: self = .partitionCountMismatch(current: Int(try reader.uint16()))
         case 28: self = .transferBlocked
-        case 29: self = .stateFull
+        case 29: self = .stateFull(StateKind(rawValue: try reader.byte()) ?? .leases)
         case 30: self = .attemptsExhausted(try FailedAttempts(decoding: &reader))
         default: self = .unrecognized(number: number, errorClass)
         }

@@ -65,8 +65,6 @@ package struct StateMachine: Sendable {
         _modify { yield &claimStore.quotaStore }
     }
     var jobStore: JobStore
-    /// The runs whose job found no room, since this machine was created or loaded. Not part of the replicated state.
-    package internal(set) var unrecordedRunCount = 0
     var recordStore: RecordStore
     /// Who may do what.
     package internal(set) var rights = ClusterRights()
@@ -257,7 +255,9 @@ package struct StateMachine: Sendable {
         case .cancel(let request): return cancel(request, by: identity, into: &output)
         case .update(let request): return update(request, command.header, into: &output)
         case .settings:
-            if let changed, !allowsStateLimit(Int(clamping: changed.stateBytes)) { return .refused(.stateFull) }
+            if let changed, !allowsStateLimit(Int(clamping: changed.stateBytes)) {
+                return .refused(.stateFull(largestKind(for: RawSpan())))
+            }
             settings = changed ?? settings
             return .settingsChanged
         case .forceEnd(let end): return forceEnd(end, by: identity, into: &output)

@@ -43,11 +43,13 @@ extension ClaimStore {
     /// Recounts the waiters and the weight of all claims.
     private func countViolations() -> [String] {
         var sum = 0
-        var waiters = 0
+        var (waiters, runs) = (0, 0)
         for slot in claims.allSlots where claims[slot].id.rawValue > 0 {
             sum += weight(of: claims[slot])
             if claims[slot].phase == .waiting { waiters += 1 }
+            if details(ofClaim: slot).isRun { runs += 1 }
         }
+        if runs != runCount { return ["\(runs) claims are runs instead of \(runCount)"] }
         if waiters != waiterCount { return ["\(waiters) claims wait instead of \(waiterCount)"] }
         return sum == identityUsage.totalBytes ? [] : ["the weight of the claims is wrong"]
     }

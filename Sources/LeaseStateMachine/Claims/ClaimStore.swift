@@ -34,6 +34,9 @@ struct ClaimStore: Sendable {
     var waiterCount = 0
     /// The claims of each identity, including those in their lock-delay, and their weight.
     private(set) var identityUsage: IdentityUsage
+    /// The runs of jobs of each identity, without a weight, and their total number.
+    private(set) var runUsage: IdentityUsage
+    private(set) var runCount = 0
     /// The sum of the hashes of the contents.
     var digest: UInt128 = 0
     /// The state of the snapshot in progress.
@@ -52,6 +55,7 @@ struct ClaimStore: Sendable {
         budgetStore = BudgetStore(hash: hash)
         capacityCounts = CapacityCounts(hash: hash)
         identityUsage = IdentityUsage(hash: hash)
+        runUsage = IdentityUsage(hash: hash)
     }
 
     // MARK: Lookups
@@ -259,6 +263,13 @@ struct ClaimStore: Sendable {
         }
         let identity = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.identityLength)
         identityUsage.add(count: count, bytes: bytes, for: identity, ofText: claim.textSlot, in: texts)
+        if count != 0, claim.details != .none, details[claim.details].isRun { countRun(claim, by: count) }
+    }
+
+    mutating func countRun(_ claim: ClaimRow, by count: Int) {
+        let identity = Int(claim.holderLength)..<Int(claim.holderLength) + Int(claim.identityLength)
+        runUsage.add(count: count, bytes: 0, for: identity, ofText: claim.textSlot, in: texts)
+        runCount += count
     }
 
     mutating func addLease(named name: RawSpan, isService: Bool, hash: UInt64) -> LeaseSlot {

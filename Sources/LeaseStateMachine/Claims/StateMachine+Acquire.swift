@@ -43,9 +43,12 @@ extension StateMachine {
             {
                 error = .overloaded
             }
-            if error == .stateFull { return refuseStateFull() }
+            if case .stateFull(let kind) = error { return refuseStateFull(kind) }
             marks.hit(error == .overloaded ? .overloaded : .quotaReached)
             return .refused(error)
+        }
+        if command.job != nil, !makeRoomForJob(named: command.name, of: header.identity) {
+            return refuseStateFull(.jobs)
         }
         let slot = addClaim(for: command, header, to: lease, isGranted: reason == nil, nameHash: nameHash)
         // If the claim waits only because this entry has already granted the lease, the next entry grants it.

@@ -148,7 +148,7 @@ extension StateMachine {
         let weight = claimStore.weightChange(of: slot, withValue: command.value)
         guard hasRoom(for: weight, of: identity, contentGrowth: growth) else {
             return recordExpirationsToMakeRoom(into: &output)
-                ? update(command, header, into: &output) : refuseStateFull()
+                ? update(command, header, into: &output) : refuseStateFull(largestKind(for: identity))
         }
         claimStore.setValue(slot, to: command.value)
         if claimStore.claims[slot].phase == .holding { output.appendEvent(.updated, slot, of: claimStore) }

@@ -112,8 +112,8 @@ package enum StateMachineMark: UInt8, CoverageMark {
     case jobFailureRecorded
     /// A new job took the place of an old one, because a limit was reached.
     case jobEvicted
-    /// A new job was not stored, because a limit was reached and no job could be evicted.
-    case jobNotRemembered
+    /// The run of a new job was refused, because a limit was reached and no job could be evicted.
+    case jobRefused
     /// An operator removed a job.
     case jobForgotten
     /// An operator ended the quarantine after a restore.

@@ -11,6 +11,8 @@ struct Job: Sendable {
     var period = Nanoseconds.zero
     /// When the last success ended. Without a success, when the first failure ended.
     var awaitedSince: LogTime
+    /// When the last run ended, with or without success.
+    var lastRunAt: LogTime
     var lastSuccess: JobRun?
     var lastFailure: JobRun?
     /// The runs that have completed the latest occurrences, newest first.
@@ -21,11 +23,8 @@ struct Job: Sendable {
     /// The additional quarter of the period is for runs that start late, or take longer than the previous one.
     var overdueAt: LogTime { period == .zero ? .never : awaitedSince + period / 4 * 5 }
 
-    /// From this time on, a new job may take the place of this one. A job that runs on schedule keeps its place.
-    var evictableAt: LogTime {
-        if completions.isEmpty { return awaitedSince }
-        return period == .zero ? awaitedSince + Limits.jobPeriod.upperBound : overdueAt
-    }
+    /// From this time on, a new job may take the place of this one. Before, its last occurrence may still be started.
+    var evictableAt: LogTime { lastRunAt + (period == .zero ? Limits.jobPeriod.upperBound : period / 4 * 5) }
 
     func completion(of occurrence: RawSpan) -> Completion? {
         #if PLANTED_BUGS
@@ -45,6 +44,7 @@ struct Job: Sendable {
     /// Adds a run that ends now.
     /// - Parameter period: The period that the run has named, or zero.
     mutating func record(_ run: JobRun, hasSucceeded: Bool, period: Nanoseconds, at time: LogTime) {
+        lastRunAt = time
         if hasSucceeded { (lastSuccess, awaitedSince) = (run, time) } else { lastFailure = run }
         if period > .zero, self.period == .zero || hasSucceeded && !run.isForced { self.period = period }
         #if PLANTED_BUGS
@@ -72,6 +72,7 @@ struct Job: Sendable {
         unsafe hash.add(owner.span.bytes)
         hash.add(UInt64(bitPattern: period.rawValue))
         hash.add(awaitedSince.rawValue)
+        hash.add(lastRunAt.rawValue)
         for run in [lastSuccess, lastFailure] {
             hash.add(UInt64(run?.reason.rawValue ?? 0))
             guard let run else { continue }

@@ -34,6 +34,7 @@ extension Job {
         let start = SnapshotFormat.beginItem(.job, in: &bytes)
         bytes.append(uint64: UInt64(bitPattern: period.rawValue))
         bytes.append(uint64: awaitedSince.rawValue)
+        bytes.append(uint64: lastRunAt.rawValue)
         unsafe bytes.append(shortBytes: name.span.bytes)
         unsafe bytes.append(shortBytes: owner.span.bytes)
         lastSuccess.encode(into: &bytes)
@@ -50,11 +51,11 @@ extension Job {
 extension SnapshotLoader {
     mutating func readJob(_ body: inout ByteReader) throws {
         let period = Nanoseconds(Int64(clamping: try body.uint64()))
-        let awaitedSince = LogTime(try body.uint64())
+        let (awaitedSince, lastRunAt) = (LogTime(try body.uint64()), LogTime(try body.uint64()))
         let name = try body.slice(Int(try body.uint16()))
         let owner = try body.slice(Int(try body.uint16()))
         var job = Job(
-            name: name.array, owner: owner.array, period: period, awaitedSince: awaitedSince,
+            name: name.array, owner: owner.array, period: period, awaitedSince: awaitedSince, lastRunAt: lastRunAt,
             lastSuccess: try JobRun?(decoding: &body), lastFailure: try JobRun?(decoding: &body))
         for _ in 0..<(try body.byte()) { job.completions.append(try Completion(decoding: &body)) }
         for _ in 0..<(try body.byte()) { job.failures.append(try FailedAttempts(decoding: &body)) }
@@ -63,7 +64,7 @@ extension SnapshotLoader {
             max(job.completions.count, job.failures.count) <= Limits.occurrencesPerJob,
             SettingKey.jobs.range.contains(UInt64(machine.jobStore.count + 1))
         else { throw SnapshotItemError("job exceeds a limit") }
-        guard JobTerms(period: period).isValid, awaitedSince <= machine.logTime
+        guard JobTerms(period: period).isValid, awaitedSince <= lastRunAt, lastRunAt <= machine.logTime
         else { throw SnapshotItemError("invalid period or time of a job") }
         let runs = [job.lastSuccess, job.lastFailure].compactMap { $0?.tenure }
         guard !runs.isEmpty, (runs + job.completions).allSatisfy({ isValid(run: $0) }),

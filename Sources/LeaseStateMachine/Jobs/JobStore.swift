@@ -36,13 +36,13 @@ struct JobStore: Sendable {
     }
 
     /// The job with the earliest ``Job/evictableAt``, and among those with the first name.
-    /// - Parameter owner: An identity that has jobs, or nil for the jobs of all.
+    /// - Parameter owner: An identity, or nil for the jobs of all.
     /// - Complexity: O(log jobs).
     func firstToEvict(of owner: [UInt8]?) -> Job? {
         var first: Job?
         let (order, start) = owner.map { (byOwnerAndEviction, $0 + [0]) } ?? (byEviction, [])
         unsafe order.visit(from: start.span.bytes, strictly: false, in: jobs) { job in
-            first = job
+            if owner == nil || job.owner == owner { first = job }
             return false
         }
         return first

@@ -23,7 +23,6 @@ extension StateMachine {
             endClaimAndGrantWaiters(slot, .released, into: &output)
             return .released(claim: id, .released)
         }
-        // The waiters learn of the success even if the store has no room for the job.
         let success = claimStore.details(ofClaim: slot).job.isForced ? nil : endingRun(of: slot)
         endClaim(slot, .released, note: .succeeded, skippingLockDelay: true, into: &output)
         if let success { endSatisfiedWaiters(by: success, ofLease: row.lease, into: &output) }
@@ -89,13 +88,12 @@ extension StateMachine {
         // A cancel ends a grant that its client never used. After a transfer, the successor does the work.
         guard details.isRun, !isRestored(claim.id), reason != .cancelled, reason != .transferred else { return }
         claimStore.work += Work.jobRun
-        let known = jobStore.job(named: claimStore.name(ofLease: claim.lease))
+        // The acquire has made room for a new job.
         var job =
-            known
+            jobStore.job(named: claimStore.name(ofLease: claim.lease))
             ?? Job(
                 name: claimStore.name(ofLease: claim.lease).array, owner: claimStore.identity(ofClaim: slot).array,
-                awaitedSince: logTime)
-        guard known != nil || makeRoom(for: job) else { return }
+                awaitedSince: logTime, lastRunAt: logTime)
         let run = JobRun(endingRun(of: slot), reason: reason, isForced: details.job.isForced)
         marks.hit(!hasSucceeded ? .jobFailureRecorded : run.isForced ? .forcedSuccessRecorded : .completionRecorded)
         job.record(run, hasSucceeded: hasSucceeded, period: details.job.period, at: logTime)
@@ -110,23 +108,29 @@ extension StateMachine {
         )
     }
 
-    /// Makes room for a new job. Returns false if there is none.
+    /// Makes room for the job of a new run, unless it is known. Returns false if there is none.
     ///
-    /// An identity that has used up its share replaces one of its own jobs, so it cannot evict those of others. A job
-    /// with a scheduled success is evicted only when it is overdue, because its work would otherwise run twice.
-    private mutating func makeRoom(for job: Job) -> Bool {
-        let owner = unsafe job.owner.span.bytes
-        let isShareUsed = exceedsShare(
-            jobStore.identityUsage.usage(of: owner).count + 1, of: settings.jobs, for: owner)
-        guard isShareUsed || UInt64(jobStore.count) >= settings.jobs else { return true }
-        guard let evicted = jobStore.firstToEvict(of: isShareUsed ? job.owner : nil), mayEvict(evicted) else {
-            marks.hit(.jobNotRemembered)
-            unrecordedRunCount += 1
-            return false
+    /// Jobs may take half of the state, and of an identity's half, so that they cannot crowd out leases. Every run
+    /// counts as a job, because it may become one. An identity that has used up its share replaces only its own jobs.
+    mutating func makeRoomForJob(named name: RawSpan, of identity: RawSpan) -> Bool {
+        guard jobStore.job(named: name) == nil else { return true }
+        let fitting = max(
+            1, stateLimit / 2 / StateWeight.job(nameBytes: Limits.nameBytes, ownerBytes: Limits.identityBytes))
+        let limit = min(fitting, Int(settings.jobs))
+        let share = min(max(1, fitting / 2), Int(Limits.identityShare(of: settings.jobs)))
+        for evictionCount in 0...Limits.evictionsPerJob {
+            let own = jobStore.identityUsage.usage(of: identity).count + claimStore.runUsage.usage(of: identity).count
+            let isShareUsed = identity.byteCount > 0 && own >= share
+            guard isShareUsed || jobStore.count + claimStore.runCount >= limit else { return true }
+            guard evictionCount < Limits.evictionsPerJob,
+                let evicted = jobStore.firstToEvict(of: isShareUsed ? identity.array : nil), mayEvict(evicted)
+            else { break }
+            marks.hit(.jobEvicted)
+            claimStore.work += Work.jobRun
+            unsafe jobStore.remove(named: evicted.name.span.bytes)
         }
-        marks.hit(.jobEvicted)
-        unsafe jobStore.remove(named: evicted.name.span.bytes)
-        return true
+        marks.hit(.jobRefused)
+        return false
     }
 
     private func mayEvict(_ job: Job) -> Bool {

@@ -150,6 +150,7 @@ extension ClaimStore {
             claim.deadline = time
         }
         let previous = details(ofClaim: slot)
+        if previous.isRun { countRun(claims[slot], by: -1) }
         updateDetails(of: slot) {
             $0 = ClaimDetails(lockDelay: previous.lockDelay, budget: previous.budget, capacity: previous.capacity)
         }

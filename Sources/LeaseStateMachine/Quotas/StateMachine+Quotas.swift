@@ -38,7 +38,9 @@ extension StateMachine {
         }
         #endif
         let weight = command.weight(ownerBytes: identity.byteCount)
-        guard hasRoom(for: weight, of: identity, contentGrowth: command.value.byteCount) else { return .stateFull }
+        guard hasRoom(for: weight, of: identity, contentGrowth: command.value.byteCount) else {
+            return .stateFull(largestKind(for: identity))
+        }
         guard let quota = quotaStore.exceededQuota(forName: command.name) else { return nil }
         if isGranted, let lease, hasMemberToReplace(onLease: lease) { return nil }
         return unsafe .quotaExceeded(prefix: Text.string(quota.bytes.span.bytes), limit: quota.maxClaims)

@@ -108,9 +108,24 @@ extension StateMachine {
         limit >= stateLimit || stateBytes <= limit && findLargestIdentity(withAtLeast: limit / 2 + 1) == nil
     }
 
-    mutating func refuseStateFull() -> Outcome {
+    mutating func refuseStateFull(_ kind: StateKind) -> Outcome {
         marks.hit(.stateFull)
-        return .refused(.stateFull)
+        return .refused(.stateFull(kind))
+    }
+
+    /// What takes the most room: in the state of an identity that has a quarter of the limit, and otherwise in all of it.
+    func largestKind(for identity: RawSpan) -> StateKind {
+        let isLarge = stateBytes(of: identity) >= stateLimit / 4
+        var largest = (kind: StateKind.leases, bytes: 0)
+        func weigh(_ kind: StateKind, _ usage: borrowing IdentityUsage, _ identity: RawSpan) {
+            let bytes = isLarge ? usage.usage(of: identity).bytes : usage.totalBytes
+            if bytes > largest.bytes { largest = (kind, bytes) }
+        }
+        weigh(.leases, claimStore.identityUsage, identity)
+        weigh(.records, recordStore.identityUsage, identity)
+        weigh(.jobs, jobStore.identityUsage, identity)
+        weigh(.requests, requestStore.identityUsage, identity)
+        return largest.kind
     }
 
     /// The allowance of a new command, by the state before its entry.

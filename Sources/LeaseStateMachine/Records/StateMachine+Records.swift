@@ -135,7 +135,7 @@ extension StateMachine {
         let weight = StateWeight.record(
             nameBytes: write.claim.name.byteCount, ownerBytes: owner.count, contentBytes: write.content.byteCount)
         guard unsafe hasRoom(for: weight - (existing?.weight ?? 0), of: owner.span.bytes, contentGrowth: growth) else {
-            return .stateFull
+            return unsafe .stateFull(largestKind(for: owner.span.bytes))
         }
         guard existing == nil else { return nil }
         let isShareUsed = exceedsShare(

@@ -60,7 +60,7 @@ extension StateMachine {
             if isKeyed, !hasRoomForKeyedRequest(of: identity) { return acceptWithoutStoring(command) }
         }
         guard hasRoomToRemember(for: identity, isNewInstance: instance == nil, within: entryState.allowance) else {
-            return acceptWithoutStoring(command, isStateFull: true)
+            return acceptWithoutStoring(command, fullOf: largestKind(for: identity))
         }
         if let instance { return .new(owner: instance) }
         let owner = requestStore.addInstance(id.instance, of: identity, at: logTime)
@@ -69,11 +69,12 @@ extension StateMachine {
     }
 
     /// Decides about a new command whose outcome cannot be stored.
-    private mutating func acceptWithoutStoring(_ command: borrowing CommandView, isStateFull: Bool = false)
+    private mutating func acceptWithoutStoring(_ command: borrowing CommandView, fullOf kind: StateKind? = nil)
         -> DeduplicationResult
     {
         guard command.traits.deduplication == .ifRoom else {
-            return .answered(isStateFull ? refuseStateFull() : refuseOverloaded())
+            guard let kind else { return .answered(refuseOverloaded()) }
+            return .answered(refuseStateFull(kind))
         }
         marks.hit(.doneWithoutRecord)
         return .new(owner: nil)

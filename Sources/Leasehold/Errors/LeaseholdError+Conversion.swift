@@ -25,7 +25,7 @@ extension LeaseholdError {
         case .requestExpired: self = .refused(.requestExpired)
         case .overloaded: self = .notDone(.unavailable("a limit of the cluster is reached", retryAfter: nil))
         case .quarantined(let remaining): self = .notDone(.quarantined(remaining: Duration(remaining)))
-        case .stateFull: self = .notDone(.stateFull)
+        case .stateFull(let kind): self = .notDone(.stateFull(largest: kind.name))
         case .notWaiting: self = .refused(.notWaiting)
         case .transferBlocked: self = .refused(.transferBlocked)
         case .quotaExceeded(let prefix, let limit): self = .refused(.quotaExceeded(prefix: prefix, limit: limit))

@@ -170,9 +170,13 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
             "the endpoints belong to different clusters, or to another one than this client uses; give those of one "
                 + "cluster, and see leasehold status"
         case .diskLow: "the disk space reserved for the journal is nearly used up"
-        case .stateFull:
-            "the cluster's state, or this identity's half of it, is full: release leases, delete records, or raise "
-                + "the limit with leasehold settings set state-bytes"
+        case .stateFull(StateKind.jobs.name):
+            "the cluster's state has no room for more, mostly because of remembered jobs: remove some with leasehold "
+                + "job forget, or raise the limit with leasehold settings set state-bytes, or jobs"
+        case .stateFull(let largest):
+            "the cluster's state, or this identity's half of it, is full, mostly of \(largest): "
+                + (largest == StateKind.requests.name ? "wait for the setting retention" : "remove some")
+                + ", or raise the limit with leasehold settings set state-bytes"
         case .denied(let reason): reason
         case .unauthenticated(let reason), .credentialEnded(let reason): "the nodes refuse this identity: \(reason)"
         case .tlsRequired(let reason): "the client needs a certificate folder in its setting tls (\(reason))"

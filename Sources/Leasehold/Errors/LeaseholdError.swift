@@ -107,8 +107,9 @@ internal import LeaseholdBase
         case wrongCluster
         /// The disk space for the cluster's journal is almost used up. New leases are refused.
         case diskLow
-        /// The state of the cluster has reached the setting `state-bytes`, or this identity its half of that.
-        case stateFull
+        /// The state of the cluster has reached the setting `state-bytes`, or this identity its half of that, or the
+        /// scheduled jobs their share. The most room is taken by `leases`, `records`, `jobs` or remembered `requests`.
+        case stateFull(largest: String)
         /// The cluster does not allow this client to do it. Contains the missing right, and what the client may read.
         case denied(String)
         /// The nodes do not accept the identity of this client. Contains their reason.

@@ -179,7 +179,8 @@ enum APISchema: String, CaseIterable {
                 optional: [
                     "name": .one(.leaseName), "holder": .string.orNull, "token": .nullable(.token),
                     "remaining_ms": .integer.orNull, "reason": .one(.endReason), "version": .one(.decimal),
-                    "partition_count": .integer, "occurrence": .string, "attempts": .integer, "claim": .one(.claimID),
+                    "partition_count": .integer, "occurrence": .string, "attempts": .integer, "largest": .string,
+                    "claim": .one(.claimID),
                     "granted_at_ms": .integer, "ended_at_ms": .integer, "newest": .nullable(.token),
                     "has_leader": .boolean, "predecessor": .nullable(.clusterID),
                 ])

@@ -15,9 +15,6 @@ extension Replica {
         page.addGauge(
             "leasehold_jobs_overdue", "Scheduled jobs without a success for a period and a quarter.",
             machine.overdueJobCount)
-        page.addCounter(
-            "leasehold_job_runs_unrecorded_total", "Runs that may be repeated, because their job found no room.",
-            machine.unrecordedRunCount)
         page.addGauge(ReservedNamespace.sessionMetric, "Sessions, which lock keys.", machine.sessionCount)
         page.addGauge("leasehold_partitions_unowned", "Partitions that no worker owns.", machine.unownedPartitionCount)
         page.addGauge(

@@ -130,8 +130,8 @@ extension ErrorCode {
         case .staleToken: "`check`: the token belongs to no current holder. Refuse the request that carries it"
         case .stateFull:
             """
-            The [state](limits.md#the-size-of-the-state), or this identity's half of it, is full. Release leases, \
-            delete records, or raise `state-bytes`
+            The [state](limits.md#the-size-of-the-state), this identity's half of it, or the share of jobs is full. \
+            Remove what the message names, or raise `state-bytes`
             """
         case .stopped: "The client was stopped"
         case .tlsNotSpoken: "The node does not use TLS. Leave out `--tls`, or start the node with it"

@@ -51,10 +51,10 @@ extension ErrorReport {
             self.init(error.errorCode, reason, details: [("version", .decimalString(current))])
         case .partitionCountMismatch(let current):
             self.init(error.errorCode, reason, details: [("partition_count", .number(current))])
+        case .stateFull(let kind): self.init(.stateFull, reason, details: [("largest", .string(kind.name))])
         case .settingInvalid: self.init(.usage, "the setting is out of range or conflicts with another one")
         case .nameInvalid, .holderInvalid, .valueTooLong, .ttlOutOfRange, .notSupported, .budgetInvalid,
-            .requestExpired, .malformed, .recordTooLong, .versionRequired, .recordQuotaExceeded, .nameReserved,
-            .stateFull:
+            .requestExpired, .malformed, .recordTooLong, .versionRequired, .recordQuotaExceeded, .nameReserved:
             self.init(error.errorCode, reason)
         }
     }

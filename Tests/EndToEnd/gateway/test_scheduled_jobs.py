@@ -122,13 +122,14 @@ def test_invalid_options_are_explained(caller):
         assert next(iter(options)) in caller.post("acquire", 400, name="invalid", **options)["message"]
 
 
-def test_metric_counts_the_runs_of_a_job_without_room(stage):
+def test_new_job_without_room_is_refused(stage):
     cluster = start_http(stage)
     caller = Caller(cluster.nodes[1].http_address)
     CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "jobs", "1")
-    for name in ("kept", "repeated", "repeated"):
-        run_job(caller, name)
-    wait_for(lambda: metrics_of(caller).get("leasehold_job_runs_unrecorded_total") == 2, 30, "the metric")
+    run_job(caller, "kept")
+    error = caller.post("acquire", 429, name="refused", occurrence="1")
+    assert (error["error"], error["largest"]) == ("state_full", "jobs") and "job forget" in error["message"]
+    caller.post("acquire", name="kept", occurrence="another")
 
 
 def test_long_list_comes_in_pages(stage, cluster, caller):

@@ -100,7 +100,7 @@ enum Fixtures {
         .quarantined(remaining: .seconds(7)), .malformed, .settingInvalid,
         .budgetExceeded(service: "é", available: 3, expected: 7), .budgetInvalid,
         .recordTooLong, .versionMismatch(current: 7), .versionRequired, .recordQuotaExceeded(prefix: "é"),
-        .nameReserved, .transferBlocked, .stateFull,
+        .nameReserved, .transferBlocked, .stateFull(.jobs),
         .alreadyDone(completion), .attemptsExhausted(FailedAttempts("é", count: 3)),
         .denied(identity: "client/é", .manage, name: "n"),
         .denied(identity: "client/é", .read, name: "", readable: ["a/", "é"]),

@@ -103,7 +103,7 @@ extension FrameSamples {
             .denied(identity: "client/a", .administer, name: "é", readable: ["b"]), .recordTooLong,
             .versionMismatch(current: 1),
             .versionRequired, .recordQuotaExceeded(prefix: "é"), .nameReserved, .partitionCountMismatch(current: 1),
-            .transferBlocked, .stateFull, .attemptsExhausted(attempts),
+            .transferBlocked, .stateFull(.jobs), .attemptsExhausted(attempts),
         ]
         response(.invalidRequest, errors, frame: { $1.encodeFrame(invalidRequest: $0, into: &$2) }) {
             var reader = ByteReader($0)

@@ -163,6 +163,7 @@ extension ModelRun {
         if random.chance(1, in: 4) { acquire.wait = .upTo(.milliseconds(500 * Int64(1 + random.below(12)))) }
         // Some wait longer than others hold, so that several slots become free for several waiters.
         if acquire.wait != .none, random.chance(1, in: 2) { acquire.ttl = .seconds(20) }
+        if random.chance(1, in: 4) { acquire.waitingTTL = .milliseconds(500 * Int64(random.below(12))) }
         if random.chance(1, in: 4) { acquire.lockDelay = .milliseconds(500 * Int64(1 + random.below(8))) }
         if random.chance(1, in: 60) { acquire.lockDelay = .seconds(90_000) }
         // Mostly for the same leases, because clients must request the same work.

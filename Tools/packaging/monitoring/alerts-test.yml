@@ -119,14 +119,6 @@ tests:
         exp_samples: [{labels: "{}", value: 1}]
   - interval: 1m
     input_series:
-      - {series: 'leasehold_job_runs_unrecorded_total{job="leasehold", instance="1"}', values: 3x19 4x20}
-    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdJobsUnrecorded, exp_alerts: []}]
-    promql_expr_test:
-      - expr: count(ALERTS{alertname="LeaseholdJobsUnrecorded", alertstate="firing"})
-        eval_time: 35m
-        exp_samples: [{labels: "{}", value: 1}]
-  - interval: 1m
-    input_series:
       # Node 2 is cut off, and has missed the last success.
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="1"}', values: 0x19 2x20}
       - {series: 'leasehold_jobs_overdue{job="leasehold", instance="2"}', values: 1x40}

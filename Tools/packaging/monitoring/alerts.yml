@@ -117,12 +117,6 @@ groups:
         annotations:
           summary: "A client of {{ $labels.instance }} renews a claim that the cluster has not granted yet."
           description: "If volumes were restored from snapshots, run leasehold backup restore. Otherwise a client sends wrong IDs."
-      - alert: LeaseholdJobsUnrecorded
-        expr: max by (job) (increase(leasehold_job_runs_unrecorded_total[1h])) > 0
-        labels: {severity: warning}
-        annotations:
-          summary: "A scheduled job found no room in the cluster, and may run on every machine."
-          description: "Run leasehold job list. Remove retired jobs with leasehold job forget, or raise the setting jobs."
       - alert: LeaseholdJobsOverdue
         expr: max by (job) (leasehold_jobs_overdue and leasehold_raft_is_leader == 1) > 0
         for: 5m

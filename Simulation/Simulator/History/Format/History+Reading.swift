@@ -275,7 +275,7 @@ extension LeaseError {
         let plain: [LeaseError] = [
             .nameInvalid, .holderInvalid, .valueTooLong, .capacityMismatch, .notSupported, .claimUnknown,
             .requestExpired,
-            .requestReused, .overloaded, .malformed, .notWaiting, .transferBlocked, .budgetInvalid, .stateFull,
+            .requestReused, .overloaded, .malformed, .notWaiting, .transferBlocked, .budgetInvalid,
         ]
         let word = try fields.string("is")
         switch word {
@@ -286,6 +286,9 @@ extension LeaseError {
             held.waiter = (try? fields.string("waiter")) ?? ""
             self = .held(held)
         case "ended": self = .ended(try fields.reason("reason"))
+        case "state_full":
+            let name = try fields.string("largest")
+            self = .stateFull(StateKind.allCases.first { $0.name == name } ?? .leases)
         case "already_done": self = .alreadyDone(try fields.completion())
         case "attempts_exhausted": self = .attemptsExhausted(try fields.failedAttempts())
         case "ttl_out_of_range":

@@ -297,6 +297,7 @@ extension LeaseError {
                 field("token", held.token.rawValue), field("remaining", held.remaining),
             ] + (held.waiter.isEmpty ? [] : [field("waiter", held.waiter)])
         case .ended(let reason): [field("is", nameInHistory), field("reason", "\(reason)")]
+        case .stateFull(let kind): [field("is", nameInHistory), field("largest", kind.name)]
         case .alreadyDone(let completion): [field("is", nameInHistory)] + completion.members
         case .attemptsExhausted(let attempts): [field("is", nameInHistory)] + attempts.members
         case .ttlOutOfRange(let minimum, let maximum):

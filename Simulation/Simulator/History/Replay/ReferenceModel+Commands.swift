@@ -38,6 +38,7 @@ extension ReferenceModel {
             }
             return .refused(refusal)
         }
+        if claim.job != nil, !makeRoomForJob(claim.name, of: claim.identity) { return .refused(.stateFull(.jobs)) }
         claims.append(claim)
         if holds { grant(id) } else { recordEvent(.queued, claim) }
         return .acquired(claim: id, status(of: id))
@@ -108,7 +109,9 @@ extension ReferenceModel {
                 claims.count { $0.budget?.service == service } + lockDelays.count { $0.budget?.service == service }
             guard ofService < Limits.budgetsPerService else { return .overloaded }
         }
-        guard fits(weight(of: claim), of: claim.identity, newContent: claim.value.count) else { return .stateFull }
+        guard fits(weight(of: claim), of: claim.identity, newContent: claim.value.count) else {
+            return stateFull(for: claim.identity)
+        }
         for quota in quotas where !isReplacing && quota.countedThrough == nil && claim.name.hasUTF8Prefix(quota.prefix)
         {
             let names = claims.map(\.name) + lockDelays.map(\.name)
@@ -201,7 +204,8 @@ extension ReferenceModel {
             let growth = update.value.count - claims[offset].value.count
             guard fits(weight(of: changed) - weight(of: claims[offset]), of: header.identity, newContent: growth)
             else {
-                return recordExpirationsForCapacity() ? self.update(update, header) : .refused(.stateFull)
+                return recordExpirationsForCapacity()
+                    ? self.update(update, header) : .refused(stateFull(for: header.identity))
             }
             claims[offset].value = update.value
             if claims[offset].grant != nil { recordEvent(.updated, claims[offset]) }

@@ -10,6 +10,7 @@ extension ReferenceModel {
         var period: Nanoseconds?
         /// The end of the last success, or else of the first failure.
         var since: LogTime
+        var lastRun = LogTime.zero
         var success: JobRun?
         var failure: JobRun?
         /// All successes that were not forced, oldest first. Only the last eight count.
@@ -18,7 +19,7 @@ extension ReferenceModel {
         var attempts: [String] = []
 
         fileprivate var evictableAt: LogTime {
-            completions.isEmpty ? since : since + (period.map { $0 / 4 * 5 } ?? .seconds(366 * 86_400))
+            lastRun + (period.map { $0 / 4 * 5 } ?? .seconds(366 * 86_400))
         }
     }
 
@@ -46,7 +47,7 @@ extension ReferenceModel {
         guard let asked = claim.job?.terms, let tenure = endingRun(of: claim), claim.id > restoredThrough,
             [.released, .expired, .revoked].contains(reason)
         else { return }
-        if !jobs.contains(where: { $0.name == claim.name }), makeRoomForJob(of: claim.identity) {
+        if !jobs.contains(where: { $0.name == claim.name }) {
             jobs.append(Job(name: claim.name, owner: claim.identity, since: logTime))
         }
         guard let position = jobs.firstIndex(where: { $0.name == claim.name }) else { return }
@@ -54,7 +55,7 @@ extension ReferenceModel {
         defer { jobs[position] = job }
         let run = JobRun(tenure, reason: reason, isForced: asked.isForced)
         let period = asked.period == .zero ? nil : asked.period
-        job.period = job.period ?? period
+        (job.period, job.lastRun) = (job.period ?? period, logTime)
         if hasSucceeded { (job.success, job.since) = (run, logTime) } else { job.failure = run }
         if asked.isForced { return }
         if hasSucceeded {
@@ -69,19 +70,26 @@ extension ReferenceModel {
         }
     }
 
-    /// At a limit, removes the job that has been overdue, or without a success, for the longest time. An identity that has used up its
-    /// share can only remove its own.
-    private mutating func makeRoomForJob(of identity: String) -> Bool {
-        let own = jobs.filter { $0.owner == identity }
-        let isShareUsed = !identity.isEmpty && own.count >= share(of: settings.jobs, for: identity)
-        guard isShareUsed || jobs.count >= Int(settings.jobs) else { return true }
-        let candidates = (isShareUsed ? own : jobs).filter { $0.evictableAt <= logTime }
-        let oldest = candidates.min { left, right in
-            let times = (left.evictableAt, right.evictableAt)
-            return times.0 == times.1 ? left.name.precedes(right.name) : times.0 < times.1
+    /// At a limit, removes up to two jobs that no longer run. An identity that has used up its share can only remove its
+    /// own. Runs count as jobs.
+    mutating func makeRoomForJob(_ name: String, of identity: String) -> Bool {
+        if jobs.contains(where: { $0.name == name }) { return true }
+        let fitting = max(1, stateLimit / 2 / (6_400 + 255 + 255))
+        let runs = claims.filter { $0.job != nil }.map(\.identity)
+        for removed in 0...2 {
+            let owners = runs + jobs.map(\.owner)
+            let ownLimit = min(max(1, fitting / 2), share(of: settings.jobs, for: identity))
+            let isShareUsed = !identity.isEmpty && owners.count { $0 == identity } >= ownLimit
+            if !isShareUsed, owners.count < min(fitting, Int(settings.jobs)) { return true }
+            let candidates = jobs.filter { $0.evictableAt <= logTime && (!isShareUsed || $0.owner == identity) }
+            let oldest = candidates.min { left, right in
+                let times = (left.evictableAt, right.evictableAt)
+                return times.0 == times.1 ? left.name.precedes(right.name) : times.0 < times.1
+            }
+            guard removed < 2, let oldest else { break }
+            jobs.removeAll { $0.name == oldest.name }
         }
-        jobs.removeAll { $0.name == oldest?.name }
-        return oldest != nil
+        return false
     }
 
     mutating func forgetJob(_ name: String) -> Outcome {

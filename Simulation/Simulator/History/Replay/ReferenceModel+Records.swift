@@ -109,7 +109,7 @@ extension ReferenceModel {
         let owner = former?.owner ?? identity
         let growth = content.count - (former?.shown.content.count ?? 0)
         let added = former == nil ? weight(of: updatedRecord(for: write, identity)) : growth
-        guard fits(added, of: owner, newContent: growth) else { return .stateFull }
+        guard fits(added, of: owner, newContent: growth) else { return stateFull(for: owner) }
         guard former == nil else { return nil }
         return quotas.first { quota in
             write.name.hasUTF8Prefix(quota.prefix)

@@ -47,16 +47,30 @@ extension ReferenceModel {
 
     /// The weight of the state of one identity, or of all.
     func stateBytes(of identity: String? = nil) -> Int {
+        StateKind.allCases.reduce(identity == nil ? 1_024 * credentials.count : 0) { $0 + bytes(of: $1, identity) }
+    }
+
+    private func bytes(of kind: StateKind, _ identity: String?) -> Int {
         func counts(_ owner: String) -> Bool { identity.map { $0 == owner } ?? true }
-        var sum = identity == nil ? 1_024 * credentials.count : 0
-        for claim in claims where counts(claim.identity) { sum += weight(of: claim) }
-        for delay in lockDelays where counts(delay.identity) {
-            sum += 384 + padded(delay.name, delay.holder, delay.identity) + (delay.budget == nil ? 0 : 512)
+        var sum = 0
+        switch kind {
+        case .leases:
+            for claim in claims where counts(claim.identity) { sum += weight(of: claim) }
+            for delay in lockDelays where counts(delay.identity) {
+                sum += 384 + padded(delay.name, delay.holder, delay.identity) + (delay.budget == nil ? 0 : 512)
+            }
+        case .requests: for instance in instances where counts(instance.identity) { sum += weight(of: instance) }
+        case .records: for record in records.values where counts(record.owner) { sum += weight(of: record) }
+        case .jobs:
+            for job in jobs where counts(job.owner) { sum += 6_400 + job.name.utf8.count + job.owner.utf8.count }
         }
-        for instance in instances where counts(instance.identity) { sum += weight(of: instance) }
-        for record in records.values where counts(record.owner) { sum += weight(of: record) }
-        for job in jobs where counts(job.owner) { sum += 6_400 + job.name.utf8.count + job.owner.utf8.count }
         return sum
+    }
+
+    /// The error that names the largest kind: of a large identity, or else of all.
+    func stateFull(for identity: String) -> LeaseError {
+        let scope = stateBytes(of: identity) >= stateLimit / 4 ? identity : nil
+        return .stateFull(StateKind.allCases.max { bytes(of: $0, scope) < bytes(of: $1, scope) } ?? .leases)
     }
 
     var historyBytes: Int {

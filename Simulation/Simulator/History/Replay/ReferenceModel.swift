@@ -270,7 +270,7 @@ struct ReferenceModel {
             && (known != nil || !isKeyed || hasKeyCapacity(of: identity))
         let isRemembered = !isWithoutRights && hasCapacity && fitsRequest(request, of: identity, under: limitOfCommand)
         guard isRemembered || isWithoutRights || command.endsClaim else {
-            return Result(outcome: .refused(hasCapacity ? .stateFull : .overloaded))
+            return Result(outcome: .refused(hasCapacity ? stateFull(for: identity) : .overloaded))
         }
         if isRemembered, known == nil {
             recordContact(of: request.instance, identity, lowestUnanswered: header.lowestUnanswered)
@@ -389,7 +389,9 @@ struct ReferenceModel {
             changed[key] = change.value
         }
         guard changed.ttlMinimum <= changed.ttlMaximum else { return .refused(.settingInvalid) }
-        if changed.stateBytes < settings.stateBytes, exceeds(Int(changed.stateBytes)) { return .refused(.stateFull) }
+        if changed.stateBytes < settings.stateBytes, exceeds(Int(changed.stateBytes)) {
+            return .refused(stateFull(for: ""))
+        }
         settings = changed
         return .settingsChanged
     }

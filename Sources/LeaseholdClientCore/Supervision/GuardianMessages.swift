@@ -6,7 +6,7 @@ package enum RunnerMessage: Hashable, Sendable {
     case renewed(CommandDeadlines)
     /// The lease ends at that time and is not renewed again. A time in the past means now.
     case leaseEnds(by: MonotonicTime)
-    /// Send this signal to the command's process group.
+    /// Forward this signal to the command.
     case signal(number: Int32)
     /// The runner was stopped and continues, so the command may too.
     case resume

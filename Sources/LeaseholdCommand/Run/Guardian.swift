@@ -102,7 +102,17 @@ struct Guardian: ~Copyable {
         options.signalProbe = signalProbe
         command = ProcessGroup(id: try ChildProcess.spawn(options).id)
         report(.started(command.id))
-        for signal in earlySignals { command.send(signal) }
+        for signal in earlySignals { forward(signal) }
+    }
+
+    /// Delivers a signal as it would arrive without a runner. A terminal signals the whole group. A supervisor signals
+    /// only the command, which then stops or reloads its own workers in order.
+    private borrowing func forward(_ signal: Signal) {
+        if [.terminate, .hangUp, .user1, .user2].contains(signal) {
+            CurrentProcess.send(signal, to: command.id)
+        } else {
+            command.send(signal)
+        }
     }
 
     private borrowing func report(_ message: GuardianMessage) { channel.send(message.bytes) }
@@ -151,7 +161,7 @@ struct Guardian: ~Copyable {
                     if command.id == 0 {
                         if earlySignals.count < 64 { earlySignals.append(signal) }
                     } else if status == nil {
-                        command.send(signal)
+                        forward(signal)
                     }
                 case .resume: jobControl.resume(command)
                 case let message?: state.handleMessage(message)

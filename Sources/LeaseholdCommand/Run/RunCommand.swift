@@ -32,7 +32,8 @@ extension Subcommand {
         summary: "Run a command only while a lease is held.",
         details: """
             The command gets LEASE_NAME, LEASE_TOKEN, LEASE_CLAIM, LEASE_HOLDER, LEASE_TTL_MS and LEASEHOLD_ENDPOINTS in its
-            environment. Signals are forwarded to it. leasehold run exits with the status of the command, or with 128
+            environment. TERM, HUP, USR1 and USR2 are forwarded to the command alone, so a wrapper script must exec its
+            program. INT and QUIT go to its process group. leasehold run exits with the status of the command, or with 128
             plus the signal's number. When the command ends, all processes that it has started are ended too, even in
             the background. Only then is the lease released.
 

@@ -7,11 +7,12 @@ final class SimulatedGuardian: SimulatedProcess {
     private var state = GuardianState(.never, grace: .zero, sendsTerminateFirst: false)
     private var messages: [RunnerMessage] = []
     private var command: SimulatedCommand?
+    private var hasReported = false
 
-    override var deadline: MonotonicTime { state.nextActionTime }
+    override var deadline: MonotonicTime { hasReported ? .never : state.nextActionTime }
 
     func start(_ state: GuardianState, under runner: SimulatedRunner, _ world: World) {
-        (self.state, self.runner, messages, command) = (state, runner, [], nil)
+        (self.state, self.runner, messages, command, hasReported) = (state, runner, [], nil, false)
         world.prepareStart(of: self)
         world.scheduleTurn(self)
     }
@@ -35,6 +36,7 @@ final class SimulatedGuardian: SimulatedProcess {
         if command?.status != nil { state.commandExited(now: now) }
         for message in exchange(&messages, with: []) { state.handleMessage(message) }
         if !runner.isUp { state.runnerExited(now: now) }
+        if hasReported { return finish(runner, world) }
         guard let command else {
             guard state.nextAction(now: now) == nil else { return finish(runner, world) }
             command = runner.startCommand(world)
@@ -49,8 +51,13 @@ final class SimulatedGuardian: SimulatedProcess {
     }
 
     private func finish(_ runner: SimulatedRunner, _ world: World) {
-        runner.messages.append(.ended(command?.status ?? .forciblyKilled, state.cause ?? .finished))
+        if !exchange(&hasReported, with: true) {
+            runner.messages.append(.ended(command?.status ?? .forciblyKilled, state.cause ?? .finished))
+            if runner.isUp { world.scheduleTurn(runner) }
+        }
+        // A runner that lives ends this process after its release.
+        guard !runner.isUp else { return }
         terminate(world)
-        if !runner.isUp { runner.releaseForGuardian(world) }
+        runner.releaseForGuardian(world)
     }
 }

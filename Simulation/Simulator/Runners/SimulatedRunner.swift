@@ -56,6 +56,7 @@ final class SimulatedRunner: CoreProcess {
         let now = reading(at: world.now).monotonic
         if phase == .running { supervise(now, world) }
         guard phase == .exiting else { return }
+        guardian.terminate(world)
         phase = .acquireDue(at: now + random.duration(in: .zero...ttl))
         restart(world)
     }

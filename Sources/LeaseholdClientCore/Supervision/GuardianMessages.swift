@@ -12,6 +12,8 @@ package enum RunnerMessage: Hashable, Sendable {
     case resume
     /// End the command at these times, although the lease is renewed.
     case stop(CommandDeadlines)
+    /// The command has ended, and the runner has dealt with its leases. The guardian may exit.
+    case dismiss
 
     /// The encoded message.
     package var bytes: [UInt8] {
@@ -20,6 +22,7 @@ package enum RunnerMessage: Hashable, Sendable {
         case .leaseEnds(let end): encode(2, end.rawValue)
         case .signal(let number): encode(3, UInt64(number))
         case .resume: encode(4)
+        case .dismiss: encode(6)
         case .stop(let deadlines): encode(5, deadlines.terminateAt.rawValue, deadlines.killAt.rawValue)
         }
     }
@@ -32,6 +35,7 @@ package enum RunnerMessage: Hashable, Sendable {
         case 2: self = .leaseEnds(by: MonotonicTime(first))
         case 3: self = .signal(number: Int32(truncatingIfNeeded: first))
         case 4: self = .resume
+        case 6: self = .dismiss
         case 5: self = .stop(CommandDeadlines(terminateAt: MonotonicTime(first), killAt: MonotonicTime(second)))
         default: return nil
         }

@@ -3,7 +3,7 @@ package import LeaseholdBase
 /// The guardian's decisions, without processes or clocks: when to end the processes that run under a lease.
 ///
 /// It receives events, and ``nextAction(now:)`` returns the next action until there is none. ``nextActionTime`` says
-/// when to ask again. An action applies to all processes of the command. The guardian is done when none is left.
+/// when to ask again. An action applies to all processes of the command.
 ///
 ///     running ──(deadline, stop, lease or command ends)──▶ terminating ──(grace is over)──▶ killing, repeatedly
 ///        └──────────────────────────(runner is gone)────────────────────────────────────────────▲
@@ -41,6 +41,9 @@ package struct GuardianState: Hashable, Sendable {
 
     /// The first cause. Later events do not change it.
     package private(set) var cause: Cause?
+    /// Whether the runner no longer needs the guardian. Until then it stays, also after the command, to release the
+    /// leases if the runner dies.
+    package private(set) var isDismissed = false
     private var deadlines: CommandDeadlines
     private var stop = CommandDeadlines.never
     /// Whether the end is final, so that a renewal no longer postpones it.
@@ -71,6 +74,7 @@ package struct GuardianState: Hashable, Sendable {
         case .renewed(let deadlines): leaseRenewed(deadlines)
         case .leaseEnds(let end): leaseEnds(by: end)
         case .stop(let deadlines): requestStop(deadlines)
+        case .dismiss: isDismissed = true
         case .signal, .resume: break
         }
     }

@@ -64,16 +64,29 @@ struct Guardian: ~Copyable {
         jobControl = JobControl(runner: plan.runnerGroup)
     }
 
-    /// Runs the command until it ends, and ends all processes that it leaves behind.
+    /// Runs the command, and reports its end. If the runner dies before it has released the leases, releases them.
     mutating func run() throws(SystemError) {
+        report(try runCommand())
+        // A runner of partitions reads its channels only after this signal.
+        if hasRunner { CurrentProcess.send(.child, to: CurrentProcess.parentID) }
+        try timer.set(.never)
+        while hasRunner, !state.isDismissed {
+            try loop.wait(until: .never, into: &events)
+            while try signals.next() != nil {}
+            receiveMessages()
+        }
+        if !state.isDismissed { releaseClaims() }
+    }
+
+    /// Runs the command until it ends, and ends all processes that it leaves behind.
+    private mutating func runCommand() throws(SystemError) -> GuardianMessage {
         // The runner may already have sent a renewal or the end of the lease.
         receiveMessages()
         // The lease may have expired while this process was starting.
-        guard hasRunner else { return releaseClaims() }
         guard state.nextAction(now: SystemClocks.monotonic) == nil else {
-            return report(.ended(.forciblyKilled, state.cause ?? .lease))
+            return .ended(.forciblyKilled, state.cause ?? .lease)
         }
-        do throws(SystemError) { try start() } catch { return report(.executionFailed(errno: error.code.rawValue)) }
+        do throws(SystemError) { try start() } catch { return .executionFailed(errno: error.code.rawValue) }
         while try reapChildren() {
             receiveMessages()
             // One action a turn: a round of killing may take longer than the pause before the next one, and the
@@ -84,10 +97,7 @@ struct Guardian: ~Copyable {
             while try signals.next() != nil {}
         }
         jobControl.reclaimForeground(from: command)
-        // The runner may have exited together with the last process.
-        receiveMessages()
-        guard hasRunner else { return releaseClaims() }
-        report(.ended(status ?? .forciblyKilled, state.cause ?? .finished))
+        return .ended(status ?? .forciblyKilled, state.cause ?? .finished)
     }
 
     private mutating func start() throws(SystemError) {
@@ -163,7 +173,7 @@ struct Guardian: ~Copyable {
                     } else if status == nil {
                         forward(signal)
                     }
-                case .resume: jobControl.resume(command)
+                case .resume: if command.id != 0, status == nil { jobControl.resume(command) }
                 case let message?: state.handleMessage(message)
                 case nil: break
                 }

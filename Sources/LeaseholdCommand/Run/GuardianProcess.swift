@@ -42,4 +42,7 @@ final class GuardianProcess {
         }
         channel = ends.takeNearEnd()
     }
+
+    /// Lets the guardian exit, after its command has ended and the leases were released.
+    func dismiss() { channel.send(RunnerMessage.dismiss.bytes) }
 }

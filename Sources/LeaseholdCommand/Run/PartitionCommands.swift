@@ -30,6 +30,8 @@ struct PartitionCommands {
     private var commands: [Command] = []
     /// Children that this process had from the start: a shell that replaced itself with it may have had jobs.
     private var unrelatedChildren: Set<Int32>
+    /// For each partition whose command has ended, the guardian that waits for the release.
+    private var idleGuardians: [Int: GuardianProcess] = [:]
     private var killRounds = 0
     private var nextKillRound = MonotonicTime.zero
 
@@ -92,6 +94,16 @@ struct PartitionCommands {
         for command in commands { command.guardian?.channel.send(RunnerMessage.signal(number: signal.number).bytes) }
     }
 
+    /// Reads what the guardians have sent. They announce the end of a command with SIGCHLD.
+    /// - Complexity: O(commands).
+    mutating func receiveMessages() { for index in commands.indices { receiveMessages(index) } }
+
+    /// Lets the guardian of an ended command exit, because the claim of its partition has ended.
+    mutating func dismissGuardian(of partition: Int) { idleGuardians.removeValue(forKey: partition)?.dismiss() }
+
+    /// Lets the guardians of all ended commands exit.
+    mutating func dismissGuardians() { for partition in idleGuardians.keys { dismissGuardian(of: partition) } }
+
     // MARK: Processes
 
     /// Starts some of the queued commands.
@@ -116,11 +128,12 @@ struct PartitionCommands {
     /// Removes the commands whose processes have all ended, and returns them.
     mutating func takeEnded(now: MonotonicTime) throws(SystemError) -> [Command] {
         let hasChildren = try reapChildren()
-        // A guardian may have reported the end of its command without exiting.
+        // A guardian may have been stopped between its report and its signal.
         for index in commands.indices where now >= commands[index].state.killDeadline { receiveMessages(index) }
         killUnguardedProcesses(hasChildren: hasChildren, now: now)
         let ended = commands.filter { $0.state.outcome != nil }
         commands.removeAll { $0.state.outcome != nil }
+        for command in ended { idleGuardians[command.partition] = command.guardian }
         return ended
     }
 
@@ -133,7 +146,6 @@ struct PartitionCommands {
             case .stopped: break
             case .ended(let id, _):
                 unrelatedChildren.remove(id)
-                // A guardian exits after its last message, so its channel needs no other wake-up.
                 guard let index = commands.firstIndex(where: { $0.guardian?.id == id }) else { break }
                 receiveMessages(index)
                 // A child of the guardian may keep the channel open for a moment.

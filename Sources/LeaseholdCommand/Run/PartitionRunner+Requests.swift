@@ -165,7 +165,9 @@ extension PartitionRunner {
     private mutating func handleClaimEnd(_ role: GroupLeaseName.Role) {
         switch role {
         case .workers: worker.handleRegistrationEnd(now: SystemClocks.monotonic)
-        case .partition(let partition): worker.handleEnd(of: partition, now: SystemClocks.monotonic)
+        case .partition(let partition):
+            commands.dismissGuardian(of: partition)
+            worker.handleEnd(of: partition, now: SystemClocks.monotonic)
         }
     }
 }

@@ -78,6 +78,7 @@ struct PartitionRunner: ~Copyable {
         // If this process ends here, the guardians end the commands and release the leases.
         do throws(SystemError) { while try runTurn() {} } catch { throw CommandError(error) }
         session.loop.stopWatching(signals)
+        commands.dismissGuardians()
         if worker.isDone {
             _ = session.waitForCancellations()
         } else {
@@ -115,7 +116,7 @@ struct PartitionRunner: ~Copyable {
         for event in session.loop.coreEvents { handle(event.effect) }
         while let signal = try signals.next() {
             switch signal {
-            case .child: break
+            case .child: commands.receiveMessages()
             case .user1, .user2: commands.forward(signal)
             default: worker.stop()
             }

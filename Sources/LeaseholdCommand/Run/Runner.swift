@@ -87,12 +87,14 @@ struct Runner: ~Copyable {
         case .held:
             defer { recordFile?.remove() }
             var run = RunnerState(heldUntil: grants.map(\.lease.heldUntil), ttl: plan.acquire.ttl, grace: plan.grace)
+            let guardian: GuardianProcess
             let outcome: RunnerState.Outcome
             do throws(SystemError) {
-                let guardian = try begin(&run, order)
+                guardian = try begin(&run, order)
                 // If this process is killed, the guardian ends the command and releases the leases.
                 outcome = try runCommand(&run, guardian.channel, guardian: guardian.id)
             } catch { throw CommandError(error) }
+            defer { guardian.dismiss() }
             session.loop.stopWatching(signals)
             // A supervisor signals all processes of a service, and the command may have ended before the next turn.
             while let signal = try? signals.next() {

@@ -15,9 +15,42 @@ struct OccurrenceTests {
             let (instant, zone) = (try #require(vector["instant"] as? Int), try #require(vector["zone"] as? String))
             var period: CalendarPeriod? = vector["period"] as? String == "week" ? .week : .month
             if let seconds = vector["period"] as? Int { period = CalendarPeriod(length: .seconds(Int64(seconds))) }
-            let schedule = period.map { JobSchedule.calendar($0, zone: zone) }
+            let schedule = period.map { JobSchedule.calendar($0, at: vector["at"] as? String, zone: zone) }
             let request = try? schedule?.request(at: time(instant), maxAttempts: nil, isForced: false)
             #expect(request?.occurrence == vector["occurrence"] as? String, "\(vector)")
+        }
+    }
+
+    @Test(arguments: ["UTC", "Europe/Berlin", "America/Santiago", "Australia/Lord_Howe", "Asia/Kathmandu"])
+    func retryNeverTakesTheOccurrenceOfTheNextFiring(zone: String) throws {
+        var calendar = Calendar(identifier: .gregorian)
+        calendar.timeZone = try #require(TimeZone(identifier: zone))
+        let rules = try load(Array(Data(contentsOf: URL(filePath: "/usr/share/zoneinfo/" + zone))))
+        var random = RandomSource(seed: UInt64(zone.utf8.count))
+        for round in 0..<200 {
+            var when = DateComponents(hour: random.integer(in: 4...22), minute: random.integer(in: 0...59), second: 0)
+            var text = String(format: "%d:%02d", when.hour ?? 0, when.minute ?? 0)
+            let period: CalendarPeriod = [.minutes(60), .day, .week, .month][round % 4]
+            switch period {
+            case .minutes: when.hour = nil
+            case .day: break
+            case .week: (when.weekday, text) = (1, "Sun " + text)
+            case .month:
+                when.day = random.integer(in: 1...28)
+                text = "\(when.day ?? 0) " + text
+            }
+            func firing(after second: Int) throws -> Int {
+                let date = Date(timeIntervalSince1970: Double(second))
+                let next = calendar.nextDate(after: date, matching: when, matchingPolicy: .nextTime)
+                return Int(try #require(next).timeIntervalSince1970)
+            }
+            let first = try firing(after: 1_704_067_200 + random.integer(in: 0...31_000_000))
+            let second = try firing(after: first)
+            let schedule = try #require(FiringTime(text, in: period))
+            let starts = [first + random.integer(in: -60...60), random.integer(in: first...(second - 61)), second - 61]
+            let names = Set(starts.map { schedule.occurrence(at: time($0), in: rules) })
+            #expect(names == [period.occurrence(at: time(first), in: rules)], "\(text) at \(first)")
+            #expect(!names.contains(schedule.occurrence(at: time(second + random.integer(in: -60...60)), in: rules)))
         }
     }
 

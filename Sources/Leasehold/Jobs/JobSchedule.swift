@@ -5,12 +5,12 @@ internal import LeaseholdSystem
 
 /// How a run gets its occurrence, for `runJob` and `leasehold run`.
 package enum JobSchedule {
-    case calendar(CalendarPeriod, zone: String)
+    case calendar(CalendarPeriod, at: String?, zone: String)
     case named(String)
 
     /// With one period, at most two runs of a job pile up on a machine.
     package var defaultWait: Nanoseconds {
-        if case .calendar(let period, _) = self { period.length } else { .seconds(86_400) }
+        if case .calendar(let period, _, _) = self { period.length } else { .seconds(86_400) }
     }
 
     /// The request of a run that starts at a time. All its acquires must use it, however long they wait.
@@ -19,8 +19,10 @@ package enum JobSchedule {
             throw .refused(.argumentInvalid("the maximum of attempts must be from 1 to \(UInt16.max)"))
         }
         switch self {
-        case .calendar(let period, let zone):
-            let occurrence = period.occurrence(at: time, in: try Self.rules(ofZone: zone))
+        case .calendar(let period, let firing, let zone):
+            let rules = try Self.rules(ofZone: zone)
+            var occurrence = period.occurrence(at: time, in: rules)
+            if let firing { occurrence = try Self.parse(firing, in: period).occurrence(at: time, in: rules) }
             return JobRequest(occurrence, period: period.length, maxAttempts: limit, isForced: isForced)
         case .named(let occurrence):
             let request = JobRequest(occurrence, maxAttempts: limit, isForced: isForced)
@@ -29,6 +31,13 @@ package enum JobSchedule {
                 .argumentInvalid(
                     "an occurrence must have 1 to \(Limits.occurrenceBytes) bytes, and no control characters"))
         }
+    }
+
+    private static func parse(_ text: String, in period: CalendarPeriod) throws(LeaseholdError) -> FiringTime {
+        if let firing = FiringTime(text, in: period) { return firing }
+        let example = period == .week ? "Sun 22:00" : period == .month ? "28 22:00" : "22:00"
+        throw .refused(
+            .argumentInvalid("'at' must say when this schedule fires, as in '\(example)', not '\(printable(text))'"))
     }
 
     /// Reads the database each time, so that a program sees its updates.

@@ -14,14 +14,16 @@ extension LeaseClient {
     /// client runs the body again. A second run must therefore be harmless.
     ///
     /// ```swift
-    /// let result = try await client.runJob("jobs/report", oncePer: .day, zone: "Europe/Berlin") { lease in
+    /// let result = try await client.runJob("jobs/report", oncePer: .day, at: "03:00", zone: "Europe/Rome") { lease in
     ///     try await makeReport(under: lease.token)
     /// }
     /// if case .skipped(let run) = result { print("\(run.holder) has made the report of \(run.occurrence)") }
     /// ```
     /// - Parameters:
     ///   - name: 1 to 255 bytes of UTF-8 without control characters.
-    ///   - period: All clients of a job must use the same period and zone.
+    ///   - period: All clients of a job must use the same period, firing time and zone.
+    ///   - firingTime: When the scheduler starts the job: `22:00`, for a week `Sun 22:00`, and for a month `28 22:00`.
+    ///     An occurrence lasts until the next firing. Without it, a retry after midnight makes the next run skip.
     ///   - zone: The time zone of the scheduler that starts the job, from the system's database.
     ///   - maxAttempts: After this many failures of the occurrence on any clients, the call throws
     ///     ``LeaseholdError/Refusal/attemptsExhausted(occurrence:attempts:)``. The default is no limit.
@@ -38,7 +40,8 @@ extension LeaseClient {
     /// - Throws: The same errors as `withLease`.
     @discardableResult
     public func runJob<Value>(
-        _ name: String, oncePer period: JobPeriod, zone: String = "UTC", maxAttempts: Int? = nil, force: Bool = false,
+        _ name: String, oncePer period: JobPeriod, at firingTime: String? = nil, zone: String = "UTC",
+        maxAttempts: Int? = nil, force: Bool = false,
         ttl: Duration = .seconds(15), wait: LeaseWait? = nil, grace: Duration = .seconds(10),
         progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
@@ -49,7 +52,7 @@ extension LeaseClient {
                     "a period must be a week, a month, or whole minutes that divide a day; otherwise use onceFor"))
         }
         return try await runJob(
-            name, .calendar(period, zone: zone), maxAttempts, force, ttl, wait,
+            name, .calendar(period, at: firingTime, zone: zone), maxAttempts, force, ttl, wait,
             WorkOptions(grace, progressTimeout, onLoss, timeout), body)
     }
 
@@ -57,7 +60,7 @@ extension LeaseClient {
     ///
     /// The occurrence has 1 to 64 bytes without control characters. The cluster remembers the last eight that have
     /// succeeded. The default wait is one day. Everything else is as in
-    /// ``runJob(_:oncePer:zone:maxAttempts:force:ttl:wait:grace:progressTimeout:onLoss:timeout:_:)``.
+    /// ``runJob(_:oncePer:at:zone:maxAttempts:force:ttl:wait:grace:progressTimeout:onLoss:timeout:_:)``.
     @discardableResult
     public func runJob<Value>(
         _ name: String, onceFor occurrence: String, maxAttempts: Int? = nil, force: Bool = false,

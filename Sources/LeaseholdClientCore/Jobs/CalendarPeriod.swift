@@ -38,7 +38,11 @@ package enum CalendarPeriod: Hashable, Sendable {
     /// The local time is never converted back, so times that daylight saving skips or repeats need no rule.
     package func occurrence(at time: WallTime, in zone: ZoneRules) -> String {
         let offset = zone.offset(at: time)
-        let local = time.unixSeconds + offset
+        return name(atLocal: time.unixSeconds + offset, offset: offset)
+    }
+
+    /// Names the period that contains a local time, in seconds since 1970.
+    func name(atLocal local: Int, offset: Int) -> String {
         let second = local.modulo(86_400)
         let day = (local - second) / 86_400
         let date = CalendarTime(unixDay: day)

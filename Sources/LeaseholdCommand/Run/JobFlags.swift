@@ -9,6 +9,7 @@ extension Flag {
     /// The flags that make a command a scheduled job.
     static let job: [Flag] = [
         .value("once-per", "PERIOD", "run once per PERIOD of the calendar, such as 15m, 1h, day, week or month"),
+        .value("at", "TIME", "when the schedule of --once-per fires, such as 22:00, 'Sun 22:00' or '28 22:00'"),
         .value("zone", "NAME", "the time zone of --once-per, such as Europe/Berlin (default UTC)"),
         .value("once-for", "TEXT", "run once for the occurrence with this name, such as 2026-Q4"),
         .value("max-attempts", "COUNT", "give up an occurrence after COUNT failures (default no limit)"),
@@ -35,7 +36,9 @@ extension Arguments {
 
     private func jobSchedule() throws(CommandError) -> JobSchedule? {
         guard let word = text("once-per") else {
-            guard text("zone") == nil else { throw CommandError(.usage, "--zone needs --once-per") }
+            if let flag = ["at", "zone"].first(where: { text($0) != nil }) {
+                throw CommandError(.usage, "--\(flag) needs --once-per")
+            }
             return text("once-for").map(JobSchedule.named)
         }
         guard text("once-for") == nil else { throw CommandError(.usage, "give --once-per or --once-for, not both") }
@@ -52,6 +55,6 @@ extension Arguments {
                 "--once-per takes day, week, month, or whole minutes that divide a day, such as 15m, not '\(word)'; "
                     + "for other schedules, use --once-for")
         }
-        return .calendar(period, zone: text("zone") ?? "UTC")
+        return .calendar(period, at: text("at"), zone: text("zone") ?? "UTC")
     }
 }

@@ -64,7 +64,7 @@ extension Subcommand {
             PERIOD, or one day with --once-for. With -o json, a skipped run prints the run that has succeeded. If a
             success cannot be recorded, the command runs again, so it must tolerate a second run:
 
-              0 3 * * *  /usr/bin/leasehold run cron/report --once-per 24h -- /usr/local/bin/report
+              0 3 * * *  /usr/bin/leasehold run cron/report --once-per day --at 03:00 -- /usr/local/bin/report
 
             With --record, LEASE_RECORD is the path of a file with the record of the lease, for example how far the
             last run got. If the command exits with 0, a changed file is saved in the same step as the release, and a

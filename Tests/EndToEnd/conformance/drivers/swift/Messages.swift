@@ -13,7 +13,8 @@ struct Command: Decodable {
 
     let id: Int
     let op: String
-    let name, prefix, value, content, version, after, saveAtEnd, onLoss, onError, onceFor, zone, claim, token: String?
+    let name, prefix, value, content, version, after, saveAtEnd, onLoss, onError, onceFor, at, zone, claim,
+        token: String?
     let names, command, failNames: [String]?
     let target, ttlMs, cleanupMs, ms, count, workers, maxAttempts: Int?
     let graceMs, progressTimeoutMs, lossAfterMs, lockDelayMs, finishMs: Int?

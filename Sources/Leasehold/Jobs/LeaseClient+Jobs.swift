@@ -30,7 +30,7 @@ extension LeaseClient {
     ///   - force: Whether to run the body whatever has happened before, for a run by hand. It still waits for the
     ///     lease. It neither completes the occurrence nor counts as an attempt.
     ///   - ttl: How long the lease lasts after its last renewal.
-    ///   - wait: How long to wait while another client holds the lease. The default is one period.
+    ///   - wait: How long to wait while another client holds the lease.
     ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
@@ -42,7 +42,7 @@ extension LeaseClient {
     public func runJob<Value>(
         _ name: String, oncePer period: JobPeriod, at firingTime: String? = nil, zone: String = "UTC",
         maxAttempts: Int? = nil, force: Bool = false,
-        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, grace: Duration = .seconds(10),
+        ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .seconds(10),
         progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
@@ -64,7 +64,7 @@ extension LeaseClient {
     @discardableResult
     public func runJob<Value>(
         _ name: String, onceFor occurrence: String, maxAttempts: Int? = nil, force: Bool = false,
-        ttl: Duration = .seconds(15), wait: LeaseWait? = nil, grace: Duration = .seconds(10),
+        ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .seconds(10),
         progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
@@ -75,14 +75,14 @@ extension LeaseClient {
 
     private func runJob<Value>(
         _ name: String, _ schedule: JobSchedule, _ maxAttempts: Int?, _ isForced: Bool, _ ttl: Duration,
-        _ wait: LeaseWait?, _ work: WorkOptions,
+        _ wait: JobWait, _ work: WorkOptions,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
         // The calendar of a simulated cluster advances with its clock.
         let now = thread.environment.map { WallTime($0.now.rawValue) } ?? SystemClocks.wall
         let job = try schedule.request(at: now, maxAttempts: maxAttempts, isForced: isForced)
         var options = AcquireOptions(
-            name, ttl, [], wait ?? .upTo(Duration(schedule.defaultWait)), for: .scoped)
+            name, ttl, [], wait.resolved(period: Duration(schedule.defaultWait)), for: .scoped)
         options.job = job
         let answer: AcquireRequest.Answer
         do throws(LeaseholdError) { answer = try await acquireUnlessDone(options, work.timeout) } catch {

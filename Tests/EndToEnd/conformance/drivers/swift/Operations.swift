@@ -156,7 +156,8 @@ extension Command {
     }
 
     private func runJob(_ name: String, with client: LeaseClient) async throws -> JobResult<String> {
-        let (wait, force) = (waitMs == nil ? nil : wait, force == true)
+        let wait: JobWait = waitMs.map { $0.number.map { .upTo(.milliseconds($0)) } ?? .forever } ?? .onePeriod
+        let force = force == true
         func body(_ lease: Lease) async throws -> String {
             try await run(lease)
             return "result"

@@ -5,7 +5,7 @@ import Testing
 
 struct StandbyTests {
     @Test(arguments: ErrorClass.allCases) func classOfAnUnknownCodeDecides(errorClass: ErrorClass) {
-        var standby = Standby(until: .never, queuesAgain: true, seed: 1)
+        var standby = Standby(.forever, queuesAgain: true, seed: 1, now: .zero)
         let first = standby.retry(after: .unrecognized, errorClass, now: .zero)
         #expect((first == nil) == [.final, .access].contains(errorClass))
         standby.recordAcceptance()
@@ -15,7 +15,7 @@ struct StandbyTests {
 
     @Test func lastAcquireIsSentAtTheDeadlineAndALastingCauseIsReportedOnce() {
         let deadline = MonotonicTime.zero + .seconds(60)
-        var standby = Standby(until: deadline, queuesAgain: false, seed: 1)
+        var standby = Standby(.upTo(deadline - .zero), queuesAgain: false, seed: 1, now: .zero)
         var (now, reports) = (MonotonicTime.zero, 0)
         while let retry = standby.retry(after: .quotaExceeded, .busy, now: now) {
             #expect(retry.time <= now + .seconds(2))
@@ -28,7 +28,7 @@ struct StandbyTests {
     }
 
     @Test func refusalAfterTheDeadlineIsFollowedByOneAcquireWithoutAWait() {
-        var standby = Standby(until: .zero + .seconds(1), queuesAgain: false, seed: 1)
+        var standby = Standby(.upTo(.seconds(1)), queuesAgain: false, seed: 1, now: .zero)
         let late = MonotonicTime.zero + .seconds(2)
         let times = [.zero, late].map { sentAt in
             _ = standby.beginAcquire(now: sentAt)
@@ -38,10 +38,18 @@ struct StandbyTests {
     }
 
     @Test(arguments: [false, true]) func endedClaimQueuesAgainOnlyOnRequest(queuesAgain: Bool) {
-        var standby = Standby(until: .never, queuesAgain: queuesAgain, seed: 1)
+        var standby = Standby(.forever, queuesAgain: queuesAgain, seed: 1, now: .zero)
         let retries = [ErrorCode.lost, .held, .claimUnknown].map {
             standby.retry(after: $0, $0.errorClass, now: .zero) != nil
         }
         #expect(retries == [queuesAgain, true, queuesAgain])
+    }
+
+    @Test func shortWaitShortensTheTimeoutToASecond() {
+        let waits: [Wait] = [.none, .upTo(.milliseconds(200)), .upTo(.seconds(4)), .upTo(.seconds(60)), .forever]
+        let timeouts = waits.map {
+            Standby($0, queuesAgain: true, seed: 1, now: .zero).timeout(limit: .seconds(10), now: .zero)
+        }
+        #expect(timeouts == [10, 1, 4, 10, 10].map { Nanoseconds.seconds($0) })
     }
 }

@@ -38,7 +38,7 @@ final class SimulatedRunner: CoreProcess {
         random = world.choices.randomSource(.work, index << 8 | 0xFE)
         guardian = SimulatedGuardian(
             processIndex: index + 1, label: "guardian \(number)", clock: world.clock(of: index))
-        standby = Standby(until: .never, queuesAgain: true, seed: UInt64(index))
+        standby = Standby(.forever, queuesAgain: true, seed: UInt64(index), now: .zero)
         super.init(label: "runner \(number)", world)
     }
 

@@ -12,13 +12,15 @@ extension LeaseClient {
             return try await thread.perform(options.request(holder: holder), timeout: timeout)
         }
         var standby = Standby(
-            until: options.wait.core.deadline(from: thread.now), queuesAgain: options.budget?.core.member == nil,
-            seed: .random(in: 0...UInt64.max))
+            options.wait.core, queuesAgain: options.budget?.core.member == nil, seed: .random(in: 0...UInt64.max),
+            now: thread.now)
+        let limit = Nanoseconds(timeout ?? thread.configuration.requestTimeout)
         if options.wasAccepted { standby.recordAcceptance() }
         var options = options
         while true {
             options.wait = LeaseWait(standby.beginAcquire(now: thread.now))
-            let call = TypedCall(options.request(holder: holder), timeout: timeout)
+            let call = TypedCall(
+                options.request(holder: holder), timeout: Duration(standby.timeout(limit: limit, now: thread.now)))
             do throws(LeaseholdError) {
                 return try await thread.perform(call)
             } catch {

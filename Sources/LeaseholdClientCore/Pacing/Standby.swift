@@ -16,6 +16,8 @@ package struct Standby: Sendable {
     }
 
     private let deadline: MonotonicTime
+    /// False for a call without a wait.
+    private let isWaiting: Bool
     private let queuesAgain: Bool
     private var pacer: RetryPacer
     private var wasAccepted = false
@@ -25,12 +27,12 @@ package struct Standby: Sendable {
 
     /// Starts the wait.
     /// - Parameters:
-    ///   - deadline: When it ends.
+    ///   - wait: How long it lasts.
     ///   - queuesAgain: Whether it continues after the class `ended`. Pass false if a disruption budget names a member:
     ///     that claim never returns. The core itself queues an expired claim again.
     ///   - seed: A random number.
-    package init(until deadline: MonotonicTime, queuesAgain: Bool, seed: UInt64) {
-        (self.deadline, self.queuesAgain) = (deadline, queuesAgain)
+    package init(_ wait: Wait, queuesAgain: Bool, seed: UInt64, now: MonotonicTime) {
+        (deadline, isWaiting, self.queuesAgain) = (wait.deadline(from: now), wait != .none, queuesAgain)
         pacer = RetryPacer(seed: seed, backoff: Self.backoff)
     }
 
@@ -38,6 +40,14 @@ package struct Standby: Sendable {
     package mutating func beginAcquire(now: MonotonicTime) -> Wait {
         hasWaitingAcquire = now < deadline
         return Wait(until: deadline, now: now)
+    }
+
+    /// The timeout of the next acquire, so that a short wait is short in an outage too: the time that is left, but at
+    /// least a second and a tenth of the limit.
+    /// - Parameter limit: The timeout of other requests.
+    package func timeout(limit: Nanoseconds, now: MonotonicTime) -> Nanoseconds {
+        guard isWaiting, deadline != .never else { return limit }
+        return min(limit, max(deadline - now, .seconds(1), limit / 10))
     }
 
     /// Records that the cluster has accepted the identity of this client.

@@ -67,15 +67,15 @@ extension Subcommand {
 extension ClientSession {
     /// Acquires a lease without renewing it.
     mutating func acquire(_ wanted: Acquire) throws(CommandError) -> HeldLeaseReport {
-        guard wanted.wait != .none else { return try acquireOnce(wanted, nil) }
+        guard wanted.wait != .none else { return try acquireOnce(wanted, timeout: remaining, nil) }
         let signals = try TerminationSignals()
         var standby = Standby(
-            until: wanted.wait.deadline(from: SystemClocks.monotonic), queuesAgain: false,
-            seed: loop.cores[coreIndex].instance.rawValue)
+            wanted.wait, queuesAgain: false, seed: loop.cores[coreIndex].instance.rawValue, now: SystemClocks.monotonic)
         var wanted = wanted
         while true {
             wanted.wait = standby.beginAcquire(now: SystemClocks.monotonic)
-            do throws(CommandError) { return try acquireOnce(wanted, signals) } catch {
+            let timeout = standby.timeout(limit: remaining, now: SystemClocks.monotonic)
+            do throws(CommandError) { return try acquireOnce(wanted, timeout: timeout, signals) } catch {
                 if wasQueued { standby.recordAcceptance() }
                 guard !signals.hasReceived,
                     let retry = standby.retry(after: error.code, error.errorClass, now: SystemClocks.monotonic)
@@ -90,10 +90,10 @@ extension ClientSession {
         }
     }
 
-    private mutating func acquireOnce(_ wanted: Acquire, _ signals: TerminationSignals?) throws(CommandError)
+    private mutating func acquireOnce(_ wanted: Acquire, timeout: Nanoseconds, _ signals: TerminationSignals?)
+        throws(CommandError)
         -> HeldLeaseReport
     {
-        let timeout = remaining
         let result = try submitAndWait(isCancelled: { () throws(CommandError) in try signals?.poll() ?? false }) {
             (core, now) throws(SubmissionError) in
             try core.acquire(wanted, isManaged: false, timeout: timeout, now: now)

@@ -51,7 +51,8 @@ extension Runner {
         let seed = session.loop.cores[session.coreIndex].instance.rawValue
         var wait = WaitState(
             nameCount: order.names.count,
-            standby: Standby(until: order.deadline, queuesAgain: plan.acquire.budget?.member == nil, seed: seed))
+            standby: Standby(
+                plan.wait, queuesAgain: plan.acquire.budget?.member == nil, seed: seed, now: SystemClocks.monotonic))
         while true {
             do throws(Interruption) {
                 defer { wait.line.clear() }
@@ -163,7 +164,8 @@ extension Runner {
         _ submit: (inout ClientCore, Nanoseconds, MonotonicTime) throws(SubmissionError) -> RequestHandle
     ) throws(Interruption) -> RequestResult {
         session.resetDeadline()
-        let (coreIndex, timeout) = (session.coreIndex, session.remaining)
+        let coreIndex = session.coreIndex
+        let timeout = wait.standby.timeout(limit: session.remaining, now: SystemClocks.monotonic)
         let request: RequestHandle
         do throws(SubmissionError) {
             request = try submit(&session.loop.cores[coreIndex], timeout, SystemClocks.monotonic)

@@ -36,10 +36,10 @@ public struct FakeLease: Sendable {
     /// Loses the lease, with the reason `expired`.
     public func lose() { lease.loseFake() }
 
-    /// Runs work that relies on the cancellation of its task. ``lose()`` cancels it, and so does ``stop()`` unless the
-    /// work has read `isStopping`. The lease ends with the work.
+    /// Runs work that relies on the cancellation of its task. ``lose()`` cancels it, and so does ``stop()`` unless
+    /// there is a `grace`, which never ends. The lease ends with the work.
     /// - Throws: `LeaseLostError` after a loss; otherwise what the work threw.
     public func run<Result>(
-        _ work: nonisolated(nonsending) (_ lease: Partition) async throws -> Result
-    ) async throws -> Result { try await lease.runFake { try await work(lease) } }
+        grace: Duration = .zero, _ work: nonisolated(nonsending) (_ lease: Partition) async throws -> Result
+    ) async throws -> Result { try await lease.runFake(hasGrace: grace > .zero) { try await work(lease) } }
 }

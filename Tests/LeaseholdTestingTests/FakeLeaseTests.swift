@@ -39,13 +39,13 @@ struct FakeLeaseTests {
         #expect(try await call.value)
     }
 
-    @Test(arguments: [false, true]) func signalsCancelWorkAsThoseOfARealLease(observesStop: Bool) async {
+    @Test(arguments: [false, true]) func signalsCancelWorkAsThoseOfARealLease(hasGrace: Bool) async {
         let fake = FakeLease()
         await #expect(throws: LeaseLostError.self) {
-            try await fake.run { lease in
-                if observesStop { #expect(!lease.isStopping) }
+            try await fake.run(grace: hasGrace ? .seconds(1) : .zero) { lease in
+                #expect(!lease.isStopping)
                 fake.stop()
-                #expect(Task.isCancelled != observesStop)
+                #expect(Task.isCancelled != hasGrace)
                 fake.lose()
                 #expect(Task.isCancelled)
             }

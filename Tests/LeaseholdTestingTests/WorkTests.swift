@@ -12,7 +12,7 @@ import Testing
 
     enum Scope: CaseIterable { case lease, leases, lead, partitions }
 
-    @Test(arguments: Scope.allCases) func workThatObservesTheStopFinishesUninterrupted(scope: Scope) async throws {
+    @Test(arguments: Scope.allCases) func workWithAGraceFinishesUninterrupted(scope: Scope) async throws {
         let (client, other, begun) = (cluster.client(), cluster.client(), Signal<Void>())
         @Sendable func work(_ lease: Lease) async throws {
             #expect(!lease.isStopping)

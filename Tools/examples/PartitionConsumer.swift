@@ -10,7 +10,7 @@ struct PartitionConsumer {
 
     func run() async throws {
         try FileManager.default.createDirectory(atPath: directory, withIntermediateDirectories: true)
-        try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
+        try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(2), grace: .seconds(10)) { partition in
             var offset = partition.record?.contentString.flatMap { Int($0) } ?? 0
             while !partition.isStopping {
                 offset += try await consume(partition.number, from: offset, fencedBy: partition.token)

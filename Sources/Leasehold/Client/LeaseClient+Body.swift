@@ -156,12 +156,16 @@ extension LeaseClient {
 }
 
 extension ClientThread {
+    /// How long a body without a grace may take to return after its cancellation.
+    private static var interruptionLimit: Duration { .seconds(10) }
+
     /// Sets the limits after which the work under a tenure hangs.
+    /// - Parameter grace: Nil for a lease without a body.
     func limitWork(under tenure: SharedTenure, _ grace: Duration?, _ progressTimeout: Duration?) {
+        let limit = grace.map { Nanoseconds($0 > .zero ? $0 : Self.interruptionLimit) }
         tenure.withValidity { validity, now in
-            validity.limitWork(
-                grace: grace.map { Nanoseconds($0) }, progressTimeout: progressTimeout.map { Nanoseconds($0) }, now: now
-            )
+            validity.finishesInGrace = grace ?? .zero > .zero
+            validity.limitWork(grace: limit, progressTimeout: progressTimeout.map { Nanoseconds($0) }, now: now)
         }
         if progressTimeout != nil { enqueue(.workDeadlineChanged(tenure)) }
     }

@@ -27,7 +27,7 @@ extension LeaseClient {
     ///   - ttl: How long others wait for a leader that has died.
     ///   - value: Data about the leader that others can read, for example its address; at most 4 KiB.
     ///   - lockDelay: How long the lease stays unavailable after a loss, for resources that cannot check tokens.
-    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss. The next campaign begins when it has
     ///     returned.
@@ -42,7 +42,7 @@ extension LeaseClient {
     @discardableResult
     public func lead<Result: ~Copyable>(
         _ name: String, ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](),
-        lockDelay: Duration = .zero, grace: Duration = .seconds(10), progressTimeout: Duration? = nil,
+        lockDelay: Duration = .zero, grace: Duration = .zero, progressTimeout: Duration? = nil,
         onLoss: LossPolicy = .waitForBody, onError: ErrorPolicy = .retry, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ leadership: Lease) async throws -> Result
     ) async throws -> Result? {

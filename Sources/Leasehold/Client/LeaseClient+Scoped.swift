@@ -24,7 +24,7 @@ extension LeaseClient {
     ///   - lockDelay: How long the lease stays unavailable after a loss, for resources that cannot check tokens; at
     ///     most one day. It does not apply after a release.
     ///   - budget: How many members of a service may be unavailable when the lease is granted.
-    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release. The default is
@@ -36,7 +36,7 @@ extension LeaseClient {
     ///   was cancelled; otherwise what the body threw. A failed release is only reported as an event.
     public func withLease<Result: ~Copyable>(
         _ name: String, ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
-        lockDelay: Duration = .zero, budget: DisruptionBudget? = nil, grace: Duration = .seconds(10),
+        lockDelay: Duration = .zero, budget: DisruptionBudget? = nil, grace: Duration = .zero,
         progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
     ) async throws -> Result {
@@ -63,7 +63,7 @@ extension LeaseClient {
     ///   - wait: Whether to wait in the queue while a writer holds the lease or waits for it.
     ///   - lockDelay: How long writers stay blocked after a loss, for resources that cannot check tokens; at most one
     ///     day. It does not apply after a release.
-    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
@@ -72,7 +72,7 @@ extension LeaseClient {
     /// - Throws: The errors of ``withLease(_:ttl:value:wait:lockDelay:budget:grace:progressTimeout:onLoss:timeout:_:)``.
     public func withSharedLease<Result: ~Copyable>(
         _ name: String, ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](), wait: LeaseWait = .none,
-        lockDelay: Duration = .zero, grace: Duration = .seconds(10), progressTimeout: Duration? = nil,
+        lockDelay: Duration = .zero, grace: Duration = .zero, progressTimeout: Duration? = nil,
         onLoss: LossPolicy = .waitForBody,
         timeout: Duration? = nil, _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Result
     ) async throws -> Result {
@@ -99,7 +99,7 @@ extension LeaseClient {
     ///   - ttl: How long a permit lasts after its last renewal.
     ///   - wait: Whether to wait in the queue if all permits are taken.
     ///   - budget: How many members of a service may be unavailable when the permit is granted.
-    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
@@ -109,7 +109,7 @@ extension LeaseClient {
     public func withPermit<Result: ~Copyable>(
         _ name: String, of count: Int, ttl: Duration = .seconds(15), wait: LeaseWait = .none,
         budget: DisruptionBudget? = nil,
-        grace: Duration = .seconds(10), progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody,
+        grace: Duration = .zero, progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody,
         timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ permit: Lease) async throws -> Result
     ) async throws -> Result {

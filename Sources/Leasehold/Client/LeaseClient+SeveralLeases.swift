@@ -23,7 +23,7 @@ extension LeaseClient {
     ///   - value: Data about the holder that others can read, at most 4 KiB.
     ///   - wait: How long to wait for all leases together.
     ///   - lockDelay: How long a lease stays unavailable after a loss.
-    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss. It applies to each lost lease.
     ///   - timeout: Limits each acquire, without the time in the queue, and the release.
@@ -34,7 +34,7 @@ extension LeaseClient {
     public func withLeases<Result: ~Copyable>(
         _ names: [String], ttl: Duration = .seconds(15), value: some Sequence<UInt8> = [UInt8](),
         wait: LeaseWait = .none,
-        lockDelay: Duration = .zero, grace: Duration = .seconds(10), progressTimeout: Duration? = nil,
+        lockDelay: Duration = .zero, grace: Duration = .zero, progressTimeout: Duration? = nil,
         onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ leases: [Lease]) async throws -> Result
     ) async throws -> Result {

@@ -31,7 +31,7 @@ extension LeaseClient {
     ///     lease. It neither completes the occurrence nor counts as an attempt.
     ///   - ttl: How long the lease lasts after its last renewal.
     ///   - wait: How long to wait while another client holds the lease.
-    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if the body does not return after a loss.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
@@ -42,7 +42,7 @@ extension LeaseClient {
     public func runJob<Value>(
         _ name: String, oncePer period: JobPeriod, at firingTime: String? = nil, zone: String = "UTC",
         maxAttempts: Int? = nil, force: Bool = false,
-        ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .seconds(10),
+        ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .zero,
         progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {
@@ -64,7 +64,7 @@ extension LeaseClient {
     @discardableResult
     public func runJob<Value>(
         _ name: String, onceFor occurrence: String, maxAttempts: Int? = nil, force: Bool = false,
-        ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .seconds(10),
+        ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .zero,
         progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,
         _ body: nonisolated(nonsending) (_ lease: Lease) async throws -> Value
     ) async throws -> JobResult<Value> {

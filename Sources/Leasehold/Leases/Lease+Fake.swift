@@ -18,7 +18,10 @@ extension Lease {
     package func loseFake() { tenure.end(.expired)?.work?.cancel() }
 
     /// Runs a body in a task that the signals can cancel. Throws the loss, or else the body's error.
-    package func runFake<Result>(_ body: nonisolated(nonsending) () async throws -> Result) async throws -> Result {
+    package func runFake<Result>(hasGrace: Bool, _ body: nonisolated(nonsending) () async throws -> Result) async throws
+        -> Result
+    {
+        tenure.withValidity { validity, _ in validity.finishesInGrace = hasGrace }
         let task = BodyTask()
         let interrupt: @Sendable () -> Void = { [tenure] in
             _ = tenure.stop()

@@ -26,7 +26,7 @@ public class Lease: @unchecked Sendable {
     let tenure: SharedTenure
     /// Nil for a fake lease.
     let thread: ClientThread?
-    /// All tenures of a body that has several. They share its progress and its stop signal.
+    /// All tenures of a body that has several. They share its progress.
     private let allTenures: [SharedTenure]
 
     init(_ tenure: SharedTenure, thread: ClientThread?, among allTenures: [SharedTenure] = []) {
@@ -96,24 +96,16 @@ public class Lease: @unchecked Sendable {
     /// Whether the work should finish: its partition moves, the client closes, or the call was cancelled. Any end of
     /// the lease sets this too.
     ///
-    /// Once a body has read this, an orderly stop no longer cancels its task. The body then has its grace to return.
-    /// See <doc:StoppingWork>.
+    /// An orderly stop also cancels the task of the body, unless the call has a `grace`. See <doc:StoppingWork>.
     public var isStopping: Bool {
-        observeStop()
         thread?.environment?.recordPoll()
         return tenure.isStopping
     }
 
-    /// Waits until ``isStopping`` is true. This counts as reading it.
+    /// Waits until ``isStopping`` is true.
     /// - Throws: `CancellationError` if the waiting task is cancelled before.
     public func waitUntilStopping() async throws(CancellationError) {
-        observeStop()
         guard await tenure.waitForStop() else { throw CancellationError() }
-    }
-
-    private func observeStop() {
-        tenure.withValidity { validity, _ in validity.observesStop = true }
-        for other in allTenures { other.withValidity { validity, _ in validity.observesStop = true } }
     }
 
     /// Why an administrator is ending the lease; nil if no one is.

@@ -185,7 +185,7 @@ final class SharedTenure: Sendable {
         return reason.map(TenureEndReason.init)
     }
 
-    /// Reads the stop signal, without counting as work that observes it.
+    /// The stop signal.
     var isStopping: Bool { withValidity { validity, now in validity.isStopping(now: now) } }
 
     /// Sets the stop signal, and starts the grace. Returns the body if it must be cancelled now.

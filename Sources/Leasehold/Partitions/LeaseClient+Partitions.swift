@@ -39,7 +39,7 @@ extension LeaseClient {
     ///     `orders/workers`, `orders/0`, `orders/1` and so on. It has up to 1,024 workers.
     ///   - count: The number of partitions, from 1 to 4,096. All workers of a group use the same count.
     ///   - ttl: How long the partitions of a worker that has died stay without an owner.
-    ///   - grace: How long the body may take to return after ``Lease/isStopping`` was set. Then it hangs.
+    ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
     ///   - onLoss: What happens if a body does not return after a loss.
     ///   - onError: Whether an error or a hang of a body ends the call, or lets the body run again.
@@ -50,7 +50,7 @@ extension LeaseClient {
     ///   identity or a missing right ends the call only before the worker's first registration.
     public func runPartitions(
         of group: String, count: Int, ttl: Duration = .seconds(15),
-        grace: Duration = .seconds(10), progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody,
+        grace: Duration = .zero, progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody,
         onError: ErrorPolicy = .retry,
         timeout: Duration? = nil, _ body: @escaping @Sendable (_ partition: Partition) async throws -> Void
     ) async throws {

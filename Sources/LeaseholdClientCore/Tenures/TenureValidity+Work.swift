@@ -23,7 +23,7 @@ extension TenureValidity {
     package enum StopAction: Hashable, Sendable {
         /// Cancel the work. The lease is released when it has returned (trap 60).
         case cancelWork
-        /// The work watches the stop signal, and returns by itself within its grace.
+        /// The work has asked for a grace, and returns by itself within it.
         case awaitWork
         /// Do nothing. The caller that runs the work releases the lease.
         case leaveToOwner
@@ -37,7 +37,7 @@ extension TenureValidity {
         guard isWorking else { return isScoped ? .leaveToOwner : .release }
         // An administrator who ends the lease has chosen its grace.
         if let grace, pendingEndReason == nil { graceEnd = min(graceEnd, now + grace) }
-        return observesStop ? .awaitWork : .cancelWork
+        return finishesInGrace ? .awaitWork : .cancelWork
     }
 
     /// Makes the lease unusable, before its holder releases or transfers it. Returns false if it already is.

@@ -33,8 +33,8 @@ package struct TenureValidity: Hashable, Sendable {
     package var recordsSuccess = false
     /// Whether the program has no reference to the lease any more, and did not release it.
     package var isDropped = false
-    /// Whether the work has ever looked at the stop signal. An orderly stop does not interrupt such work.
-    package var observesStop = false
+    /// Whether an orderly stop leaves the work uninterrupted until its grace ends.
+    package var finishesInGrace = false
     /// Whether the work was asked to stop. New work is cancelled at once.
     package internal(set) var isStopRequested = false
     /// Why the holder has given the lease up itself, if it has. The work can no longer use it, but has lost nothing.

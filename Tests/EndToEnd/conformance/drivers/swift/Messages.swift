@@ -22,13 +22,14 @@ struct Command: Decodable {
     let steps, failAtEnd, force, contended, forget: Bool?
 
     var ttl: Duration { .milliseconds(ttlMs ?? 15_000) }
-    var grace: Duration { .milliseconds(graceMs ?? 10_000) }
+    var grace: Duration { .milliseconds(graceMs ?? (finishMs == nil ? 0 : 10_000)) }
     var progressTimeout: Duration? { progressTimeoutMs.map { .milliseconds($0) } }
     var lockDelay: Duration { .milliseconds(lockDelayMs ?? 0) }
     var errorPolicy: ErrorPolicy { onError == "stop" ? .stop : .retry }
     /// Swift cannot leave out single arguments at run time. So only commands without any option test the defaults.
     var usesDefaults: Bool {
-        [ttlMs, graceMs, progressTimeoutMs, lockDelayMs].allSatisfy { $0 == nil } && onLoss == nil && onError == nil
+        [ttlMs, graceMs, finishMs, progressTimeoutMs, lockDelayMs].allSatisfy { $0 == nil } && onLoss == nil
+            && onError == nil
     }
     var lossPolicy: LossPolicy {
         let delay = Duration.milliseconds(lossAfterMs ?? 10_000)

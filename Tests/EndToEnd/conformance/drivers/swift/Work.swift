@@ -34,7 +34,6 @@ final class Work: Sendable {
         let records = leases.map { lease -> Any in if let text = lease.record?.contentString { text } else { NSNull() }
         }
         latestLeases.withLock { $0[command.id] = leases.first }
-        if command.finishMs != nil { _ = leases[0].isStopping }
         report("started", ["tokens": leases.map { "\($0.token.rawValue)" }, "records": records])
         if command.failNames?.contains(leases[0].name) == true, !Self.recovered.withLock({ $0.contains(command.id) }) {
             throw DriverError(code: "work_failed")

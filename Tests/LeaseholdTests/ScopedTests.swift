@@ -155,6 +155,20 @@ struct ScopedTests {
         await client.close(within: .zero)
     }
 
+    @Test func lossPolicyActsAtTheLossAlthoughTheBodyReturns() async throws {
+        let (node, notified) = (try TestNode(), Gate())
+        let client = try LeaseClient(endpoints: [node.endpoint])
+        await #expect(throws: LeaseLostError.self) {
+            try await client.withLease("scoped/prompt", ttl: .seconds(2), onLoss: .notify { _ in notified.open() }) {
+                _ in
+                await onOwnThread { node.stop() }
+                try? await Task.sleep(for: .seconds(600))
+            }
+        }
+        await notified.wait()
+        await client.close(within: .zero)
+    }
+
     @Test func exitPolicyEndsTheProcess() async throws {
         await #expect(processExitsWith: .exitCode(79)) {
             let node = try TestNode()

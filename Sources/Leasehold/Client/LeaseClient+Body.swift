@@ -65,7 +65,8 @@ extension LeaseClient {
             task.cancel()
         }
         for tenure in tenures { thread.limitWork(under: tenure, options.grace, options.progressTimeout) }
-        end.hasStarted = !tenures.contains { $0.beginWork(.init(cancel: interrupt, policy: options.onLoss)) }
+        let work = SharedTenure.Work(cancel: interrupt, onLoss: LossHandler(options.onLoss))
+        end.hasStarted = !tenures.contains { $0.beginWork(work) }
         var result: Result?
         if end.hasStarted {
             thread.environment?.beginWait()
@@ -83,6 +84,8 @@ extension LeaseClient {
             end.error = LeaseholdError.notDone(.stopped)
         }
         await finishWork(under: tenures, recordsSuccess: recordsSuccess, options.timeout, &end)
+        // The body may have noticed the loss before the client's thread.
+        if end.hasStarted, let loss = end.loss { work.onLoss.handleLoss(loss, thread.callbackQueue) }
         // No caller gets these errors.
         if let tenure = tenures.first, let error = end.error, !Self.reportsInterruption(error),
             end.loss != nil || end.wasStopped && tenure.use != .scoped

@@ -29,8 +29,8 @@ extension LeaseClient {
     ///   - lockDelay: How long the lease stays unavailable after a loss, for resources that cannot check tokens.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
-    ///   - onLoss: What happens if the body does not return after a loss. The next campaign begins when it has
-    ///     returned.
+    ///   - onLoss: What happens at a loss, besides the cancellation of the body. The next campaign begins when
+    ///     the body has returned.
     ///   - onError: Whether an error or a hang of the body ends the call, or lets it become a candidate again.
     ///   - timeout: Limits each request, without the time in the queue. The default is
     ///     ``Configuration/requestTimeout``.

@@ -26,7 +26,7 @@ extension LeaseClient {
     ///   - budget: How many members of a service may be unavailable when the lease is granted.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
-    ///   - onLoss: What happens if the body does not return after a loss.
+    ///   - onLoss: What happens at a loss, besides the cancellation of the body.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release. The default is
     ///     ``Configuration/requestTimeout``.
     ///   - body: The work under the lease.
@@ -65,7 +65,7 @@ extension LeaseClient {
     ///     day. It does not apply after a release.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
-    ///   - onLoss: What happens if the body does not return after a loss.
+    ///   - onLoss: What happens at a loss, besides the cancellation of the body.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
     ///   - body: The work under the lease.
     /// - Returns: The result of the body.
@@ -101,7 +101,7 @@ extension LeaseClient {
     ///   - budget: How many members of a service may be unavailable when the permit is granted.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
-    ///   - onLoss: What happens if the body does not return after a loss.
+    ///   - onLoss: What happens at a loss, besides the cancellation of the body.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
     ///   - body: The work under the permit.
     /// - Returns: The result of the body.

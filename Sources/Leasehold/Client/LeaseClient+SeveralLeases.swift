@@ -25,7 +25,7 @@ extension LeaseClient {
     ///   - lockDelay: How long a lease stays unavailable after a loss.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
-    ///   - onLoss: What happens if the body does not return after a loss. It applies to each lost lease.
+    ///   - onLoss: What happens at a loss, besides the cancellation of the body.
     ///   - timeout: Limits each acquire, without the time in the queue, and the release.
     ///   - body: The work. It gets one lease for each name, in the order of `names`.
     /// - Returns: The result of the body.
@@ -77,7 +77,7 @@ extension LeaseClient {
         _ names: [String], _ options: (String) -> AcquireOptions, _ timeout: Duration?
     ) async -> (tenures: [SharedTenure], failure: (any Error)?) {
         let task = BodyTask()
-        let work = SharedTenure.Work(cancel: { task.cancel() }, policy: .waitForBody)
+        let work = SharedTenure.Work(cancel: { task.cancel() })
         var tenures: [SharedTenure] = []
         do {
             try await task.run(

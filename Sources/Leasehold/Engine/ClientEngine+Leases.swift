@@ -60,7 +60,9 @@ extension ClientEngine {
             thread.callbackQueue.notify(
                 .ending(name: name, token: token, TenureEndReason(reason), remaining: remaining))
             guard isFirst else { return }
-            if let work = tenure.work { thread.callbackQueue.run(work.cancel) } else { stopWork(under: tenure, now) }
+            guard let work = tenure.work else { return stopWork(under: tenure, now) }
+            work.onLoss.handleLoss(tenure.lostError(TenureEndReason(reason)), thread.callbackQueue)
+            thread.callbackQueue.run(work.cancel)
         case .expired: endLostTenure(tenure, .expiredLocally, now)
         case .lost(let reason):
             if unscopedTenures[text: name]?.tenure === tenure { unscopedTenures[text: name] = nil }

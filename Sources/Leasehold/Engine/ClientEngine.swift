@@ -25,7 +25,7 @@ struct ClientEngine: ~Copyable {
     struct CancelledBody {
         let tenure: SharedTenure
         let loss: LeaseLostError
-        let policy: LossPolicy
+        let onLoss: LossHandler
         /// When its loss policy applies.
         let deadline: MonotonicTime
     }
@@ -345,10 +345,10 @@ struct ClientEngine: ~Copyable {
     mutating func cancelBody(
         _ work: SharedTenure.Work, of tenure: SharedTenure, _ loss: LeaseLostError, _ now: MonotonicTime
     ) {
+        work.onLoss.handleLoss(loss, thread.callbackQueue)
         thread.callbackQueue.run(work.cancel)
-        let deadline = now + Nanoseconds(work.policy.delay)
-        cancelledBodies.append(
-            CancelledBody(tenure: tenure, loss: loss, policy: work.policy, deadline: deadline))
+        let deadline = now + Nanoseconds(work.onLoss.delay)
+        cancelledBodies.append(CancelledBody(tenure: tenure, loss: loss, onLoss: work.onLoss, deadline: deadline))
     }
 
     /// Applies the loss policy of each body whose delay has ended.
@@ -360,14 +360,7 @@ struct ClientEngine: ~Copyable {
             guard body.tenure.isWorking else { return true }
             guard now >= body.deadline else { return false }
             callbackQueue.warn(.bodyStillRunning(body.loss))
-            let loss = body.loss
-            switch body.policy.action {
-            case .nothing: break
-            case .notify(let action): callbackQueue.runOnOwnThread { action(loss) }
-            case .exitProcess:
-                CurrentProcess.exitImmediately(
-                    79, message: "leasehold: \(loss), and its body did not return: exiting")
-            }
+            body.onLoss.act(on: body.loss, callbackQueue)
             return true
         }
     }

@@ -33,7 +33,7 @@ extension LeaseClient {
     ///   - wait: How long to wait while another client holds the lease.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
-    ///   - onLoss: What happens if the body does not return after a loss.
+    ///   - onLoss: What happens at a loss, besides the cancellation of the body.
     ///   - timeout: Limits the acquire, without the time in the queue, and the release.
     ///   - body: The work. It can read ``Lease/occurrence``.
     /// - Returns: The result of the body, or the run that has completed the occurrence.

@@ -27,7 +27,7 @@ extension Lease {
             _ = tenure.stop()
             task.cancel()
         }
-        let work = SharedTenure.Work(cancel: interrupt, policy: .waitForBody)
+        let work = SharedTenure.Work(cancel: interrupt)
         if tenure.beginWork(work) { task.cancel() }
         let result: Result
         do {

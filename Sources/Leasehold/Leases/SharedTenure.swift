@@ -48,7 +48,7 @@ final class SharedTenure: Sendable {
     struct Work: Sendable {
         /// Cancels the body. This runs code of the user.
         let cancel: @Sendable () -> Void
-        let policy: LossPolicy
+        var onLoss = LossHandler(.waitForBody)
     }
 
     enum Status {

@@ -41,7 +41,7 @@ extension LeaseClient {
     ///   - ttl: How long the partitions of a worker that has died stay without an owner.
     ///   - grace: How long the body may finish after ``Lease/isStopping`` was set. With zero, it is cancelled at once.
     ///   - progressTimeout: The body hangs if it neither checks its lease nor saves for this time.
-    ///   - onLoss: What happens if a body does not return after a loss.
+    ///   - onLoss: What happens at a loss, besides the cancellation of the body.
     ///   - onError: Whether an error or a hang of a body ends the call, or lets the body run again.
     ///   - timeout: Limits each request, without the time in a queue. The default is ``Configuration/requestTimeout``.
     ///   - body: The work on one partition. Bodies run concurrently, each in a task of its own.

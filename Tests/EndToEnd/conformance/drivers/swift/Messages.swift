@@ -32,7 +32,7 @@ struct Command: Decodable {
             && onError == nil
     }
     var lossPolicy: LossPolicy {
-        let delay = Duration.milliseconds(lossAfterMs ?? 10_000)
+        let delay = Duration.milliseconds(lossAfterMs ?? 0)
         return switch onLoss {
         case "call": .notify(after: delay) { emit("loss_handled", ["id": id, "reason": $0.reason.code]) }
         case "exit": .exitProcess(after: delay)

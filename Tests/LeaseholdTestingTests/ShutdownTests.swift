@@ -332,4 +332,24 @@ struct ShutdownTests {
         await client.close(within: .zero)
         #expect(try await leader.value == nil)
     }
+
+    @Test(.timeLimit(.minutes(5))) func serverDrainsBeforeItsServicesStopAndClosesAfterThem() async throws {
+        let cluster = InMemoryCluster()
+        let (client, leads, stops) = (cluster.client(), Signal<Void>(), Signal<Bool>())
+        try await client.serve(shutdownLimit: .seconds(3_600)) {
+            await leads.next()
+        } stop: {
+            stops.send(client.isDraining)
+        } services: {
+            try await client.runService {
+                try await client.lead("leader") { lease in
+                    leads.send()
+                    try await lease.waitUntilStopping()
+                }
+            }
+            #expect(await stops.next())
+            try await client.withLease("last-request") { _ in }
+        }
+        await #expect(throws: LeaseholdError.notDone(.stopped)) { try await client.withLease("late") { _ in } }
+    }
 }

@@ -23,42 +23,17 @@ struct LeaseMetrics: LeaseClient.EventHandler {
 }
 
 /// Runs services that use leases, in any order.
-///
-/// When the process shuts down, others first stop finding it. Then the services end, and at last the client. Services
-/// that still run after the grace period are cancelled.
 struct LeaseServices: Service {
     let client: LeaseClient
-    let gracePeriod: Duration
     private let group: ServiceGroup
 
-    init(_ services: [any Service], client: LeaseClient, gracePeriod: Duration = .seconds(20), logger: Logger) {
+    init(_ services: [any Service], client: LeaseClient, logger: Logger) {
         self.client = client
-        self.gracePeriod = gracePeriod
         group = ServiceGroup(services: services.map { InTurn(service: $0, client: client) }, logger: logger)
     }
 
     func run() async throws {
-        // Detached, because a child task would shut down at once, together with this one.
-        let services = Task.detached { [group] in try await group.run() }
-        let result = await withTaskCancellationHandler {
-            await withGracefulShutdownHandler {
-                await services.result
-            } onGracefulShutdown: {
-                Task {
-                    await client.drain()
-                    await group.triggerGracefulShutdown()
-                }
-                Task {
-                    try? await Task.sleep(for: gracePeriod)
-                    services.cancel()
-                }
-            }
-        } onCancel: {
-            services.cancel()
-        }
-        // In a task of its own, because a cancelled task would not wait for the releases.
-        await Task { await client.close() }.value
-        try result.get()
+        try await client.serve(until: gracefulShutdown, stop: group.triggerGracefulShutdown) { try await group.run() }
     }
 }
 
@@ -68,16 +43,7 @@ private struct InTurn: Service {
     let client: LeaseClient
 
     func run() async throws {
-        do {
-            try await withTaskCancellationHandler {
-                try await service.run()
-            } onCancel: {
-                // Work that ignores its cancellation loses its lease, and then its loss policy applies.
-                Task { await client.close(within: .seconds(1)) }
-            }
-        } catch  where client.isDraining {
-            guard error is CancellationError || error as? LeaseholdError == .notDone(.stopped) else { throw error }
-        }
+        try await client.runService { try await service.run() }
         if client.isDraining { try await gracefulShutdown() }
     }
 }

@@ -337,7 +337,7 @@ struct ShutdownTests {
         let cluster = InMemoryCluster()
         let (client, leads, stops) = (cluster.client(), Signal<Void>(), Signal<Bool>())
         try await client.serve(shutdownLimit: .seconds(3_600)) {
-            await leads.next()
+            _ = await leads.next()
         } stop: {
             stops.send(client.isDraining)
         } services: {
@@ -347,7 +347,7 @@ struct ShutdownTests {
                     try await lease.waitUntilStopping()
                 }
             }
-            #expect(await stops.next())
+            #expect(await stops.next() == true)
             try await client.withLease("last-request") { _ in }
         }
         await #expect(throws: LeaseholdError.notDone(.stopped)) { try await client.withLease("late") { _ in } }

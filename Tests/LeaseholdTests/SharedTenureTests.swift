@@ -98,19 +98,18 @@ struct SharedTenureTests {
     }
 
     @Test func workBegunAfterTheEndIsCancelled() {
-        let policy = LossPolicy.waitForBody
         let (lost, stopping, given) = (
             tenure(heldFor: .zero), tenure(heldFor: .seconds(60)), tenure(heldFor: .seconds(60))
         )
         #expect(lost.end(.expired) != nil)
-        #expect(lost.beginWork(SharedTenure.Work(cancel: {}, policy: policy)))
+        #expect(lost.beginWork(SharedTenure.Work(cancel: {})))
         #expect(stopping.withValidity { validity, now in validity.stop(now: now) } == .leaveToOwner)
-        #expect(stopping.beginWork(SharedTenure.Work(cancel: {}, policy: policy)))
+        #expect(stopping.beginWork(SharedTenure.Work(cancel: {})))
         #expect(stopping.isWorking)
         #expect(stopping.finishWork() == nil)
         #expect(!stopping.isWorking)
         #expect(given.release())
-        #expect(!given.beginWork(SharedTenure.Work(cancel: {}, policy: policy)))
+        #expect(!given.beginWork(SharedTenure.Work(cancel: {})))
         #expect(given.finishWork() == nil)
         #expect(lost.finishWork() == .expired)
     }

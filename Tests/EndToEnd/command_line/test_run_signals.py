@@ -30,13 +30,11 @@ def cluster(module_stage):
 
 
 def start_server(stage, cluster, folder, *flags):
-    def reset_signals():
-        for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
-            signal.signal(number, signal.SIG_DFL)
-
-    words = [stage.binary, "run", folder.name, "--ttl", "10m", *flags, "--", sys.executable, "-c", SERVER]
+    # The signals may be ignored, if the tests run in the background.
+    words = ["env", "--default-signal", stage.binary, "run", folder.name, "--ttl", "10m", *flags]
+    words += ["--", sys.executable, "-c", SERVER]
     environment = dict(os.environ, LEASEHOLD_ENDPOINTS=cluster.endpoints)
-    runner = processes.start(words, cwd=folder, env=environment, preexec_fn=reset_signals)
+    runner = processes.start(words, cwd=folder, env=environment)
     wait_for(lambda: all((folder / f"{role}-ready").exists() for role in ("server", "worker")), 30, "the start")
     return runner
 

@@ -157,7 +157,7 @@ def test_rule18_error_of_work_that_moves_is_only_a_warning(lab):
     second = join(lab, count=2)
     wait_for_shares([first, second], [1, 1])
     for tenure in first.tenures:
-        assert not tenure.interruption, "a move has interrupted work that looks at stopping"
+        assert not tenure.interruption, "a move has interrupted work that has a grace"
         if tenure.is_working:
             tenure.check_held(1)
         else:

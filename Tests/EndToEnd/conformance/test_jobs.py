@@ -123,6 +123,31 @@ def test_rule31_occurrence_follows_the_calendar_of_its_zone(lab):
     job(lab, driver, once_per="day", zone="Europe/Atlantis").error("usage")
 
 
+@pytest.mark.short
+def test_rule31_occurrence_is_named_by_the_latest_firing(lab):
+    driver, now = lab.start(), datetime.datetime.now(zoneinfo.ZoneInfo("Asia/Kolkata"))
+    soon, later, day = now + datetime.timedelta(seconds=30), now + datetime.timedelta(hours=2), datetime.timedelta(days=1)
+    weekday = ("mon", "TUE", "Wed", "thu", "FRI", "Sat", "sun")[later.weekday()]
+    for period, at, expected in [
+        ("day", f"{later:%H:%M}", f"{later - day:%Y-%m-%d}"),
+        # This firing has just passed, or is within the tolerance.
+        ("day", f"{soon.hour}:{soon:%M}", f"{soon:%Y-%m-%d}"),
+        ("week", f"{weekday} {later:%H:%M}", f"{later - 7 * day:%G-W%V}"),
+        ("month", f"{later.day} {later:%H:%M}", f"{later.replace(day=1) - day:%Y-%m}"),
+    ]:
+        name = f"{lab.name}/{len(driver.calls)}/{period}"
+        call = driver.send("job", name=name, ttl_ms=60_000, once_per=period, at=at, zone="Asia/Kolkata")
+        assert check_runs(call) == expected, f"the occurrence for {at} is wrong"
+        assert lab.line.value(None, "job", "list", name)[0]["done"] == [expected], "the cluster has another occurrence"
+
+
+def test_rule31_invalid_firing_time_is_refused(lab):
+    driver = lab.start()
+    cases = [("day", "24:00"), ("day", "Sun 22:00"), ("week", "22:00"), ("month", "32 22:00")]
+    for keys in [{"at": "22:00"}, *({"once_per": period, "at": at} for period, at in cases)]:
+        job(lab, driver, fail_names=[lab.name], **keys).error("usage")
+
+
 @pytest.mark.timeout(150)
 def test_rule31_wait_through_an_outage_does_not_change_the_occurrence(lab):
     driver, proxy = lab.start_behind_proxy(timeout=2)

@@ -85,6 +85,18 @@ def test_rule09_wait_covers_an_outage_that_has_already_begun(lab, fault):
 
 
 @pytest.mark.for_run
+@pytest.mark.parametrize("is_connected", [False, True], ids=["new", "connected"])
+def test_rule09_short_wait_is_short_in_an_outage(lab, is_connected):
+    driver, proxy = lab.start_behind_proxy()
+    if is_connected:
+        driver.hold(f"{lab.name}/first").started()
+    proxy.silence()
+    call = driver.hold(lab.name, wait=0.2)
+    call.error(*NO_ANSWER)
+    assert 0.9 < call.duration < 2, f"the wait of 0.2 s took {call.duration:.1f} s"
+
+
+@pytest.mark.for_run
 def test_rule09_waiter_keeps_its_place_when_its_node_is_silent(lab):
     first = lab.start().hold(lab.name)
     first.started()
@@ -144,6 +156,65 @@ def test_rule09_dead_standby_delays_a_handover_by_at_most_its_ttl(lab):
     standby.kill()
     first.finish()
     assert last.started().started_at - first.done["time"] < 4 + 2
+
+
+@pytest.mark.for_run
+@pytest.mark.parametrize("op", ["hold", "job"])
+def test_rule09_dead_waiter_costs_at_most_15_seconds(lab, op):
+    first = lab.start().hold(lab.name)
+    first.started()
+    waiter, keys = lab.start(), {"names": [lab.name]} if op == "hold" else {"name": lab.name, "once_for": "once"}
+    waiter.send(op, ttl_ms=60_000, wait_ms="forever", **keys)
+    lab.wait_for_claims(1, 1)
+    last = lab.start().hold(lab.name, wait="forever")
+    lab.wait_for_claims(1, 2)
+    waiter.kill()
+    first.finish()
+    wait_for(lambda: last.tenures, 15 + 2, "the start of the live waiter")
+
+
+@pytest.mark.for_run
+def test_rule09_waiter_with_a_long_ttl_keeps_its_place(lab):
+    first = lab.start().hold(lab.name)
+    first.started()
+    call = lab.start().hold(lab.name, ttl=600, wait="forever")
+    lab.wait_for_claims(1, 1)
+    lab.caller().post("acquire", 202, name=lab.name, ttl="10m", wait="forever", block=False)
+    time.sleep(20)
+    first.finish()
+    wait_for(lambda: call.tenures, 5, "the start of the first waiter")
+
+
+def start_after_a_wait(lab, way):
+    """Returns a call with a TTL of 36 s that has waited. A third of that TTL is less than the TTL of a waiter."""
+    first = lab.start().hold(lab.name)
+    first.started()
+    (driver, proxy), arrival = lab.start_behind_proxy(timeout=TIMEOUT), threading.Event()
+    if way == "repeated":
+        # The client learns of the grant from a retry of its acquire.
+        proxy.once(lab.name, RESET_AT_RESPONSE, then=Fault(delay=arrival))
+    call = driver.hold(lab.name, ttl=36, wait="forever")
+    lab.wait_for_claims(1, 1)
+    first.finish()
+    arrival.set()
+    call.started()
+    return call
+
+
+@pytest.mark.short
+@pytest.mark.for_run
+@pytest.mark.parametrize("way", ["waiting", "repeated"])
+def test_rule09_work_of_a_waiter_starts_with_the_full_ttl(lab, way):
+    start_after_a_wait(lab, way)
+    assert lab.lease()["holders"][0]["remaining_ms"] > 18_000, "the work has started with the TTL of a waiter"
+
+
+@pytest.mark.parametrize("way", ["waiting", "repeated"])
+def test_rule09_validity_after_a_wait_ends_before_the_deadline(lab, way):
+    inspection = start_after_a_wait(lab, way).send("inspect")
+    valid_until = inspection.sent_at + inspection.result()["valid_for_ms"] / 1000
+    remaining = lab.lease()["holders"][0]["remaining_ms"] / 1000
+    assert valid_until < time.monotonic() + remaining, "the validity exceeds the deadline"
 
 
 @pytest.mark.short

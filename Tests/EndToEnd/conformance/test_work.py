@@ -1,6 +1,8 @@
 """Rules 27 to 29: work that stops, fails or hangs."""
 
+import contextlib
 import itertools
+import subprocess
 import time
 
 import pytest
@@ -8,10 +10,12 @@ import pytest
 from harness.driver import HANG_MS, TIMEOUT
 from harness.timing import wait_for
 
+interrupts_work = pytest.mark.not_for("threads", reason="a thread has no interruption other than a loss")
+
 
 @pytest.mark.short
 @pytest.mark.for_run(is_short=True)
-def test_rule27_work_that_looks_at_stopping_finishes_without_an_interruption(lab):
+def test_rule27_work_with_a_grace_finishes_without_an_interruption(lab):
     driver = lab.start()
     call = driver.lead(lab.name, finish_ms=300, save_at_end="finished")
     tenure = call.started()
@@ -30,14 +34,27 @@ def test_rule27_lease_is_renewed_during_the_grace(lab):
     lab.wait_for_claims(0)
 
 
-def test_rule27_work_that_never_looks_at_stopping_is_interrupted_at_once(lab):
+@pytest.mark.parametrize("has_read_stopping", [False, True], ids=["unread", "read"])
+def test_rule27_work_without_a_grace_is_interrupted_at_once(lab, has_read_stopping):
     driver = lab.start()
-    call = driver.lead(lab.name, grace_ms=HANG_MS, steps=False)
+    call = driver.lead(lab.name, steps=False)
     tenure = call.started()
+    if has_read_stopping:
+        assert not call.send("inspect").result()["stopping"]
     driver.send("close")
-    assert tenure.wait_for_interruption()["reason"] is None, "an orderly stop is no loss"
+    assert tenure.wait_for_interruption()["reason"] is None, "the stop has not interrupted the work"
     call.result()
     assert not driver.messages, "warnings without a fault"
+
+
+@interrupts_work
+def test_rule27_grace_applies_to_work_that_never_reads_stopping(lab):
+    driver = lab.start()
+    tenure = driver.hold(lab.name, grace_ms=1000, steps=False).started()
+    close = driver.send("close")
+    interruption = tenure.wait_for_interruption()
+    assert interruption["time"] - close.sent_at > 0.95, "the work has not had its grace"
+    assert interruption["reason"] == "hung"
 
 
 def test_rule27_loss_gets_no_grace(lab):
@@ -162,6 +179,16 @@ def test_rule29_lease_of_work_that_outlasts_its_grace_expires(lab):
     assert tenure.interruption["time"] - close.sent_at > 0.95, "the work has not had its grace"
 
 
+def test_rule29_work_without_a_grace_hangs_10_seconds_after_a_stop(lab):
+    driver = lab.start()
+    driver.hold(lab.name, ttl=4, cleanup_ms=HANG_MS).started()
+    close = driver.send("close")
+    assert 9.9 < close.duration < 14, f"close has waited for {close.duration:.1f} s"
+    driver.wait_for_warning("hung")
+    lab.wait_for_claims(0)
+    assert lab.end_reasons() == ["expired"], "the lease of hanging work was released"
+
+
 @pytest.mark.parametrize("on_error", ["retry", "stop"])
 def test_rule29_hang_of_a_leader_counts_as_a_failure(lab, on_error):
     keys = {"on_error": "stop"} if on_error == "stop" else {}
@@ -172,7 +199,64 @@ def test_rule29_hang_of_a_leader_counts_as_a_failure(lab, on_error):
         assert call.started(4).started_at - call.tenures[2].stopped_at > 0.38, "the leader has not backed off"
 
 
-def test_rule29_loss_policy_calls_its_function_only_for_work_that_has_not_returned(lab):
+def lose(lab, proxy, call, cause):
+    """Makes a call with a TTL of 3 s, or of 10 minutes for the cause `release`, lose its lease."""
+    if cause == "outage":
+        proxy.silence()
+    else:
+        lab.line.value(None, "revoke", lab.name)
+    if cause == "release":
+        # No renewal is due, so only the release reveals the loss.
+        call.send("finish")
+
+
+@pytest.mark.parametrize("cause", ["revoke", "outage", "release"])
+def test_rule29_loss_policy_calls_its_function_once_although_the_work_returns_promptly(lab, cause):
+    driver, proxy = lab.start_behind_proxy()
+    call = driver.hold(lab.name, ttl=600 if cause == "release" else 3, on_loss="call")
+    call.started()
+    lose(lab, proxy, call, cause)
+    reason = call.error("lost")["reason"]
+    wait_for(lambda: call.handled_losses, 5, "the call of the function")
+    time.sleep(0.5)
+    assert [event["reason"] for event in call.handled_losses] == [reason], "the function was not called once"
+
+
+@pytest.mark.short
+def test_rule29_loss_policy_acts_at_a_hang_but_not_at_a_transfer_or_a_stop(lab):
+    driver = lab.start()
+    hanging = driver.hold(f"{lab.name}/hanging", progress_timeout_ms=100, steps=False, on_loss="call")
+    transferring, stopping = (driver.hold(name, on_loss="call") for name in (lab.name, f"{lab.name}/stopping"))
+    wait_for(lambda: hanging.handled_losses, 5, "the call of the function")
+    transferring.started()
+    stopping.started()
+    waiter = lab.caller().post("acquire", 202, name=lab.name, ttl="10m", wait="forever", block=False)
+    transferring.send("transfer", claim=waiter["claim"]).result()
+    transferring.ended()
+    driver.send("close").result()
+    stopping.ended()
+    time.sleep(0.2)
+    assert not transferring.handled_losses + stopping.handled_losses, "the function was called without a loss"
+
+
+@pytest.mark.parametrize(("cause", "cleanup_ms"), [("revoke", 0), ("revoke", HANG_MS), ("outage", HANG_MS), ("release", 0)])
+def test_rule29_loss_policy_exits_before_the_call_returns_and_the_next_holder_starts(lab, cause, cleanup_ms):
+    driver, proxy = lab.start_behind_proxy(DRIVER_LOG="blocked")
+    call = driver.hold(lab.name, ttl=600 if cause == "release" else 3, on_loss="exit", cleanup_ms=cleanup_ms)
+    call.started()
+    rival = lab.queue_rival()
+    lose(lab, proxy, call, cause)
+    rival.started()
+    # The release itself reveals that loss. After an outage, a busy machine can delay the timer of the library.
+    seconds = {"revoke": 0, "outage": 1, "release": 5}[cause]
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        driver.process.wait(seconds)
+    assert driver.process.poll() == 79, "the process runs beside the next holder"
+    driver.kill()
+    assert not call.done, "the call has returned before the exit"
+
+
+def test_rule29_delayed_loss_policy_calls_its_function_only_for_work_that_has_not_returned(lab):
     driver, keys = lab.start(), {"progress_timeout_ms": 300, "steps": False, "on_loss": "call", "loss_after_ms": 2000}
     returning = driver.hold(f"{lab.name}/returning", **keys)
     returning.error("lost")

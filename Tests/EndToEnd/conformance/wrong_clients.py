@@ -1,5 +1,6 @@
 """Planted bugs in the Python library. Each breaks one rule, and one test must catch it."""
 
+from conformance.wrong_clients_for_waiters import WRONG_CLIENTS_FOR_WAITERS
 from conformance.wrong_clients_for_work import WRONG_CLIENTS_FOR_WORK
 from harness.wrong_client import WrongClient
 
@@ -44,7 +45,7 @@ WRONG_CLIENTS = [
         "rule03_returns_the_result_after_a_loss",
         "rule03_loss_is_signalled_to_work_that_never_checks",
         "did not fail with lost",
-        [("_blocks.py", "self._loss or self._activity.interruption", "self._activity.interruption")],
+        [("_blocks.py", "loss or self._activity.interruption", "self._activity.interruption")],
         is_short=True,
     ),
     WrongClient(
@@ -101,7 +102,7 @@ WRONG_CLIENTS = [
         "rule05_acquires_at_a_silent_node",
         "rule05_first_request_passes_a_silent_node",
         "the grant is late",
-        [(CLAIMS, "silence=min(claim.silence, options.timeout / 4)", "silence=6.0")],
+        [(CLAIMS, "silence=min(claim.silence, seconds / 4)", "silence=6.0")],
     ),
     WrongClient(
         "rule06_retries_without_backoff",
@@ -261,10 +262,10 @@ WRONG_CLIENTS = [
         [
             (
                 "_blocks.py",
-                "is_shutdown = self._was_cancelled",
+                "return self._end_command(self._finish_work(",
                 "for claim in self._activity.claims if error else []:\n"
                 "            claim.id = None\n"
-                "        is_shutdown = self._was_cancelled",
+                "        return self._end_command(self._finish_work(",
             )
         ],
     ),
@@ -560,5 +561,6 @@ WRONG_CLIENTS = [
         [(REQUESTS, "self._instances.retire(request.instance)", "pass")],
         case="key_reused",
     ),
+    *WRONG_CLIENTS_FOR_WAITERS,
     *WRONG_CLIENTS_FOR_WORK,
 ]

@@ -18,9 +18,29 @@ WRONG_CLIENTS_FOR_WORK = [
     ),
     WrongClient(
         "rule27_has_one_signal",
-        "rule27_work_that_looks_at_stopping_finishes_without_an_interruption",
+        "rule27_work_with_a_grace_finishes_without_an_interruption",
         "the work was interrupted",
-        [("_blocks.py", "if activity.watches_stopping:", "if False:")],
+        [("_blocks.py", "if activity.options.work.grace:", "if False:")],
+    ),
+    WrongClient(
+        "rule27_gives_a_grace_after_a_read_of_stopping",
+        "rule27_work_without_a_grace_is_interrupted_at_once",
+        "the stop has not interrupted the work",
+        [
+            (
+                "_lease.py",
+                "return AsyncStateEvent(self._session, self._hold, self._stopping",
+                "self._hold.read = 1; return AsyncStateEvent(self._session, self._hold, self._stopping",
+            ),
+            ("_blocks.py", "if activity.options.work.grace:", 'if hasattr(activity, "read"):'),
+        ],
+        case="read",
+    ),
+    WrongClient(
+        "rule27_ignores_the_grace",
+        "rule27_grace_applies_to_work_that_never_reads_stopping",
+        "the work has not had its grace",
+        [("_blocks.py", "if activity.options.work.grace:", "if False:")],
     ),
     WrongClient(
         "rule27_closes_without_waiting",
@@ -33,7 +53,7 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule27_fails_at_an_error_in_a_stop",
         "rule27_error_in_an_orderly_stop_is_a_warning_for_a_leader_and_the_result_of_a_block",
         "'code': 'work_failed'",
-        [("_work.py", "block._has_failed and options.work", "options.work")],
+        [("_work.py", "outcome.has_failed and options.work", "options.work")],
     ),
     WrongClient(
         "rule28_ends_at_the_first_error",
@@ -55,9 +75,48 @@ WRONG_CLIENTS_FOR_WORK = [
     ),
     WrongClient(
         "rule29_applies_the_loss_policy_at_once",
-        "rule29_loss_policy_calls_its_function_only_for_work_that_has_not_returned",
+        "rule29_delayed_loss_policy_calls_its_function_only_for_work_that_has_not_returned",
         "the function was called early",
         [("_core/hold.py", "now + self.options.work.loss_delay", "now")],
+    ),
+    WrongClient(
+        "rule29_takes_no_grace_for_a_hang",
+        "rule29_work_without_a_grace_hangs_10_seconds_after_a_stop",
+        "close has waited for",
+        [("_core/hold.py", " or _STOP_TIMEOUT", "")],
+    ),
+    WrongClient(
+        "rule29_delays_the_function_by_default",
+        "rule29_loss_policy_calls_its_function_once_although_the_work_returns_promptly",
+        "the call of the function",
+        [("_options.py", " if on_loss is None else 0.0", "")],
+        case="revoke",
+    ),
+    WrongClient(
+        "rule29_ignores_a_loss_at_the_release",
+        "rule29_loss_policy_calls_its_function_once_although_the_work_returns_promptly",
+        "the call of the function",
+        [("_core/hold.py", "self._handle_loss(None, error, now)", "self.loss = error")],
+        case="release",
+    ),
+    WrongClient(
+        "rule29_delays_the_exit_by_default",
+        "rule29_loss_policy_exits_before_the_call_returns_and_the_next_holder_starts",
+        "the process runs beside the next holder",
+        [("_options.py", " if on_loss is None else 0.0", "")],
+        case="revoke-300000",
+    ),
+    WrongClient(
+        "rule29_takes_a_stop_for_a_loss",
+        "rule29_loss_policy_acts_at_a_hang_but_not_at_a_transfer_or_a_stop",
+        "the function was called without a loss",
+        [
+            (
+                "_core/hold.py",
+                "self._fail(self.interruption, now)",
+                'self._fail(self.interruption, now)\n        self._handle_loss(None, LeaseLostError("", "hung"), now)',
+            )
+        ],
     ),
     WrongClient(
         "rule30_ignores_the_roll_call",
@@ -83,6 +142,18 @@ WRONG_CLIENTS_FOR_WORK = [
         "rule31_occurrence_follows_the_calendar_of_its_zone",
         "in [",
         [("_options.py", "_find_zone(zone))", "_find_zone(None))")],
+    ),
+    WrongClient(
+        "rule31_ignores_the_firing_time",
+        "rule31_occurrence_is_named_by_the_latest_firing",
+        "the occurrence for",
+        [("_options.py", "if at is None else", "if True else")],
+    ),
+    WrongClient(
+        "rule31_accepts_a_firing_time_without_a_period",
+        "rule31_invalid_firing_time_is_refused",
+        "did not fail with usage",
+        [("_options.py", " or at is not None", "")],
     ),
     WrongClient(
         "rule32_signals_after_the_transfer",

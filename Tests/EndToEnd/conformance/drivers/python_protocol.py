@@ -85,8 +85,10 @@ def seconds(milliseconds):
 
 def options(command):
     """Returns the keyword arguments for a command. A missing key leaves the library's default."""
-    same = ("value", "on_error", "once_for", "zone", "max_attempts", "force", "capacity")
+    same = ("value", "on_error", "once_for", "at", "zone", "max_attempts", "force", "capacity")
     keywords = {key: command[key] for key in same if command.get(key) is not None}
+    if "finish_ms" in command:
+        keywords["grace"] = 10
     for key in ("ttl", "wait", "grace", "progress_timeout", "lock_delay", "loss_after"):
         if f"{key}_ms" in command:
             keywords["on_loss_after" if key == "loss_after" else key] = seconds(command[f"{key}_ms"])

@@ -17,6 +17,7 @@ TEXTS = {
     "value": "--value",
     "count": "--partitions",
     "once_for": "--once-for",
+    "at": "--at",
     "zone": "--zone",
     "max_attempts": "--max-attempts",
 }
@@ -35,6 +36,8 @@ def arguments(command):
         yield from ("--wait", "forever")
     if timeout := os.environ.get("DRIVER_TIMEOUT_MS"):
         yield from ("--timeout", f"{timeout}ms")
+    if "finish_ms" in command and "grace_ms" not in command:
+        yield from ("--grace", "10s")
     for key, value in command.items():
         if key in DURATIONS:
             yield from (DURATIONS[key], duration(value))

@@ -34,7 +34,7 @@ def error_of(function, *arguments):
 
 def uninterruptible(client, name, work):
     """Works until `exit_process` ends it."""
-    with client.lease(name, ttl=SHORT_TTL, lock_delay=LOCK_DELAY, on_loss=leasehold.exit_process, on_loss_after=0):
+    with client.lease(name, ttl=SHORT_TTL, lock_delay=LOCK_DELAY, on_loss=leasehold.exit_process):
         report("holds")
         if work == "native":
             # PyDLL keeps the GIL.
@@ -55,7 +55,7 @@ def sleeper(client, name):
 
 def outlive(client):
     """Holds a lease with `exit_process` for longer than its TTL, and goes on for longer than that afterwards."""
-    with client.lease("python/outlive", ttl=SHORT_TTL, on_loss=leasehold.exit_process, on_loss_after=0):
+    with client.lease("python/outlive", ttl=SHORT_TTL, on_loss=leasehold.exit_process):
         time.sleep(SHORT_TTL + 0.2)
     ctypes.PyDLL(None).usleep(int((SHORT_TTL + 0.2) * 1e6))
 
@@ -219,7 +219,7 @@ def application(environment, respond):
 def schedule(lease):
     leading.append(lease)
     has_started.set()
-    lease.lost.wait()
+    lease.stopping.wait()
 
 
 if __name__ == "__main__":

@@ -37,7 +37,7 @@ class AsyncClient(BaseClient):
         await self.close()
 
     async def close(self) -> None:
-        """Like `Client.close`. It cancels work that has never used `stopping`, whose block then raises `stopped`."""
+        """Like `Client.close`. It cancels work that has no `grace`, whose block then raises `stopped`."""
         session, command = self._begin_close(asyncio.current_task())
         await session.clean_up_async(command)
 
@@ -67,10 +67,10 @@ class AsyncClient(BaseClient):
         value: str | bytes | None = None,
         lock_delay: float = 0.0,
         on_error: ErrorPolicy = "retry",
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> Result | None:
         """Like `Client.lead`. The function has a task of its own. Cancelling the call stops it in order."""
         check_async_callback(body, LEAD, "the lease")
@@ -83,20 +83,21 @@ class AsyncClient(BaseClient):
         body: Callable[[AsyncLease], Awaitable[Result]],
         *,
         once_per: Period | None = None,
+        at: str | None = None,
         once_for: str | None = None,
         zone: str | None = None,
         max_attempts: int | None = None,
         force: bool = False,
         ttl: float = 15.0,
         wait: float | None = None,
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> JobResult[Result]:
         """Like `Client.run_job`. The function has a task of its own. Cancelling the call stops it in order."""
         check_async_callback(body, JOB, "the lease")
-        job = job_options(once_per, once_for, zone, max_attempts, force)
+        job = job_options(once_per, at, once_for, zone, max_attempts, force)
         work = work_options(grace, progress_timeout, on_loss, on_loss_after)
         return await self._job_call(name, ttl, wait, job, work).run_async(body)
 
@@ -108,10 +109,10 @@ class AsyncClient(BaseClient):
         *,
         ttl: float = 15.0,
         on_error: ErrorPolicy = "retry",
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> None:
         """Like `Client.run_partitions`, with a task for each partition. Cancelling the call stops them in order."""
         check_async_callback(body, WHAT, "the partition")

@@ -9,7 +9,7 @@ from typing import Any, Callable, Mapping, Sequence
 
 from ._arguments import check_bytes, check_integer, check_seconds, check_text
 from ._blocks import DetachedBlock, LeaseBlock, LeasesBlock, RegistrationBlock
-from ._callers import enclosing_tasks, identify
+from ._callers import identify
 from ._core import calls
 from ._core.claim import JobOptions, Options, WorkOptions
 from ._core.errors import LeaseholdError
@@ -90,10 +90,10 @@ class BaseClient:
         capacity: int = 1,
         shared: bool = False,
         lock_delay: float = 0.0,
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> LeaseBlock:
         """Holds a lease during a `with` or `async with` block, or during each call of a decorated function.
 
@@ -103,10 +103,12 @@ class BaseClient:
         capacity: How many holders this one allows at once, including itself: the size of a semaphore.
         shared: Holds the lease as a reader: beside other readers, but never beside a holder with capacity 1.
         lock_delay: How long the lease stays unavailable after a loss, in seconds.
-        grace: How long the work may take to finish once `stopping` is set, in seconds. Then it hangs: a loss.
+        grace: How long the work may take to finish once `stopping` is set, in seconds. Then it hangs: a loss. Without
+            a grace, a task is cancelled at once, and the work hangs after 10 s.
         progress_timeout: The work also hangs if it calls neither `check` nor `save` for this many seconds.
-        on_loss: Called on another thread if the work has not returned `on_loss_after` seconds after a loss, for
-            example `exit_process`. The default logs a warning.
+        on_loss: Called once at a loss, on another thread, for example `exit_process`. The default logs a warning if
+            the work has not returned after 10 s.
+        on_loss_after: Delays `on_loss` by this many seconds. It is then called only if the work has not returned.
 
         Raises `HeldError` if another client holds the lease, and `LeaseLostError` at the end of the block if the lease
         was lost before. In `async with`, a loss also cancels the task. Raises an error with the code `deadlock` if the
@@ -126,10 +128,10 @@ class BaseClient:
         capacity: int = 1,
         shared: bool = False,
         lock_delay: float = 0.0,
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> LeasesBlock:
         """Holds up to 100 leases during a block, which gets them as a tuple in the order of `names`.
 
@@ -230,7 +232,6 @@ class BaseClient:
         session = self._session()
         session.is_closed = True
         caller = identify(session.runtime.owner(), task)
-        caller = caller._replace(blocks=caller.blocks | enclosing_tasks.get())
         return session, lambda core, ticket, now: core.close(caller, ticket, now)
 
 

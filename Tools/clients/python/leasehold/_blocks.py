@@ -8,13 +8,15 @@ from typing import Any, Callable, Generic, Sequence, TypeVar, cast
 
 from . import _system
 from ._arguments import check_plain_function, is_coroutine_function, refuse_unfinished_result
-from ._callers import current_task, enclosing_tasks
+from ._callers import current_task, identify
 from ._core import cleanups
 from ._core.activity import Activity
+from ._core.claim import Caller
 from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.group import PartitionHold
-from ._core.hold import Hold
+from ._core.hold import Hold, Outcome, WorkState
 from ._core.membership import Membership
+from ._core.tenure import Ending, Tenure
 from ._lease import FORKED, AsyncLease, AsyncPartition, AsyncRegistration, BaseLease, Lease, Partition, Registration
 from ._runtime import wake_listeners
 from ._scope import Scope, Subject, TaskCanceller, cancel_requests
@@ -32,17 +34,11 @@ _MIN_RELEASE_SECONDS = 0.5
 class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     """Runs work that can be interrupted. A thread watches an event, and a task is cancelled."""
 
-    #: Whether the work has begun.
-    _has_begun = False
-    #: The loss of a lease, after the block has ended.
-    _loss: LeaseLostError | None = None
-    #: Whether something else than this block has cancelled its task, after the block has ended.
-    _was_cancelled = False
     #: The task that awaits the task of this block, and how often it was cancelled before.
     _parent: tuple[asyncio.Task[Any], int] | None = None
 
     def _run_as_child(self) -> None:
-        """Lets only the cancellation of the calling task count for `_was_cancelled`.
+        """Lets only the cancellation of the calling task count as a cancellation of the work.
 
         Before Python 3.13, an error in a `TaskGroup` can leave the task of the work marked as cancelled.
         """
@@ -54,24 +50,18 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     def _for_task(self) -> ForTask:
         raise NotImplementedError
 
-    def _finish_work(self, error: BaseException | None, is_shutdown: bool) -> float:
+    def _finish_work(self, error: BaseException | None, was_cancelled: bool) -> float:
         """Records that the work has ended. Returns how many seconds to wait for the cluster."""
         return cleanups.PATIENCE
 
-    def _record_loss(self) -> None:
-        """Sets `_loss`, after the cleanup."""
-
-    @property
-    def _was_interrupted(self) -> bool:
-        """Whether the work was asked to end, apart from a loss."""
-        return self._activity.interruption is not None or self._session.is_closed
+    def _final_loss(self) -> LeaseLostError | None:
+        """Returns the loss with which the block ends, after the cleanup."""
+        return None
 
     def __enter__(self) -> ForThread:
         self._start()
         try:
-            value = self._for_thread()
-            self._has_begun = True
-            return value
+            return self._for_thread()
         except BaseException as error:
             self._session.clean_up(self._leave_command(error))
             raise
@@ -83,36 +73,28 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     async def __aenter__(self) -> ForTask:
         await self._start_async()
         self._canceller = cancel_when_signalled(self._session, self._activity)
-        self._outer_tasks = enclosing_tasks.get()
-        enclosing_tasks.set(self._outer_tasks | {current_task()})
-        self._has_begun = True
         return self._for_task()
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         self._activity.listeners.discard(self._canceller)
-        has_cancelled, self._was_cancelled = self._canceller.finish()
+        has_cancelled, was_cancelled = self._canceller.finish()
         if self._parent is not None:
-            self._was_cancelled = cancel_requests(self._parent[0]) > self._parent[1]
-        enclosing_tasks.set(self._outer_tasks)
-        await self._end_async(self._finish(error), error)
-        self._raise_outcome(
-            error, has_cancelled and not self._was_cancelled and isinstance(error, asyncio.CancelledError)
-        )
+            was_cancelled = cancel_requests(self._parent[0]) > self._parent[1]
+        await self._end_async(self._finish(error, was_cancelled), error)
+        self._raise_outcome(error, has_cancelled and not was_cancelled and isinstance(error, asyncio.CancelledError))
 
-    def _finish(self, error: BaseException | None) -> Command:
-        is_exit = not (error is None or isinstance(error, Exception))
-        is_shutdown = self._was_cancelled or self._was_interrupted or is_exit
-        return self._end_command(self._finish_work(error, is_shutdown))
+    def _finish(self, error: BaseException | None, was_cancelled: bool = False) -> Command:
+        return self._end_command(self._finish_work(error, was_cancelled))
 
     def _raise_outcome(self, error: BaseException | None, is_own_cancellation: bool) -> None:
-        self._record_loss()
-        failure: LeaseholdError | None = self._loss or self._activity.interruption
+        loss = self._final_loss()
+        failure: LeaseholdError | None = loss or self._activity.interruption
         if is_own_cancellation:
             raise failure or LeaseholdError("stopped", "the lease was transferred") from error
         # Work that has followed a request to end has not failed.
         if failure is None or failure.code == "stopped":
             return
-        if isinstance(error, LeaseLostError) and self._loss and error.name == self._loss.name:
+        if isinstance(error, LeaseLostError) and loss and error.name == loss.name:
             return
         if error is None or isinstance(error, Exception):
             raise failure from error
@@ -133,7 +115,7 @@ def _urgency(activity: Activity, task: asyncio.Task[Any]) -> int:
         endings = filter(None, (tenure.ending(_system.now()) for tenure in activity.tenures))
         if any(ending.is_loss or activity.transferring_task is not task for ending in endings):
             return 2
-        if activity.watches_stopping:
+        if activity.options.work.grace:
             return 0
     return int(activity.interruption is not None)
 
@@ -141,70 +123,63 @@ def _urgency(activity: Activity, task: asyncio.Task[Any]) -> int:
 class HoldBlock(Block[Held, ForThread, ForTask]):
     """Holds leases."""
 
-    #: For how many seconds the work has run, after the block has ended.
-    _duration = 0.0
-    _started_at: float | None = None
-    _was_stopped = False
+    _started_at = 0.0
 
-    @property
-    def _was_interrupted(self) -> bool:
-        return super()._was_interrupted or self._was_stopped
-
-    @property
-    def _is_transferred(self) -> bool:
-        """Whether the work has begun to transfer a lease."""
-        return self._activity.is_transferred
-
-    @property
-    def _has_failed(self) -> bool:
-        """Whether the work has failed or hung without a stop or an earlier loss."""
-        has_hung = self._loss is not None and self._loss.reason == "hung"
-        return self._activity.has_failed or (has_hung and not self._was_interrupted)
+    def _identify(self, thread: Any, task: asyncio.Task[Any] | None) -> Caller:
+        return identify(thread, task, self._activity)
 
     def _stop_work(self) -> bool:
         """Begins an orderly stop. Returns false if no work runs."""
-        if self._started_at is None:
+        if not self._started_at or self._activity.outcome.state is not WorkState.RUNNING:
             return False
-        hold, self._was_stopped = self._activity, True
+        hold = self._activity
+        # The work may return before the core has set `stopping`.
+        hold.outcome = Outcome(WorkState.INTERRUPTED)
         self._session.notify(
             lambda _, __, now: hold.interrupt(LeaseholdError("stopped", "the call was cancelled"), now)
         )
         return True
 
     def _verify_start(self) -> None:
+        hold = self._activity
         # A signal handler or a busy event loop may have kept the caller from running since the grant.
-        self._record_ending(lambda tenure: tenure.ending(_system.now()))
-        if self._loss is not None:
-            raise self._loss
-        if self._activity.interruption is not None:
-            raise self._activity.interruption
-        self._activity.claims[0].unused_acquire = None
-        self._started_at = self._activity.progress_at = _system.now()
+        hold.outcome = Outcome(loss=self._first_loss(lambda tenure: tenure.ending(_system.now())))
+        if error := hold.outcome.loss or hold.interruption:
+            raise error
+        hold.claims[0].unused_acquire, hold.outcome = None, Outcome(WorkState.RUNNING)
+        self._started_at = hold.progress_at = _system.now()
 
-    def _finish_work(self, error: BaseException | None, is_shutdown: bool) -> float:
+    def _finish_work(self, error: BaseException | None, was_cancelled: bool) -> float:
         hold, now = self._activity, _system.now()
-        # Work that was asked to end may have returned halfway.
-        is_undisturbed = not (self._was_interrupted or self._was_cancelled)
+        is_stopped = was_cancelled or hold.interruption is not None or self._session.is_closed
+        is_undisturbed = not is_stopped and hold.outcome.state is WorkState.RUNNING
         # The core can send the release as soon as the tenure has ended.
         hold.claims[0].is_job_complete = is_undisturbed and error is None and hold.options.job is not None
-        self._record_ending(lambda tenure: tenure.finish(now))
+        loss = self._first_loss(lambda tenure: tenure.finish(now))
         wake_listeners(hold)
-        self._duration, self._started_at = now - (self._started_at or now), None
-        if is_undisturbed and not (self._loss or hold.is_transferred):
-            hold.has_returned, hold.has_failed = error is None, error is not None
+        if any(tenure.is_transferred for tenure in hold.tenures):
+            state = WorkState.TRANSFERRED
+        elif is_undisturbed and loss is None:
+            state = WorkState.RETURNED if error is None else WorkState.FAILED
+        else:
+            state = WorkState.HUNG if is_undisturbed and loss and loss.reason == "hung" else WorkState.INTERRUPTED
+        hold.outcome = Outcome(state, loss, now - self._started_at)
         seconds = min(hold.options.timeout, min(tenure.valid_until for tenure in hold.tenures) - now)
-        return max(_MIN_RELEASE_SECONDS, min(seconds, cleanups.PATIENCE) if is_shutdown or self._loss else seconds)
+        if is_stopped or loss or not (error is None or isinstance(error, Exception)):
+            seconds = min(seconds, cleanups.PATIENCE)
+        return max(_MIN_RELEASE_SECONDS, seconds)
 
-    def _record_ending(self, ending_of: Callable[[Any], Any]) -> None:
-        for tenure in self._activity.tenures:
-            ending = ending_of(tenure) if self._session.runtime.is_current else FORKED
-            if ending is not None and ending.is_loss and self._loss is None:
-                self._loss = ending.error(tenure.name)
+    def _first_loss(self, ending_of: Callable[[Tenure], Ending | None]) -> LeaseLostError | None:
+        is_current, tenures = self._session.runtime.is_current, self._activity.tenures
+        endings = [(tenure.name, ending_of(tenure) if is_current else FORKED) for tenure in tenures]
+        return next((ending.error(name) for name, ending in endings if ending and ending.is_loss), None)
 
-    def _record_loss(self) -> None:
-        for claim in self._activity.claims:
-            if claim.revealed_loss is not None and self._loss is None:
-                self._loss = LeaseLostError(claim.options.name, claim.revealed_loss)
+    def _final_loss(self) -> LeaseLostError | None:
+        hold = self._activity
+        if hold.loss and not hold.outcome.loss:
+            # Only the release has revealed it. `on_loss` has that object, and a traceback belongs to one thread.
+            hold.outcome = hold.outcome._replace(loss=LeaseLostError(hold.loss.name, hold.loss.reason))
+        return hold.outcome.loss
 
 
 class LeaseBlock(HoldBlock[Hold, Lease, AsyncLease]):
@@ -280,11 +255,9 @@ class DetachedBlock(HoldBlock[Hold, None, None]):
         """Ends the tenure, and returns the command that releases the lease."""
         return self._finish(None)
 
-    def _begin(self, task: asyncio.Task[Any] | None) -> Command:
-        command = super()._begin(task)
+    def _identify(self, thread: Any, task: asyncio.Task[Any] | None) -> Caller:
         # Any thread or task can release this lease, so a wait for it is no deadlock.
-        self._activity.caller = self._activity.caller._replace(needs=frozenset())
-        return command
+        return identify(thread, task)._replace(needs=frozenset())
 
     def _detach(self, lease: ForTask) -> ForTask:
         # A caller that keeps only the token still relies on the lease.

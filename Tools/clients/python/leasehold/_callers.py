@@ -8,13 +8,15 @@ import weakref
 from typing import Any, Coroutine, TypeVar
 
 from ._core.claim import Caller
+from ._core.hold import Hold
 
 Value = TypeVar("Value")
 
 #: For each task of the client that runs work: the task that awaits it.
 _parents: weakref.WeakKeyDictionary[asyncio.Task[Any], weakref.ref[asyncio.Task[Any]]] = weakref.WeakKeyDictionary()
-#: The tasks whose blocks surround this code. Tasks that the work starts inherit them.
-enclosing_tasks: contextvars.ContextVar[frozenset[Any]] = contextvars.ContextVar("leasehold", default=frozenset())
+#: The blocks that this code has entered. Tasks that the work starts inherit them. A block can end in another context,
+#: so its end does not change this variable.
+_entered: contextvars.ContextVar[tuple[weakref.ref[Hold], ...]] = contextvars.ContextVar("leasehold", default=())
 
 
 def current_task() -> asyncio.Task[Any]:
@@ -32,15 +34,21 @@ def start_child(coroutine: Coroutine[Any, Any, Value], name: str) -> asyncio.Tas
     return task
 
 
-def identify(thread: Any, task: asyncio.Task[Any] | None) -> Caller:
-    """Describes a task on this thread, or the thread itself if it blocks."""
+def identify(thread: Any, task: asyncio.Task[Any] | None, hold: Hold | None = None) -> Caller:
+    """Describes a task on this thread, or the thread itself if it blocks. With `hold`, it enters that block."""
+    outer = {mark: one for mark in _entered.get() if (one := mark()) and not one.has_ended}
+    own = None
+    if hold is not None:
+        own, names = weakref.ref(hold), set(hold.names)
+        _entered.set((*outer, own))
+        outer = {mark: one for mark, one in outer.items() if not names.isdisjoint(one.names)}
     # A block around `asyncio.run` cannot end before the tasks inside.
     event_loop = (thread, "event loop")
     if task is None:
-        is_outside = asyncio._get_running_loop() is None
-        return Caller(frozenset([thread, event_loop] if is_outside else [thread]), frozenset([thread]))
-    needs, blocks = frozenset([task, thread]), list[Any]([event_loop])
+        needs, blocks = [thread] if asyncio._get_running_loop() else [thread, event_loop], [thread]
+    else:
+        needs, blocks = [task, thread], [event_loop]
     while task is not None:
         blocks.append(task)
         task = _parents[task]() if task in _parents else None
-    return Caller(needs, frozenset(blocks))
+    return Caller(frozenset(needs), frozenset(blocks), own, frozenset(outer))

@@ -39,7 +39,7 @@ class Client(BaseClient):
         """Stops everything that this client does in this process. A signal handler can call this.
 
         Waits and later calls fail with `stopped`. Watches and registrations end, and `stopping` is set for all work.
-        A lease is renewed, and can save its record, until its block or its grace ends. The call waits for that, except
+        A lease is renewed, and can save its record, until its work returns or hangs. The call waits for that, except
         for the work of its own thread, and then at most 1 s for the cluster.
         """
         session, command = self._begin_close(None)
@@ -74,10 +74,10 @@ class Client(BaseClient):
         value: str | bytes | None = None,
         lock_delay: float = 0.0,
         on_error: ErrorPolicy = "retry",
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> Result | None:
         """Calls a function whenever this process gets the lease, one process at a time. Waits through every outage.
 
@@ -97,16 +97,17 @@ class Client(BaseClient):
         body: Callable[[Lease], Result],
         *,
         once_per: Period | None = None,
+        at: str | None = None,
         once_for: str | None = None,
         zone: str | None = None,
         max_attempts: int | None = None,
         force: bool = False,
         ttl: float = 15.0,
         wait: float | None = None,
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> JobResult[Result]:
         """Calls a function under a lease, unless any process has done so with success for this occurrence.
 
@@ -114,14 +115,16 @@ class Client(BaseClient):
         it. If a success cannot be recorded, the client logs a warning. `lease` explains the other arguments.
 
         once_per: Derives the occurrence from the calendar: "day", "week", "month", or seconds that divide a day.
+        at: When the schedule fires: "22:00", "Sun 22:00" for a week, or "28 22:00" for a month. The occurrence is then
+            that of the latest firing, so a late retry does not make the next run skip.
         once_for: Names the occurrence instead, such as "2026-Q4".
-        zone: The time zone for `once_per`, such as "Europe/Berlin". The default is UTC.
+        zone: The time zone for `once_per` and `at`, such as "Europe/Berlin". The default is UTC.
         max_attempts: After this many failed runs of the occurrence, the error is `attempts_exhausted`.
         force: Runs the function even after a success, and makes no other process skip its run.
         wait: How long to wait for the lease, in seconds. The default is one period, or one day with `once_for`.
         """
         check_callback(body, JOB, "the lease")
-        job = job_options(once_per, once_for, zone, max_attempts, force)
+        job = job_options(once_per, at, once_for, zone, max_attempts, force)
         work = work_options(grace, progress_timeout, on_loss, on_loss_after)
         return self._job_call(name, ttl, wait, job, work).run(body)
 
@@ -133,16 +136,16 @@ class Client(BaseClient):
         *,
         ttl: float = 15.0,
         on_error: ErrorPolicy = "retry",
-        grace: float = 10.0,
+        grace: float = 0.0,
         progress_timeout: float | None = None,
         on_loss: LossHandler = None,
-        on_loss_after: float = 10.0,
+        on_loss_after: float = 0.0,
     ) -> None:
         """Joins a partition group, and calls a function on a thread of its own for each partition of this worker.
 
-        The function must return within `grace` after `partition.stopping` is set, and can save its record before. If it
-        returns earlier, it runs again after a pause. The call waits through every outage, and returns after `close`,
-        when all threads have ended. It raises if the cluster refuses the worker. `lease` explains the other arguments.
+        The function can save its record after `partition.stopping` is set, and must then return. If it returns
+        earlier, it runs again after a pause. The call waits through every outage, and returns after `close`, when all
+        threads have ended. It raises if the cluster refuses the worker. `lease` explains the other arguments.
 
         count: How many partitions the group has, from 1 to 4,096. All workers must name the same number.
         on_error: What follows an exception or a hang. `retry` logs it, and runs that partition again after a pause, or

@@ -31,8 +31,8 @@ _SIGEV_SIGNAL, _SIGEV_THREAD, _TIMER_ABSTIME = 0, 2, 1
 def exit_process(error: LeaseLostError) -> None:
     """Ends the process at once, with exit status 79. For work that cannot stop by itself: `on_loss=exit_process`.
 
-    On Linux, passing this very function as `on_loss` also sets kernel timers. They end the process `on_loss_after`
-    seconds after the lease's deadline even if no Python code can run, for example because a native call holds the GIL.
+    On Linux, passing this very function as `on_loss` also sets kernel timers. They end the process by the lease's
+    deadline, plus `on_loss_after`, even if no Python code can run, for example because a native call holds the GIL.
     """
     try:
         if HAS_KERNEL_TIMERS:

@@ -245,8 +245,7 @@ class AsyncLease(BaseLease):
 
     @property
     def stopping(self) -> AsyncStateEvent:
-        """Like `Lease.stopping`. Work that has used it gets its grace. A stop cancels other work at once."""
-        self._hold.watches_stopping = True
+        """Like `Lease.stopping`. Without a `grace`, a stop also cancels the task."""
         return AsyncStateEvent(self._session, self._hold, self._stopping.is_set)
 
     @property

@@ -11,7 +11,7 @@ from typing import Callable, Final, Literal, Optional
 from ._arguments import check_callback, check_integer, check_seconds, check_text, check_value
 from ._core.claim import JobOptions, Options, WorkOptions
 from ._core.errors import LeaseLostError
-from ._core.occurrence import Period, occurrence_at, period_seconds
+from ._core.occurrence import Period, occurrence_at, occurrence_of_firing, period_seconds
 from ._exit import exit_process
 
 #: A `wait` without a limit.
@@ -22,6 +22,8 @@ ErrorPolicy = Literal["retry", "stop"]
 
 _MAX_CAPACITY = 2**32 - 3
 _MAX_ATTEMPTS = 65_535
+#: For how many seconds work may go on after a loss before the default policy logs a warning.
+_WARNING_DELAY = 10.0
 
 
 def capacity_of(capacity: int, shared: bool) -> int | str:
@@ -70,18 +72,24 @@ def work_options(
         check_callback(on_loss, "on_loss", "the error")
     if on_error not in ("retry", "stop"):
         raise ValueError(f'on_error must be "retry" or "stop", not {on_error!r}')
+    default_delay = _WARNING_DELAY if on_loss is None else 0.0
     return WorkOptions(
         grace=check_seconds(grace, "grace", may_be_zero=True),
         progress_timeout=math.inf if progress_timeout is None else check_seconds(progress_timeout, "progress_timeout"),
         on_loss=on_loss,
-        loss_delay=check_seconds(on_loss_after, "on_loss_after", may_be_zero=True),
+        loss_delay=check_seconds(on_loss_after, "on_loss_after", may_be_zero=True) or default_delay,
         exits_process=on_loss is exit_process,
         stops_on_error=on_error == "stop",
     )
 
 
 def job_options(
-    once_per: Period | None, once_for: str | None, zone: str | None, max_attempts: int | None, force: bool
+    once_per: Period | None,
+    at: str | None,
+    once_for: str | None,
+    zone: str | None,
+    max_attempts: int | None,
+    force: bool,
 ) -> JobOptions:
     """Checks the arguments of a job, and derives its occurrence from the present time."""
     if (once_per is None) == (once_for is None):
@@ -89,9 +97,10 @@ def job_options(
     attempts = None if max_attempts is None else check_integer(max_attempts, "max_attempts", _MAX_ATTEMPTS)
     if once_per is not None:
         period, local = period_seconds(once_per), datetime.datetime.fromtimestamp(time.time(), _find_zone(zone))
-        return JobOptions(occurrence_at(local, period), period, attempts, bool(force))
-    if zone is not None:
-        raise ValueError("zone cannot be combined with once_for")
+        name = occurrence_at(local, period) if at is None else occurrence_of_firing(local, period, check_text(at, "at"))
+        return JobOptions(name, period, attempts, bool(force))
+    if zone is not None or at is not None:
+        raise ValueError("zone and at cannot be combined with once_for")
     return JobOptions(check_text(once_for, "once_for"), None, attempts, bool(force))
 
 

@@ -28,12 +28,11 @@ class GroupRun(Scope[Group]):
         """Returns when the worker has stopped, and all its threads have ended."""
 
         def work(hold: PartitionHold) -> None:
-            block = self._block(hold)
             try:
-                with block as partition:
+                with self._block(hold) as partition:
                     refuse_unfinished_result(body(partition), WHAT)
             except BaseException as error:
-                self._handle_error(block, hold, error)
+                self._handle_error(hold, error)
 
         self._start()
         threads: dict[int, threading.Thread] = {}
@@ -61,7 +60,7 @@ class GroupRun(Scope[Group]):
                 async with block as partition:
                     await await_work(body, partition, WHAT)
             except (Exception, asyncio.CancelledError) as error:
-                self._handle_error(block, hold, error)
+                self._handle_error(hold, error)
 
         await self._start_async()
         tasks: set[asyncio.Task[None]] = set()
@@ -101,8 +100,8 @@ class GroupRun(Scope[Group]):
         session = self._session
         return PartitionBlock(lambda: (session, hold), self._allows_blocking)
 
-    def _handle_error(self, block: PartitionBlock, hold: PartitionHold, error: BaseException) -> None:
-        if ends_call(block, hold.options, error):
+    def _handle_error(self, hold: PartitionHold, error: BaseException) -> None:
+        if ends_call(hold, error):
             self._failure = self._failure or error
             wake_listeners(self._activity)
 

@@ -23,16 +23,17 @@ from typing import Any, Callable, Protocol
 from . import _exit, _system
 from ._arguments import refuse_deferred_result
 from ._core.activity import Activity
+from ._core.claim import Caller
 from ._core.claims import ClaimsByOwner
 from ._core.core import Core
 from ._core.errors import LeaseholdError, LeaseLostError
 from ._core.http import Endpoint
 from ._core.instances import Instances
-from ._core.messages import Abort, Attempt, Changed, Completed, Effect, Lost, Notice, Overdue, Response
+from ._core.messages import Abort, Attempt, Changed, Completed, Effect, LossPolicyDue, Lost, Notice, Response
 from ._log import BackgroundLog
 from ._transport import IdentityFiles, Transport
 
-#: For how many seconds the end of the process waits for releases, cancels and log messages.
+#: For how many seconds the end of the process waits for this thread, and then for `on_loss` and log messages.
 _EXIT_SECONDS = 1.1
 #: The most commands of one turn. Renewals and losses have their turn in between.
 _COMMANDS_PER_TURN = 500
@@ -79,13 +80,14 @@ class Runtime:
         #: The thread that ends the process. From then on, only it can acquire leases.
         self.exiting_owner: Any = None
         self._pid = os.getpid()
-        #: An entry without a session announces the end of the process.
-        self._commands: collections.deque[tuple[CoreHost | None, Any, Any]] = collections.deque()
+        self._commands: collections.deque[tuple[CoreHost, Any, Any]] = collections.deque()
         #: The sessions that have something to do.
         self._sessions: dict[CoreHost, None] = {}
         self._transport = Transport(self._wake)
         self._exit_timers: _exit.ExitTimers | None = None
         self._spare_thread: _system.SpareThread | None = None
+        #: One for each call of `on_loss` that has not returned.
+        self._handler_ends: set[_system.Wakeup] = set()
         self._running = _thread.allocate_lock()
         self._thread_id: int | None = None
         self._local = threading.local()
@@ -101,7 +103,7 @@ class Runtime:
         self._wake_writer.setblocking(False)
         # A process that multiprocessing has forked ends without our atexit function.
         if sys.modules.get("multiprocessing.util") and sys.modules["multiprocessing.process"].parent_process():
-            sys.modules["multiprocessing.util"].Finalize(None, _stop_waiters_after_threads, exitpriority=0)
+            sys.modules["multiprocessing.util"].Finalize(None, _handle_exit_after_threads, exitpriority=0)
 
     # Callers
 
@@ -141,7 +143,7 @@ class Runtime:
         elif self.is_current:
             _send_to_loop(loop, [function])
 
-    def submit(self, session: CoreHost | None, command: Any, ticket: Any) -> None:
+    def submit(self, session: CoreHost, command: Any, ticket: Any) -> None:
         """Queues a command. Each caller waits for its own, which limits the queue."""
         self._commands.append((session, command, ticket))
         if not self._is_awake:
@@ -155,15 +157,24 @@ class Runtime:
             # The buffer is full, so the thread wakes anyway.
             pass
 
-    def stop_waiters(self) -> None:
-        """Takes the waiters of daemon threads out of their queues, and lets releases and cancels finish.
+    def handle_exit(self) -> None:
+        """Stops the work and the waits of daemon threads as `close` does. Leases of work that goes on expire."""
+        self.exiting_owner, end = self.owner(), _system.now() + _EXIT_SECONDS
 
-        Leases of daemon threads are not released: their work runs until the process has ended.
-        """
-        self.exiting_owner = self.owner()
-        ticket, end = _system.Wakeup(), _system.now() + _EXIT_SECONDS
-        if self._running.locked():
-            self.submit(None, None, ticket)
+        def stop(core: Core, ticket: Any, now: float) -> None:
+            nonlocal end
+            # The thread runs, so the core limits the time.
+            end = math.inf
+            core.handle_exit(Caller(blocks=frozenset([self.exiting_owner])), ticket, now)
+
+        tickets = {session: _system.Wakeup() for session in list(self._sessions)}
+        for session, ticket in tickets.items():
+            self.submit(session, stop, ticket)
+        for ticket in tickets.values():
+            while not ticket.is_set and _system.now() < end and self._running.locked():
+                ticket.sleep(end - _system.now())
+        end = _system.now() + _EXIT_SECONDS
+        for ticket in list(self._handler_ends):
             while not ticket.is_set and _system.now() < end:
                 ticket.sleep(end - _system.now())
         self.log.flush(end)
@@ -242,7 +253,7 @@ class Runtime:
             self._exit_timers.set(min(exit_at for exit_at, _ in times), min(kill_at for _, kill_at in times))
         # The work is signalled before any request is sent. Work that wakes could take the GIL from `exit_process`.
         for session, effect in effects:
-            if isinstance(effect, Overdue):
+            if isinstance(effect, LossPolicyDue):
                 self._apply_loss_policy(effect.activity, effect.error)
         for session, effect in effects:
             if isinstance(effect, Lost):
@@ -259,9 +270,7 @@ class Runtime:
         while self._loop_calls:
             _send_to_loop(*self._loop_calls.popitem())
 
-    def _run_command(self, session: CoreHost | None, command: Any, ticket: Any) -> None:
-        if session is None:
-            return self._prepare_exit(ticket)
+    def _run_command(self, session: CoreHost, command: Any, ticket: Any) -> None:
         self._sessions[session] = None
         if ticket is not None:
             session.tickets.add(ticket)
@@ -269,19 +278,6 @@ class Runtime:
             command(session.core, ticket, _system.now())
         except LeaseholdError as error:
             self._perform(session, Completed(ticket, error=error))
-
-    def _prepare_exit(self, wakeup: _system.Wakeup) -> None:
-        remaining = len(self._sessions) + 1
-
-        def count_down(*_: Any) -> None:
-            nonlocal remaining
-            remaining -= 1
-            if remaining == 0:
-                wakeup.wake()
-
-        for session in self._sessions:
-            session.core.handle_exit(count_down, _system.now())
-        count_down()
 
     def _end_dropped_activity(self, block: BlockReference) -> None:
         core, now = block.session.core, _system.now()
@@ -292,7 +288,7 @@ class Runtime:
                 core.claims.lose(claim, "dropped", now)
             if held and held[0].loss_ticket and block.activity.on_loss:
                 # Nothing will report the end of this work.
-                core.effects.append(Overdue(block.activity, LeaseLostError(held[0].options.name, "dropped")))
+                core.effects.append(LossPolicyDue(block.activity, LeaseLostError(held[0].options.name, "dropped")))
             core.end(block.activity, 0.0, None, now)
 
     def _perform(self, session: CoreHost, effect: Effect) -> None:
@@ -312,9 +308,11 @@ class Runtime:
         self.log.add(logging.ERROR, str(error))
 
     def _apply_loss_policy(self, activity: Activity, error: LeaseLostError) -> None:
-        on_loss = activity.on_loss
+        if activity.has_applied_policy:
+            return
+        on_loss, activity.has_applied_policy = activity.on_loss, True
         if on_loss is _exit.exit_process:
-            _exit.exit_process(error)
+            return _exit.exit_process(error)
         if on_loss is None:
             return self.log.add(logging.WARNING, f"the work is still running, although {error.message}")
 
@@ -326,7 +324,12 @@ class Runtime:
                 _exit.exit_process(error)
             except BaseException as failure:
                 self.log.add(logging.ERROR, f"on_loss of {error.name} has failed, and the work may go on", failure)
+            finally:
+                self._handler_ends.discard(end)
+                end.wake()
 
+        end = _system.Wakeup()
+        self._handler_ends.add(end)
         if not _system.start_thread(call_handler) and self._spare_thread:
             self._spare_thread.call(call_handler)
 
@@ -395,14 +398,14 @@ def _disown_runtimes() -> None:
     _runtimes.clear()
 
 
-def _stop_waiters() -> None:
+def _handle_exit() -> None:
     runtime = _runtimes.get(os.getpid())
     if runtime is not None:
-        runtime.stop_waiters()
+        runtime.handle_exit()
 
 
-def _stop_waiters_after_threads() -> None:
-    """Does what `_stop_waiters` does, as soon as only daemon threads are left."""
+def _handle_exit_after_threads() -> None:
+    """Does what `_handle_exit` does, as soon as only daemon threads are left."""
 
     def others() -> list[threading.Thread]:
         return [
@@ -414,15 +417,15 @@ def _stop_waiters_after_threads() -> None:
     def stop() -> None:
         while threads := others():
             threads[0].join()
-        _stop_waiters()
+        _handle_exit()
 
     if others():
         # They may wait for the end of the main thread.
         threading.Thread(target=stop, daemon=False).start()
     else:
-        _stop_waiters()
+        _handle_exit()
 
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_disown_runtimes)
-atexit.register(_stop_waiters)
+atexit.register(_handle_exit)

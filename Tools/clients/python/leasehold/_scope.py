@@ -8,6 +8,7 @@ from typing import Any, Callable, Generic, NoReturn, TypeVar
 from ._callers import current_task, identify
 from ._core import cleanups
 from ._core.activity import Activity
+from ._core.claim import Caller
 from ._core.errors import LeaseholdError
 from ._runtime import BlockReference, Runtime, wake_listeners
 from ._session import Command, Session
@@ -74,6 +75,9 @@ class Scope(Generic[Subject]):
     def _verify_start(self) -> None:
         """Raises if the work must not begin after all."""
 
+    def _identify(self, thread: Any, task: asyncio.Task[Any] | None) -> Caller:
+        return identify(thread, task)
+
     def _begin(self, task: asyncio.Task[Any] | None) -> Command:
         if task is None and not self._allows_blocking:
             raise TypeError("AsyncClient never blocks the event loop: use `async with` or `async for`")
@@ -83,7 +87,7 @@ class Scope(Generic[Subject]):
             raise RuntimeError("this object works for one block; call the client again") from None
         session, activity = self._session, self._activity = self._prepare()
         runtime = session.runtime
-        activity.caller = identify(runtime.owner(), task)
+        activity.caller = self._identify(runtime.owner(), task)
         reference = BlockReference(self, runtime.dropped_blocks.append)
         reference.session, reference.activity = session, activity
         activity.reference = reference

@@ -8,11 +8,11 @@ import random
 from typing import Any, Awaitable, Callable, Collection, Coroutine, TypeVar
 
 from ._arguments import WrongFunctionError, check_awaitable, refuse_unfinished_result
-from ._blocks import HoldBlock, LeaseBlock
+from ._blocks import LeaseBlock
 from ._callers import start_child
 from ._core.claim import Options
 from ._core.errors import LeaseholdError, LeaseLostError
-from ._core.hold import Hold
+from ._core.hold import Hold, WorkState
 from ._core.messages import PARSE_ERRORS
 from ._core.results import JobResult, parse_job_run
 from ._core.timers import STABLE_WORK, pause_after_failure
@@ -21,7 +21,6 @@ from ._runtime import current_runtime
 from ._session import Session
 
 Result = TypeVar("Result")
-AnyBlock = HoldBlock[Any, Any, Any]
 
 LEAD = "the function for lead()"
 JOB = "the function for run_job()"
@@ -35,18 +34,18 @@ def _is_loss_or_stop(error: BaseException) -> bool:
     return isinstance(error, LeaseLostError) or _is_stop(error)
 
 
-def ends_call(block: AnyBlock, options: Options, error: BaseException) -> bool:
+def ends_call(hold: Hold, error: BaseException) -> bool:
     """Whether an error from a block ends `lead` or a partition worker. Otherwise, a failure of the work is logged."""
-    is_cancellation = isinstance(error, asyncio.CancelledError)
-    if not block._has_begun:
+    options, outcome, is_cancellation = hold.options, hold.outcome, isinstance(error, asyncio.CancelledError)
+    if outcome.state is WorkState.NOT_STARTED:
         return not (is_cancellation or _is_loss_or_stop(error))
     if isinstance(error, WrongFunctionError) or not (is_cancellation or isinstance(error, Exception)):
         return True
     # Only the parent process waits for the lease again.
-    if (block._has_failed and options.work.stops_on_error) or (block._loss and block._loss.reason == "forked"):
+    if (outcome.has_failed and options.work.stops_on_error) or (outcome.loss and outcome.loss.reason == "forked"):
         return True
-    cause = error.__cause__ if error is block._loss else error
-    if block._has_failed and not block._loss:
+    cause = error.__cause__ if error is outcome.loss else error
+    if outcome.has_failed and not outcome.loss:
         current_runtime().log.add(
             logging.WARNING, f"the work of {options.name} failed, and runs again: {cause!r}", cause
         )
@@ -75,7 +74,7 @@ async def await_tasks(
     return cancellation
 
 
-async def _run_in_child(block: AnyBlock, coroutine: Coroutine[Any, Any, Result], name: str) -> Result:
+async def _run_in_child(block: LeaseBlock, coroutine: Coroutine[Any, Any, Result], name: str) -> Result:
     """Runs a block in a task of its own, so that the cancellation of the caller becomes an orderly stop."""
     block._run_as_child()
     task = start_child(coroutine, name)
@@ -85,59 +84,60 @@ async def _run_in_child(block: AnyBlock, coroutine: Coroutine[Any, Any, Result],
     return task.result()
 
 
+def _block_for(session: Session, hold: Hold) -> LeaseBlock:
+    """A thread must keep the result in no variable: a traceback would then keep a block whose end was interrupted."""
+    return LeaseBlock(lambda: (session, hold), allows_blocking=True)
+
+
 class Campaign:
     """One call of `lead`."""
 
     def __init__(self, session: Session, options: Options) -> None:
-        self._session, self._options = session, options
-        self._failures, self._pause = 0, 0.0
-        self._is_over = False
+        self._session, self._failures = session, 0
+        #: The hold for the next attempt. None when the call is over.
+        self._hold: Hold | None = Hold([options.name], options)
 
     def run(self, body: Callable[[Lease], Result]) -> Result | None:
         """Returns the result of the work, or None after a stop."""
-        while not self._is_over:
-            block = self._next_block()
+        while hold := self._hold:
             try:
-                with block as lease:
+                with _block_for(self._session, hold) as lease:
                     return refuse_unfinished_result(body(lease), LEAD)
             except Exception as error:
-                if ends_call(block, self._options, error):
+                if ends_call(hold, error):
                     raise
-                self._plan_attempt(block)
-            finally:
-                # A traceback keeps this frame, and must not keep a block whose end was interrupted.
-                del block
+                self._plan_attempt(hold)
         return None
 
     async def run_async(self, body: Callable[[AsyncLease], Awaitable[Result]]) -> Result | None:
         """Like `run`."""
         result = None
-        while not self._is_over:
-            block = self._next_block()
-            result = await _run_in_child(block, self._attempt(block, body), self._options.name)
+        while hold := self._hold:
+            block = _block_for(self._session, hold)
+            result = await _run_in_child(block, self._attempt(block, hold, body), hold.options.name)
         return result
 
-    async def _attempt(self, block: LeaseBlock, body: Callable[[AsyncLease], Awaitable[Result]]) -> Result | None:
+    async def _attempt(
+        self, block: LeaseBlock, hold: Hold, body: Callable[[AsyncLease], Awaitable[Result]]
+    ) -> Result | None:
         try:
             async with block as lease:
                 result = await await_work(body, lease, LEAD)
         except (Exception, asyncio.CancelledError) as error:
-            if ends_call(block, self._options, error):
+            if ends_call(hold, error):
                 raise
-            self._plan_attempt(block)
+            self._plan_attempt(hold)
             return None
-        self._is_over = True
+        self._hold = None
         return result
 
-    def _next_block(self) -> LeaseBlock:
-        session, hold = self._session, Hold([self._options.name], self._options, self._pause)
-        return LeaseBlock(lambda: (session, hold), allows_blocking=True)
-
-    def _plan_attempt(self, block: LeaseBlock) -> None:
-        self._is_over = self._session.is_closed or block._is_transferred or not (block._has_begun or block._loss)
-        self._options = self._options._replace(was_accepted=True)
-        self._failures = (0 if block._duration >= STABLE_WORK else self._failures) + block._has_failed
-        self._pause = pause_after_failure(random.SystemRandom(), self._failures) if block._has_failed else 0.0
+    def _plan_attempt(self, hold: Hold) -> None:
+        outcome, self._hold = hold.outcome, None
+        self._failures = (0 if outcome.duration >= STABLE_WORK else self._failures) + outcome.has_failed
+        pause = pause_after_failure(random.SystemRandom(), self._failures) if outcome.has_failed else 0.0
+        is_over = outcome.state in (WorkState.NOT_STARTED, WorkState.TRANSFERRED) and not outcome.loss
+        if not (is_over or self._session.is_closed):
+            self._hold = Hold(hold.names, hold.options._replace(was_accepted=True), pause)
 
 
 class JobCall:
@@ -149,8 +149,7 @@ class JobCall:
     def run(self, body: Callable[[Lease], Result]) -> JobResult[Result]:
         """Runs the work, unless its occurrence has succeeded."""
         try:
-            # No variable keeps the block: a traceback keeps this frame, and must not keep an interrupted block.
-            with self._block() as lease:
+            with _block_for(self._session, self._hold) as lease:
                 value = refuse_unfinished_result(body(lease), JOB)
                 # The program can set this event itself.
                 if lease.stopping.is_set():
@@ -170,17 +169,14 @@ class JobCall:
                 return self._skipped(error)
             return self._ran(value)
 
-        block = self._block()
+        block = _block_for(self._session, self._hold)
         return await _run_in_child(block, attempt(), self._hold.options.name)
-
-    def _block(self) -> LeaseBlock:
-        return LeaseBlock(lambda: (self._session, self._hold), allows_blocking=True)
 
     def _stop_error(self) -> LeaseholdError:
         return LeaseholdError("stopped", f"the job {self._hold.options.name} was stopped, so this run is no success")
 
     def _ran(self, value: Result) -> JobResult[Result]:
-        if not self._hold.has_returned:
+        if self._hold.outcome.state is not WorkState.RETURNED:
             raise self._stop_error()
         return JobResult(self._occurrence, value)
 

@@ -148,6 +148,7 @@ class Cluster:
         capacity = math.inf if capacity in ("shared", "unlimited") else capacity
         if not seconds(wait) and not self.has_slot(name, capacity):
             return error(409, "held", holder=self.live(name)[0].holder)
+        waiting_ttl = min(seconds(ttl), others.get("waiting_ttl_ms", math.inf) / 1000)
         claim = types.SimpleNamespace(
             id=f"c{next(self._numbers)}",
             name=name,
@@ -155,7 +156,8 @@ class Cluster:
             ttl=seconds(ttl),
             capacity=capacity,
             token=None,
-            deadline=self.now + seconds(ttl),
+            waiting_ttl=waiting_ttl,
+            deadline=self.now + (seconds(ttl) if self.has_slot(name, capacity) else waiting_ttl),
             wait_until=self.now + (seconds(wait) or math.inf),
             reason=None,
             details={},
@@ -174,7 +176,7 @@ class Cluster:
         if claim not in self.claims:
             return error(404, "claim_unknown")
         found = self.claims[claim]
-        found.deadline = self.now + found.ttl
+        found.deadline = self.now + (found.ttl if found.token else found.waiting_ttl)
         return self.status_of(found, has_record=wait is not None)
 
     def release(self, name, claim, succeeded=False):
@@ -347,7 +349,8 @@ class WorldTest(unittest.TestCase):
         """Begins an acquire. The ticket also has the claim."""
         ticket = Ticket()
         owners = frozenset([owner or object()])
-        ticket.claim, ticket.core = Claim(options_for(name, **options), Caller(owners, owners)), core or self.world.core
+        caller = Caller(owners, owners, mark=owner, enclosing=frozenset([owner]))
+        ticket.claim, ticket.core = Claim(options_for(name, **options), caller), core or self.world.core
         ticket.core.claims.acquire(ticket.claim, ticket, self.world.now)
         return ticket
 

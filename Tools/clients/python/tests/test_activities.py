@@ -5,7 +5,7 @@ import math
 
 from leasehold import LeaseholdError
 from leasehold._core import calls
-from leasehold._core.claim import Caller
+from leasehold._core.claim import Caller, WorkOptions
 from leasehold._core.group import Group
 from leasehold._core.hold import Hold
 from leasehold._core.membership import Membership
@@ -48,7 +48,7 @@ class HoldTests(WorldTest):
         self.end(hold)
         self.world.core.close(Caller(), closed, self.world.now)
         self.finish(closed)
-        self.world.core.handle_exit(exited, self.world.now)
+        self.world.core.handle_exit(Caller(), exited, self.world.now)
         self.assertEqual(self.finish(exited).time, began + 1)
 
 
@@ -93,7 +93,7 @@ class MembershipTests(WorldTest):
 
 class GroupTests(WorldTest):
     def join(self, worker):
-        group = Group(options_for("g", wait=math.inf), 4, worker)
+        group = Group(options_for("g", wait=math.inf, work=WorkOptions(grace=60)), 4, worker)
         self.begin(group, self.world.add_core())
         return group
 

@@ -434,3 +434,51 @@ class RandomFaultTests(WorldTest):
         self.assertTrue(world.run(21, lambda: all(core.is_idle for core in cores)))
         self.assertNotIn(None, [ticket.time for ticket in closes])
         self.assert_no_claims()
+
+
+class ShortWaitTests(WorldTest):
+    def test_short_wait_ends_after_one_second_in_an_outage(self):
+        self.connect()
+        self.world.set_all(self.world.silent)
+        began = self.world.now
+        self.assertAlmostEqual(self.finish(self.start(wait=0.2)).time, began + 1)
+
+    def test_short_wait_passes_two_silent_nodes(self):
+        self.connect()
+        self.world.nodes[:2] = [self.world.silent] * 2
+        self.hold(wait=0.2)
+
+
+class WaitingTtlTests(WorldTest):
+    def test_only_a_wait_with_a_long_ttl_asks_for_it(self):
+        for name, ttl, wait in ("a", 15, 5), ("b", 60, 0), ("c", 60, 5):
+            self.hold(name, ttl=ttl, wait=wait)
+        self.assertEqual(
+            [json.loads(one.body).get("waiting_ttl_ms") for one in self.sent("acquire")], [None, None, 15000]
+        )
+        self.assertEqual(self.sent("renew"), [])
+
+    def test_grant_with_the_deadline_of_a_waiter_is_renewed_once(self):
+        for ttl in 15.1, 20, 36, 600:
+            with self.subTest(ttl=ttl):
+                self.setUp()
+                world, first = self.world, self.hold()
+                world.set_all(world.deaf)
+                waiter = self.start(ttl=ttl, wait=60)
+                world.run(0.1)
+                world.cluster.release("a", first.claim.id)
+                world.set_all(world.healthy)
+                tenure = self.finish(waiter).value
+                self.assertEqual(len(self.sent("renew")), 1)
+                self.assertTrue(world.now + 0.95 * ttl < tenure.valid_until < world.cluster.live()[0].deadline)
+
+    @mock.patch("leasehold._core.claims.MAX_POLLING_WAITERS", 1)
+    def test_waiters_keep_their_places_through_a_short_outage(self):
+        self.hold(ttl=600)
+        waiters = [self.start(ttl=3600, wait=math.inf) for _ in range(2)]
+        self.world.run(20)
+        self.world.set_all(self.world.silent)
+        self.world.run(8)
+        self.world.set_all(self.world.healthy)
+        self.world.run(20)
+        self.assertEqual(self.world.cluster.executed, ["acquire"] * (1 + len(waiters)))

@@ -137,8 +137,8 @@ class BlockTests(ClientTest):
         gate, losses, logger = threading.Event(), queue.Queue(), logging.getLogger("leasehold")
         self.addCleanup(gate.set)
         self.patch(logger, "filters", [lambda _: gate.wait()])
-        with self.assertRaises(LeaseLostError), self.client.lease("a", on_loss_after=0, on_loss=lambda _: gate.wait()):
-            with self.client.lease("b", on_loss_after=0, on_loss=losses.put) as lease:
+        with self.assertRaises(LeaseLostError), self.client.lease("a", on_loss=lambda _: gate.wait()):
+            with self.client.lease("b", on_loss=losses.put) as lease:
                 self.advance(15)
                 self.assertTrue(lease.lost.wait())
                 self.assertEqual(losses.get(timeout=HANG).reason, "process_paused")
@@ -148,7 +148,7 @@ class BlockTests(ClientTest):
     def test_exit_in_a_handler_ends_the_process_not_its_thread(self):
         exits = queue.Queue()
         self.patch(leasehold._exit, "exit_process", exits.put)
-        with self.assertRaises(LeaseLostError), self.client.lease("a", on_loss_after=0, on_loss=lambda _: sys.exit(1)):
+        with self.assertRaises(LeaseLostError), self.client.lease("a", on_loss=lambda _: sys.exit(1)):
             self.advance(15)
             self.assertEqual(exits.get(timeout=HANG).name, "a")
 
@@ -234,7 +234,7 @@ class BlockTests(ClientTest):
         self.patch(leasehold._exit, "HAS_KERNEL_TIMERS", True)
         self.patch(leasehold._exit, "ctypes", None)
         with self.assertRaisesRegex(LeaseholdError, "not_supported"):
-            self.client.lead("a", self.fail, on_loss_after=0, on_loss=leasehold.exit_process)
+            self.client.lead("a", self.fail, on_loss=leasehold.exit_process)
         self.assertEqual(self.cluster.executed, [])
 
     def test_fault_in_the_client_loses_its_leases_and_fails_its_callers(self):
@@ -342,7 +342,7 @@ class DeferredWorkTests(ClientTest):
                 if not _arguments.is_coroutine_function(function):
                     self.assertRaises(TypeError, self.client.lease("a"), function)
                 self.assertRaises(TypeError, self.client.lead, "a", function)
-                self.assertRaises(TypeError, self.client.lease, "a", on_loss_after=0, on_loss=function)
+                self.assertRaises(TypeError, self.client.lease, "a", on_loss=function)
         self.assertEqual(self.requests, [])
 
     def test_hidden_deferred_functions_are_refused_at_the_call(self):
@@ -386,9 +386,7 @@ class DeferredWorkTests(ClientTest):
             async def stop():
                 stopped.set()
 
-            with self.client.lease(
-                "a", on_loss_after=0, on_loss=lambda _: asyncio.run_coroutine_threadsafe(stop(), loop)
-            ):
+            with self.client.lease("a", on_loss=lambda _: asyncio.run_coroutine_threadsafe(stop(), loop)):
                 self.advance(15)
                 await stopped.wait()
 
@@ -396,13 +394,11 @@ class DeferredWorkTests(ClientTest):
 
     def test_function_that_cannot_take_its_argument_is_refused_before_it_is_needed(self):
         for function in (threading.Event().set, lambda: None, lambda one, two: None):
-            self.assertRaisesRegex(
-                TypeError, "^on_loss must take", self.client.lease, "a", on_loss_after=0, on_loss=function
-            )
+            self.assertRaisesRegex(TypeError, "^on_loss must take", self.client.lease, "a", on_loss=function)
             self.assertRaisesRegex(TypeError, "must take one argument", self.client.lead, "a", function)
         self.assertEqual(self.requests, [])
         for function in (print, [].append, sys.exit, functools.wraps(lambda: None)(lambda _: None)):
-            self.client.lease("a", on_loss_after=0, on_loss=function)
+            self.client.lease("a", on_loss=function)
 
     def test_decorator_holds_the_lease_during_each_call(self):
         async def count():

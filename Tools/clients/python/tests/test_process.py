@@ -35,6 +35,28 @@ leasehold._runtime._EXIT_SECONDS = 30
 multiprocessing.get_context("fork").Process(target=child).start()
 """
 
+#: Its main thread ends while daemon threads lead, hang, and use a lease without a block.
+EXITING_PROGRAM = """
+import sys, threading, leasehold
+
+def finish(lease):
+    started.release()
+    lease.stopping.wait()
+    lease.save("last")
+
+def hang(_):
+    started.release()
+    threading.Event().wait()
+
+client, started = leasehold.Client(sys.argv[1]), threading.Semaphore(0)
+for name, work, grace in ("finishing", finish, 0), ("hanging", hang, 0.2):
+    threading.Thread(target=client.lead, args=[name, work], kwargs={"grace": grace}, daemon=True).start()
+    started.acquire()
+client.acquire("acquired")
+block = client.lease("own", grace=600)
+block.__enter__()
+"""
+
 
 class LogTests(ClientTest):
     def setUp(self):
@@ -90,7 +112,7 @@ class ThreadLimitTests(ClientTest):
     def test_slow_handler_delays_no_other_lease_when_no_further_thread_can_start(self):
         gate, losses = threading.Event(), queue.Queue()
         with self.client.lease("b", ttl=60) as bystander, self.assertRaises(LeaseLostError):
-            block = self.client.lease("a", on_loss_after=0, on_loss=lambda error: (losses.put(error), gate.wait()))
+            block = self.client.lease("a", on_loss=lambda error: (losses.put(error), gate.wait()))
             with block, contextlib.ExitStack() as cleanups:
                 cleanups.callback(gate.set)
                 self.patch(_system, "start_thread", lambda _: False)
@@ -102,9 +124,7 @@ class ThreadLimitTests(ClientTest):
         self.client.get("a")
         self.patch(_runtime.current_runtime(), "_spare_thread", None)
         self.patch(_system, "start_thread", lambda _: False)
-        self.assertRaisesRegex(
-            LeaseholdError, "client_limit_reached", self.client.lease("a", on_loss_after=0, on_loss=print)(print)
-        )
+        self.assertRaisesRegex(LeaseholdError, "client_limit_reached", self.client.lease("a", on_loss=print)(print))
         with self.client.lease("a"):
             self.assertEqual(self.cluster.executed, ["acquire"])
 
@@ -131,12 +151,18 @@ class ExitTests(ClientTest):
         self.addCleanup(setattr, runtime, "exiting_owner", None)
         self.patch(_runtime, "_EXIT_SECONDS", 0)
         self.patch(runtime, "log", _log.BackgroundLog())
-        runtime.stop_waiters()
+        runtime.handle_exit()
         threading.Thread(target=work, daemon=True).start()
         self.assertEqual((results.get(timeout=HANG), self.cluster.executed), (SystemExit, []))
         # A later atexit function can still use leases.
         with self.client.lease("a") as lease:
             lease.check()
+
+    def test_exit_stops_the_work_of_daemon_threads_and_releases_only_work_that_has_returned(self):
+        command = [sys.executable, "-B", "-c", EXITING_PROGRAM, self.endpoint]
+        subprocess.run(command, cwd=pathlib.Path(__file__).parent.parent, check=True, timeout=HANG)
+        self.assertEqual([claim.name for claim in self.cluster.live()], ["hanging", "acquired", "own"])
+        self.assertEqual(self.cluster.records["finishing"][0], b"last")
 
     def test_process_of_multiprocessing_stops_only_its_daemon_waiters(self):
         self.cluster.acquire("a")

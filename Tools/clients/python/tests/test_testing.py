@@ -26,15 +26,14 @@ def test_stopped_fake_can_save_and_a_lost_one_cannot():
 
 
 @pytest.mark.parametrize(
-    "signal, watches, outcome",
-    [("stop", True, b"last"), ("stop", False, "stopped"), ("lose", False, "lost"), ("lose", True, "lost")],
+    "signal, grace, outcome", [("stop", 5, b"last"), ("stop", 0, "stopped"), ("lose", 0, "lost"), ("lose", 5, "lost")]
 )
-def test_fake_signals_a_task_like_a_real_lease(signal, watches, outcome):
+def test_fake_signals_a_task_like_a_real_lease(signal, grace, outcome):
     async def main():
         try:
-            async with FakeAsyncLease() as lease:
+            async with FakeAsyncLease(grace=grace) as lease:
                 asyncio.get_running_loop().call_soon(getattr(lease, signal))
-                await (lease.stopping.wait(30) if watches else asyncio.sleep(30))
+                await lease.stopping.wait(30)
                 await lease.save("last")
         except leasehold.LeaseholdError as error:
             return error.code

@@ -3,11 +3,13 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import contextvars
 import math
+import queue
 import threading
 from unittest import mock
 
-from leasehold import FOREVER, AsyncClient, LeaseholdError, _blocks, _runtime, _work
+from leasehold import FOREVER, AsyncClient, LeaseholdError, LeaseLostError, _blocks, _exit, _runtime, _work
 from leasehold._core.claim import Caller, WorkOptions
 from leasehold._core.group import Group
 from leasehold._core.hold import Hold
@@ -87,6 +89,32 @@ class WorkTests(ClientTest):
         with self.client.lease("a"), self.assertRaisesRegex(LeaseholdError, "deadlock"):
             asyncio.run(self.tasks.acquire("a", wait=FOREVER))
 
+    def test_pool_thread_can_wait_for_a_lease_that_it_has_entered_for_another_request(self):
+        def wait_for_renewal():
+            with self.lock:
+                self.lock.wait_for(lambda: any(request.path.endswith("/renew") for request in self.requests), 5)
+
+        block = self.client.lease("a")
+        contextvars.copy_context().run(block.__enter__)
+        with concurrent.futures.ThreadPoolExecutor() as pool, self.assertRaisesRegex(LeaseholdError, "stopped"):
+            # A renewal shows that the claim waits.
+            pool.submit(lambda: (wait_for_renewal(), block.__exit__(None, None, None), self.client.close()))
+            contextvars.copy_context().run(self.client.acquire, "a", wait=FOREVER)
+
+    def test_exit_policy_acts_once_before_the_release_and_the_end_of_the_block(self):
+        exits = queue.Queue()
+        self.patch(_exit, "exit_process", lambda error: exits.put((error.name, list(self.cluster.executed))))
+        with self.assertRaises(LeaseLostError), self.client.leases(["a", "b"], on_loss=_exit.exit_process):
+            # The thread of the client sleeps, so the end of the block notices the loss.
+            self.now += 15
+        self.assertEqual((exits.get_nowait(), exits.empty()), (("a", ["acquire"] * 2), True))
+
+    def test_policy_acts_at_a_loss_that_only_the_release_reveals(self):
+        losses = queue.Queue()
+        with self.assertRaises(LeaseLostError), self.client.lease("a", on_loss=losses.put) as lease:
+            self.cluster.revoke("a", lease.claim_id)
+        self.assertEqual(losses.get(timeout=HANG).reason, "revoked")
+
     def test_work_cannot_wait_for_its_own_partition(self):
         with self.assertRaisesRegex(LeaseholdError, "deadlock"):
             self.client.run_partitions("g", 1, lambda own: self.client.acquire(own.name, wait=FOREVER), on_error="stop")
@@ -101,7 +129,7 @@ class WorkTests(ClientTest):
             self.client.close()
             return lease.lost.wait(HANG)
 
-        self.assertIsNone(self.client.lead("a", body, grace=0, on_error="stop"))
+        self.assertIsNone(self.client.lead("a", body, grace=1e-300, on_error="stop"))
 
     def test_end_of_a_save_counts_as_progress(self):
         with self.client.lease("a") as lease:
@@ -164,7 +192,7 @@ class WorkTests(ClientTest):
 
     @in_loop
     async def test_close_in_a_child_task_does_not_wait_for_the_work_that_awaits_it(self):
-        async with self.tasks.lease("a") as lease:
+        async with self.tasks.lease("a", grace=10) as lease:
             await asyncio.gather(lease.stopping.wait(), self.tasks.close())
 
     @in_loop
@@ -176,9 +204,9 @@ class WorkTests(ClientTest):
 
         started, client = asyncio.Queue(), self.tasks
         for call in (
-            client.lead("a", body),
-            client.run_job("b", body, once_for="x"),
-            client.run_partitions("g", 1, body),
+            client.lead("a", body, grace=10),
+            client.run_job("b", body, once_for="x", grace=10),
+            client.run_partitions("g", 1, body, grace=10),
         ):
             task = asyncio.create_task(call)
             await started.get()

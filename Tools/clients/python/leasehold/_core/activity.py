@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from .claim import Caller, Claim
-from .errors import LeaseholdError
+from .errors import LeaseholdError, LeaseLostError
 from .messages import Changed
 from .tables import Tables
 
@@ -25,8 +25,9 @@ class Activity:
         self.claims: list[Claim] = []
         #: The driver wakes these objects after a loss, and after the effect `Changed`. Any thread can add some.
         self.listeners: set[Any] = set()
-        #: The driver's function for the effect `Overdue`.
+        #: The driver's function for the effect `LossPolicyDue`, and whether the driver has handled that effect.
         self.on_loss: Any = None
+        self.has_applied_policy = False
         #: The driver's own object, which lives until the end.
         self.reference: Any = None
         self.caller = Caller()
@@ -40,7 +41,7 @@ class Activity:
 
     @property
     def delays_close(self) -> bool:
-        """Whether it has work that runs, and is within its grace."""
+        """Whether it has work that runs, and does not hang."""
         return False
 
     def start(self, ticket: Any, now: float) -> None:
@@ -60,6 +61,9 @@ class Activity:
             # Each caller raises an object of its own, because a traceback belongs to it.
             self.interruption = LeaseholdError(error.code, error.message, error.details, error.error_class)
             self.core.effects.append(Changed(self))
+
+    def handle_revealed_loss(self, error: LeaseLostError, now: float) -> None:
+        """Handles a loss that a release has revealed while the caller waits for it."""
 
     def handle_exit(self, now: float) -> None:
         """Prepares for the end of the process."""

@@ -15,14 +15,17 @@ from .tenure import Tenure
 
 #: The longest time in seconds for which a node holds the renewal of a waiter. A silent node is noticed only afterwards.
 MAX_HOLD = 3.0
+#: The longest TTL in seconds of a claim that waits. It limits what a dead waiter costs.
+WAITING_TTL = 15.0
 
 
 class WorkOptions(NamedTuple):
     """How the work under a lease is supervised. Times are in seconds."""
 
-    grace: float = math.inf
+    #: Zero if a stop interrupts the work at once.
+    grace: float = 0.0
     progress_timeout: float = math.inf
-    #: The driver's function for work that has not returned `loss_delay` after a loss.
+    #: The driver's function for a loss. With a `loss_delay`, only for work that has not returned by then.
     on_loss: Any = None
     loss_delay: float = math.inf
     #: Whether the process must have ended `loss_delay` after the end of the validity.
@@ -48,6 +51,10 @@ class Caller(NamedTuple):
     needs: frozenset[Any] = frozenset()
     #: These cannot go on while it waits.
     blocks: frozenset[Any] = frozenset()
+    #: Identifies its block.
+    mark: Any = None
+    #: The marks of the blocks around its code. A thread of a pool may have entered others for other requests.
+    enclosing: frozenset[Any] = frozenset()
 
 
 class Options(NamedTuple):
@@ -120,6 +127,8 @@ class Claim:
     failures: int = 0
     #: Whether the cluster has ever accepted an acquire of this use.
     was_accepted: bool = False
+    #: Whether the acquire has asked for `WAITING_TTL`, and no response has shown the grant yet.
+    has_waiting_ttl: bool = False
     #: Whether the cluster has refused a renewal that named this claim and others.
     renews_alone: bool = False
     #: Updates, saves and reads of the record. The first one is in flight.
@@ -147,14 +156,19 @@ class Claim:
         return [(owner, self.options.name) for owner in self.caller.needs]
 
     @property
+    def renewal_ttl(self) -> float:
+        """The TTL for the timing of renewals and retries."""
+        return min(self.options.ttl, WAITING_TTL) if self.options.wait and not self.tenure else self.options.ttl
+
+    @property
     def silence(self) -> float:
         """After how many seconds without a response the next node is tried. Leaves time for six attempts to renew."""
-        return min(MAX_SILENCE, self.options.ttl / 10)
+        return min(MAX_SILENCE, self.renewal_ttl / 10)
 
     @property
     def hold(self) -> float:
         """For how many seconds a node may hold the renewal of this waiter."""
-        return min(MAX_HOLD, self.options.ttl / 3)
+        return min(MAX_HOLD, self.renewal_ttl / 3)
 
     @property
     def exit_margin(self) -> float:

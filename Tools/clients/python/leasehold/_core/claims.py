@@ -6,7 +6,18 @@ import collections
 import math
 from typing import Any
 
-from .claim import Caller, Claim, Phase, RecordState, Status, end_reason, grace_end, parse_status, validity_end
+from .claim import (
+    WAITING_TTL,
+    Caller,
+    Claim,
+    Phase,
+    RecordState,
+    Status,
+    end_reason,
+    grace_end,
+    parse_status,
+    validity_end,
+)
 from .cleanups import Cleanups
 from .errors import HeldError, LeaseholdError, ends_wait
 from .instances import random_id
@@ -65,15 +76,18 @@ class ClaimTable:
         """When the process must exit, and when it must be killed if it still runs. Infinite without such a lease."""
         return self._exit_timers.earliest, self._kill_timers.earliest
 
-    def acquire(self, claim: Claim, ticket: Any, now: float) -> None:
-        """Begins to acquire a lease. The ticket is completed with a `Tenure`."""
+    def acquire(self, claim: Claim, ticket: Any, now: float, has_waited: bool = False) -> None:
+        """Begins to acquire a lease. The ticket is completed with a `Tenure`.
+
+        `has_waited` says that the other leases of its call may have used up the wait.
+        """
         options = claim.options
         claim.phase, claim.ticket = Phase.ACQUIRING, ticket
         claim.wait_until = now + options.wait
-        claim.give_up_at = now + (options.wait or options.timeout)
+        claim.give_up_at = now + (options.wait if options.wait or has_waited else options.timeout)
         self._claims[claim] = None
         self._add_owners(claim)
-        self._send_acquire(claim, now + options.timeout, now)
+        self._send_acquire(claim, now)
 
     def adopt(self, claim: Claim, caller: Caller) -> None:
         """Names the caller of a claim that was acquired without one."""
@@ -183,8 +197,7 @@ class ClaimTable:
             elif claim.phase is Phase.WAITING and now >= claim.due_at:
                 self._send_poll(claim, now)
             elif claim.phase is Phase.ACQUIRING and now >= claim.due_at:
-                seconds = min(claim.options.timeout, max(claim.give_up_at - now, MAX_SILENCE))
-                self._send_acquire(claim, now + seconds, now)
+                self._send_acquire(claim, now)
             self._timers.set(claim, self._timer_of(claim, now))
         if needs_renewal:
             self._renew(self._joinable.take_due(now), now)
@@ -204,11 +217,11 @@ class ClaimTable:
         self._timers.set(claim, self._timer_of(claim, now))
         # Claims that are due soon join in, so that many claims share few requests.
         can_join = claim.phase in (Phase.HELD, Phase.READING) or claim in self._overflow
-        self._joinable.set(claim, at - claim.options.ttl / 25 if can_join else math.inf)
+        self._joinable.set(claim, at - claim.renewal_ttl / 25 if can_join else math.inf)
 
     # Acquiring and waiting
 
-    def _send_acquire(self, claim: Claim, deadline: float, now: float) -> None:
+    def _send_acquire(self, claim: Claim, now: float) -> None:
         options, cluster = claim.options, self._requests.cluster
         if cluster.rollback:
             self._requests.start_search(now)
@@ -223,6 +236,9 @@ class ClaimTable:
             "nonce": str(random_id()),
             "wait": "forever" if options.wait == math.inf else format_duration(claim.wait_until - now),
         }
+        claim.has_waiting_ttl = now < claim.wait_until and options.ttl > WAITING_TTL
+        if claim.has_waiting_ttl:
+            body["waiting_ttl_ms"] = round(WAITING_TTL * 1000)
         if options.value is not None:
             body.update(encode_value(options.value))
         if options.worker is not None:
@@ -247,18 +263,19 @@ class ClaimTable:
             self._handle_status(claim, result.value or Status(error=result.error), result.started_at, now)
 
         claim.due_at = math.inf
+        seconds = min(options.timeout, max(claim.give_up_at - now, MAX_SILENCE))
         claim.request = request = self._requests.submit(
             Request(
                 "POST",
                 "acquire",
                 encode_json(body),
-                deadline,
+                now + seconds,
                 handle_result,
                 lambda response: parse_status(response.json(), options.name),
                 is_change=True,
                 is_cancellable=True,
-                silence=min(claim.silence, options.timeout / 4),
-                ttl=options.ttl,
+                silence=min(claim.silence, seconds / 4),
+                ttl=claim.renewal_ttl,
             )
         )
 
@@ -286,7 +303,7 @@ class ClaimTable:
                 cluster=claim.cluster,
                 silence=claim.silence,
                 hold=claim.hold,
-                ttl=claim.options.ttl,
+                ttl=claim.renewal_ttl,
                 retry_body=body(0.001),
                 lane=None,
             )
@@ -306,11 +323,15 @@ class ClaimTable:
         if status.token is None and self._waits_for_itself(claim):
             message = f"this caller already holds {options.name}, and would wait for itself; pass the lease on instead"
             return self._fail(claim, LeaseholdError("deadlock", message, {"name": options.name}), now)
-        if status.token is not None and valid_until - now >= options.ttl / 3:
+        is_first_grant = status.token is not None and claim.has_waiting_ttl
+        if is_first_grant:
+            claim.has_waiting_ttl = False
+        needed = max(options.ttl / 2, WAITING_TTL) if is_first_grant else options.ttl / 3
+        if status.token is not None and valid_until - now > needed:
             tenure = Tenure(options.name, str(claim.id), status.token, options.ttl, valid_until)
             return self._handle_grant(claim, tenure, status.record, now)
         if status.token is not None:
-            # The response was delayed, or an earlier attempt got the grant. A renewal gives a whole TTL.
+            # The response was delayed, or the grant has left the deadline as it was. A renewal gives a whole TTL.
             claim.last_error = LeaseholdError("unreachable", f"the cluster is too slow for a TTL of {options.ttl:g} s")
             claim.give_up_at = claim.wait_until + options.timeout
         if not is_new:
@@ -323,7 +344,7 @@ class ClaimTable:
             self._schedule(claim, now if status.token is not None else now + claim.hold / 3, now)
         else:
             # A node may answer before the wait has passed.
-            self._schedule(claim, now if is_new else started_at + claim.hold / 10, now)
+            self._schedule(claim, now if is_new or is_first_grant else started_at + claim.hold / 10, now)
 
     def _handle_rollback(self, claim: Claim, proof: str, now: float) -> None:
         error = LeaseholdError("cluster_rolled_back", proof)
@@ -347,7 +368,8 @@ class ClaimTable:
             for other in self._by_owner.get((owner, claim.options.name), ()):
                 if other is claim:
                     break
-                if other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST:
+                is_live = other.id is not None and other.cluster == claim.cluster and other.phase is not Phase.LOST
+                if is_live and other.caller.mark in claim.caller.enclosing:
                     return True
         return False
 

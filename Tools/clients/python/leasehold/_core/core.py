@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import functools
 import math
 from typing import Any, Sequence
 
@@ -9,7 +10,7 @@ from . import cleanups
 from .activity import Activity
 from .claim import Caller, Claim
 from .claims import ClaimsByOwner
-from .errors import LeaseholdError
+from .errors import LeaseholdError, LeaseLostError
 from .instances import Instances
 from .messages import Attempt, Changed, Completed, Effect, Notice, Response
 from .tables import Tables
@@ -126,8 +127,10 @@ class Core(Tables):
             activity.end(now)
         remaining = len(activity.claims) if is_running else 0
 
-        def handle_closed(*_: Any) -> None:
+        def handle_closed(name: str, revealed_loss: str | None, _: None, now: float) -> None:
             nonlocal remaining
+            if revealed_loss is not None and ticket in self._cleanup_waits:
+                activity.handle_revealed_loss(LeaseLostError(name, revealed_loss), now)
             remaining -= 1
             if remaining == 0:
                 self._end_cleanup_wait(ticket)
@@ -135,7 +138,7 @@ class Core(Tables):
         if ticket is not None:
             self._cleanup_waits.set(ticket, now + seconds if remaining else now)
         for claim in activity.claims[:remaining]:
-            self.claims.close(claim, handle_closed, now)
+            self.claims.close(claim, functools.partial(handle_closed, claim.options.name), now)
 
     def flush(self, ticket: Any, now: float) -> None:
         """Completes the ticket when all cleanups have ended or have had their time."""
@@ -145,26 +148,31 @@ class Core(Tables):
     def close(self, caller: Caller, ticket: Any, now: float) -> None:
         """Ends all calls and waits, and asks all work to stop. Held leases stay until their activities end.
 
-        The ticket is completed as by `flush`, once all work but the caller's has returned or outlasted its grace.
+        The ticket is completed as by `flush`, once all work but the caller's has returned or hangs.
         """
         error = LeaseholdError("stopped", "the client was closed")
         for activity in list(self._activities):
             activity.interrupt(error, now)
         self.calls.fail_all(error, now)
+        self._await_work(caller, ticket, now)
+
+    def handle_exit(self, caller: Caller, ticket: Any, now: float) -> None:
+        """Like `close`, for the end of the process. Other calls go on, and waiters end without a traceback."""
+        for activity in list(self._activities):
+            activity.handle_exit(now)
+        self.calls.handle_exit(now)
+        self._await_work(caller, ticket, now)
+
+    def _await_work(self, caller: Caller, ticket: Any, now: float) -> None:
         for waiting, until in self._cleanup_waits:
             self._cleanup_waits.set(waiting, min(until, now + cleanups.PATIENCE))
-        own = [activity for activity in self._activities if activity.caller.needs & caller.blocks]
+        own = [
+            one for one in self._activities if one.caller.needs & caller.blocks or one.caller.mark in caller.enclosing
+        ]
         for activity in own:
             activity.has_called_close = True
         # Two pieces of work that both close the client must not wait for each other.
         self._closes[ticket] = [activity for activity in self._activities if not (own and activity.has_called_close)]
-
-    def handle_exit(self, ticket: Any, now: float) -> None:
-        """Leaves all queues and services, because the process ends. The ticket is completed as by `flush`."""
-        for activity in list(self._activities):
-            activity.handle_exit(now)
-        self.calls.handle_exit(now)
-        self.flush(ticket, now)
 
     def abandon(self, error: LeaseholdError, now: float) -> tuple[list[Claim], list[Changed]]:
         """Ends everything without a request, to discard the core. Returns the lost claims, and whom to wake."""

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 from .claim import Options, WorkOptions
 from .core import Core
 from .errors import LeaseholdError, LeaseLostError
-from .hold import Hold
+from .hold import Hold, WorkState
 from .membership import Membership
 from .messages import Changed, Notice, Response, encode_json, format_duration, path_with_query
 from .requests import MAX_SILENCE, Request, Result
@@ -219,15 +219,17 @@ class Group(Membership):
     def handle_end(self, hold: PartitionHold, now: float) -> None:
         """Plans the next attempt for a partition."""
         del self._holds[hold.number]
-        self._worker.handle_end(hold.number, now, hold.has_failed, hold.has_returned)
+        state = hold.outcome.state
+        self._worker.handle_end(hold.number, now, state is WorkState.FAILED, state is WorkState.RETURNED)
         self._continue_after(hold, now)
 
     def _continue_after(self, hold: PartitionHold, now: float) -> None:
         if not self.is_running:
             return
-        if hold.options.work.stops_on_error and hold.has_hung:
+        ending = hold.tenures[0].ending(now) if hold.tenures else None
+        if hold.options.work.stops_on_error and ending and ending.reason == "hung":
             self.hang = LeaseLostError(hold.options.name, "hung")
-        if self.hang or (hold.options.work.stops_on_error and hold.has_failed):
+        if self.hang or (hold.options.work.stops_on_error and hold.outcome.has_failed):
             self.interrupt(LeaseholdError("stopped", f"the work of {hold.options.name} has failed"), now)
         else:
             self.core.timers.set(self._act, now)

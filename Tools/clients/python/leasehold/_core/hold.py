@@ -2,21 +2,55 @@
 
 from __future__ import annotations
 
+import enum
 import functools
 import math
-from typing import Any, Sequence
+from typing import Any, NamedTuple, Sequence
 
 from . import calls
 from .activity import Activity
 from .claim import Claim, Options
 from .core import Core
 from .errors import HeldError, LeaseholdError, LeaseLostError
-from .messages import Changed, Completed, Overdue
+from .messages import Changed, Completed, LossPolicyDue
 from .requests import Result
 from .tenure import Tenure
 
 #: For how many seconds a wait that has timed out tries to read the holder.
 _HOLDER_READ_TIMEOUT = 1.0
+#: After how many seconds work without a grace hangs, once it should stop.
+_STOP_TIMEOUT = 10.0
+
+
+class WorkState(enum.Enum):
+    """How far the work has come, or how it has ended."""
+
+    NOT_STARTED = enum.auto()
+    RUNNING = enum.auto()
+    #: It has returned by itself.
+    RETURNED = enum.auto()
+    #: It has raised an error by itself.
+    FAILED = enum.auto()
+    #: It has hung without a stop. It counts as failed.
+    HUNG = enum.auto()
+    #: A stop, a cancellation or a loss has asked it to end, so it may have returned halfway.
+    INTERRUPTED = enum.auto()
+    TRANSFERRED = enum.auto()
+
+
+class Outcome(NamedTuple):
+    """What has become of the work."""
+
+    state: WorkState = WorkState.NOT_STARTED
+    #: The loss with which the block ends.
+    loss: LeaseLostError | None = None
+    #: For how many seconds the work has run.
+    duration: float = 0.0
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the work has failed or hung without a stop or an earlier loss."""
+        return self.state in (WorkState.FAILED, WorkState.HUNG)
 
 
 class Hold(Activity):
@@ -33,31 +67,23 @@ class Hold(Activity):
         self.options, self.on_loss = options, options.work.on_loss
         #: When the work has last made progress. Any thread can set it.
         self.progress_at = math.inf
-        #: Whether the work has looked at `stopping`. Any thread can set it.
-        self.watches_stopping = False
         #: The driver's task that has begun a transfer.
         self.transferring_task: Any = None
-        #: How the work has ended, unless it was stopped or has lost a lease. The caller sets one before the end.
-        self.has_returned = self.has_failed = False
-        #: Whether a lease was lost because the work hangs.
-        self.has_hung = False
+        #: Only the caller sets it. Its state is final before the end.
+        self.outcome = Outcome()
+        #: The first loss that the core has noticed. Any thread can read it.
+        self.loss: LeaseLostError | None = None
+        self.names = sorted(set(names), key=str.encode)
         self._pause = pause
-        self._loss: LeaseLostError | None = None
         self._is_grace_over = False
         #: One for each name, once all are held. Any thread can read it.
         self.tenures: list[Tenure] = []
-        self._names = sorted(set(names), key=str.encode)
         self._ticket: Any = None
         self._wait_until = 0.0
 
     @property
     def delays_close(self) -> bool:
         return bool(self.tenures) and not self.has_ended and not self._is_grace_over
-
-    @property
-    def is_transferred(self) -> bool:
-        """Whether the work has begun to transfer a lease. Any thread can read it."""
-        return any(tenure.is_transferred for tenure in self.tenures)
 
     def start(self, ticket: Any, now: float) -> None:
         self._ticket = ticket
@@ -70,7 +96,7 @@ class Hold(Activity):
         for timer in (self._acquire_first, self._check_progress, self._end_grace, self._apply_loss_policy):
             self.core.timers.discard(timer)
         if self._ticket is not None:
-            self._fail(LeaseholdError("stopped", f"the wait for {self._names[0]} was given up"), now)
+            self._fail(LeaseholdError("stopped", f"the wait for {self.names[0]} was given up"), now)
 
     def interrupt(self, error: LeaseholdError, now: float) -> None:
         super().interrupt(error, now)
@@ -79,10 +105,13 @@ class Hold(Activity):
         self._begin_grace(now)
 
     def handle_exit(self, now: float) -> None:
-        # Held leases stay, because the work of a daemon thread runs until the process has ended.
         if self._ticket is not None:
             # This ends a thread without a traceback.
             self._fail(SystemExit(), now)
+        super().handle_exit(now)
+
+    def handle_revealed_loss(self, error: LeaseLostError, now: float) -> None:
+        self._handle_loss(None, error, now)
 
     def transfer(self, claim: Claim, tenure: Tenure, successor: str, ticket: Any, now: float) -> None:
         """Signals the work, and then passes a lease to a waiting claim."""
@@ -104,11 +133,11 @@ class Hold(Activity):
             self._acquire_next(self.options.wait, now)
 
     def _acquire_next(self, wait: float, now: float) -> None:
-        options = self.options._replace(name=self._names[len(self.claims)], wait=wait)
+        options = self.options._replace(name=self.names[len(self.claims)], wait=wait)
         claim = Claim(options, self.caller, self)
         claim.early_loss_ticket = functools.partial(self._handle_result, claim)
         self.claims.append(claim)
-        self.core.claims.acquire(claim, claim.early_loss_ticket, now)
+        self.core.claims.acquire(claim, claim.early_loss_ticket, now, has_waited=self.options.wait > 0)
 
     def _handle_result(self, claim: Claim, _: Any, error: BaseException | None, now: float) -> None:
         if self._ticket is None or claim not in self.claims:
@@ -127,7 +156,7 @@ class Hold(Activity):
             self._fail_with_holder(claim.options.name, error, now)
         elif error is not None:
             self._fail(error, now)
-        elif len(self.claims) < len(self._names):
+        elif len(self.claims) < len(self.names):
             self._acquire_next(wait, now)
         else:
             for claim in self.claims:
@@ -174,7 +203,7 @@ class Hold(Activity):
 
     def _begin_grace(self, now: float) -> None:
         if self.delays_close and self._end_grace not in self.core.timers:
-            self.core.timers.set(self._end_grace, now + self.options.work.grace)
+            self.core.timers.set(self._end_grace, now + (self.options.work.grace or _STOP_TIMEOUT))
 
     def _end_grace(self, now: float) -> None:
         self._is_grace_over = True
@@ -183,23 +212,34 @@ class Hold(Activity):
     def _handle_hang(self, now: float) -> None:
         for claim, tenure in zip(self.claims, self.tenures):
             if tenure.ending(now) is None:
-                self.has_hung = True
                 self.core.claims.lose(claim, "hung", now)
 
     def _handle_loss(self, _: None, error: LeaseLostError, now: float) -> None:
-        if self._loss is None and not self.has_ended:
-            self._loss = error
+        if self.loss is None:
+            self.loss = error
             self._begin_grace(now)
-            self.core.timers.set(self._apply_loss_policy, now + self.options.work.loss_delay)
+            if not self.options.work.loss_delay:
+                self._apply_loss_policy(now)
+            elif not self.has_ended:
+                self.core.timers.set(self._apply_loss_policy, now + self.options.work.loss_delay)
 
     def _apply_loss_policy(self, now: float) -> None:
-        if self._loss is not None:
-            self.core.effects.append(Overdue(self, self._loss))
+        if self.loss is not None:
+            self.core.effects.append(LossPolicyDue(self, self.loss))
 
 
 class DetachedHold(Hold):
     """A lease without a block. It has no work to wait for, so `close` releases it."""
 
+    @property
+    def delays_close(self) -> bool:
+        return False
+
     def interrupt(self, error: LeaseholdError, now: float) -> None:
         super().interrupt(error, now)
         self.core.end(self, 0.0, None, now)
+
+    def handle_exit(self, now: float) -> None:
+        # A held lease expires, because a daemon thread may use it until the process has ended.
+        if self._ticket is not None:
+            super().handle_exit(now)

@@ -74,8 +74,8 @@ class Lost(NamedTuple):
     error: LeaseLostError
 
 
-class Overdue(NamedTuple):
-    """Effect: apply the loss policy of an activity whose work has not returned, once."""
+class LossPolicyDue(NamedTuple):
+    """Effect: apply the loss policy of an activity, unless that has happened before."""
 
     activity: Any
     error: LeaseLostError
@@ -93,7 +93,7 @@ class Notice(NamedTuple):
     text: str
 
 
-Effect = Union[Attempt, Abort, Completed, Lost, Overdue, Changed, Notice]
+Effect = Union[Attempt, Abort, Completed, Lost, LossPolicyDue, Changed, Notice]
 
 
 class Response(NamedTuple):

@@ -73,7 +73,7 @@ def _send(requests: RequestTable, batch: dict[Claim, bytes], on_result: Handler,
             parse,
             cluster=sent[0][0].cluster,
             silence=min(claim.silence for claim in batch),
-            ttl=min(claim.options.ttl for claim in batch),
+            ttl=min(claim.renewal_ttl for claim in batch),
             lane=None,
             on_failure=handle_failure,
         )

@@ -8,7 +8,7 @@ import math
 from .. import _system
 from .._arguments import check_bytes, check_claim, check_value
 from .._blocks import cancel_when_signalled
-from .._core.claim import Claim, JobOptions, Options
+from .._core.claim import Claim, JobOptions, Options, WorkOptions
 from .._core.errors import LeaseholdError
 from .._core.hold import Hold
 from .._core.tenure import Tenure
@@ -27,9 +27,14 @@ class _Fake(BaseLease):
         record: str | bytes | None = None,
         number: int = 0,
         occurrence: str | None = None,
+        grace: float = 0.0,
     ) -> None:
-        """Creates a held lease that never expires. As with real tokens, a float cannot hold the default one."""
-        options = Options(name, "test", 15.0, 0.0, 0.0, job=None if occurrence is None else JobOptions(occurrence))
+        """Creates a held lease that never expires. As with real tokens, a float cannot hold the default one.
+
+        grace: If positive, `stop` cancels no task. The grace never ends.
+        """
+        job = None if occurrence is None else JobOptions(occurrence)
+        options = Options(name, "test", 15.0, 0.0, 0.0, work=WorkOptions(grace), job=job)
         hold, tenure = Hold([name], options), Tenure(name, "c1", token, options.ttl, math.inf)
         hold.claims, hold.tenures = [Claim(options)], [tenure]
         tenure.record = None if record is None else check_bytes(record, "record")

@@ -203,9 +203,10 @@ def lose(lab, proxy, call, cause):
     """Makes a call with a TTL of 3 s, or of 10 minutes for the cause `release`, lose its lease."""
     if cause == "outage":
         proxy.silence()
-    else:
+    elif cause == "revoke":
         lab.line.value(None, "revoke", lab.name)
-    if cause == "release":
+    else:
+        lab.line.value(None, "revoke", lab.name, "--now")
         # No renewal is due, so only the release reveals the loss.
         call.send("finish")
 
@@ -242,7 +243,7 @@ def test_rule29_loss_policy_acts_at_a_hang_but_not_at_a_transfer_or_a_stop(lab):
 @pytest.mark.parametrize(("cause", "cleanup_ms"), [("revoke", 0), ("revoke", HANG_MS), ("outage", HANG_MS), ("release", 0)])
 def test_rule29_loss_policy_exits_before_the_call_returns_and_the_next_holder_starts(lab, cause, cleanup_ms):
     driver, proxy = lab.start_behind_proxy(DRIVER_LOG="blocked")
-    call = driver.hold(lab.name, ttl=600 if cause == "release" else 3, on_loss="exit", cleanup_ms=cleanup_ms)
+    call = driver.hold(lab.name, ttl=600 if cause == "release" else 3, on_loss="exit", steps=False, cleanup_ms=cleanup_ms)
     call.started()
     rival = lab.queue_rival()
     lose(lab, proxy, call, cause)

@@ -92,12 +92,13 @@ class WorkTests(ClientTest):
     def test_pool_thread_can_wait_for_a_lease_that_it_has_entered_for_another_request(self):
         def wait_for_renewal():
             with self.lock:
-                self.lock.wait_for(lambda: any(request.path.endswith("/renew") for request in self.requests), 5)
+                self.lock.wait_for(lambda: len(self.requests) >= count + 2, HANG)
 
         block = self.client.lease("a")
         contextvars.copy_context().run(block.__enter__)
+        count = len(self.requests)
         with concurrent.futures.ThreadPoolExecutor() as pool, self.assertRaisesRegex(LeaseholdError, "stopped"):
-            # A renewal shows that the claim waits.
+            # A renewal after the acquire shows that the claim waits.
             pool.submit(lambda: (wait_for_renewal(), block.__exit__(None, None, None), self.client.close()))
             contextvars.copy_context().run(self.client.acquire, "a", wait=FOREVER)
 

@@ -3,6 +3,7 @@
 from harness.wrong_client import WrongClient
 
 CLAIMS = "_core/claims.py"
+SHORT_TTL = (CLAIMS, 'body["waiting_ttl_ms"] = round(WAITING_TTL * 1000)', 'body["ttl"] = "15s"')
 
 WRONG_CLIENTS_FOR_WAITERS = [
     WrongClient(
@@ -29,15 +30,15 @@ WRONG_CLIENTS_FOR_WAITERS = [
         "rule09_starts_with_the_ttl_of_a_waiter",
         "rule09_work_of_a_waiter_starts_with_the_full_ttl",
         "the work has started with the TTL of a waiter",
-        [(CLAIMS, "max(options.ttl / 2, WAITING_TTL) if is_first_grant else ", "")],
-        case="repeated",
+        [SHORT_TTL, (CLAIMS, "valid_until - now > needed", "valid_until > now")],
+        case="waiting",
     ),
     WrongClient(
         "rule09_takes_a_grant_for_a_full_ttl",
         "rule09_validity_after_a_wait_ends_before_the_deadline",
         "the validity exceeds the deadline",
-        [("_core/claim.py", "min(status.valid_for, claim.options.ttl)", "0.9 * claim.options.ttl")],
-        case="repeated",
+        [SHORT_TTL, ("_core/claim.py", "min(status.valid_for, claim.options.ttl)", "0.9 * claim.options.ttl")],
+        case="waiting",
     ),
     WrongClient(
         "rule09_polls_for_every_grant",

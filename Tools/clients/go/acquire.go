@@ -33,9 +33,6 @@ type claimSpec struct {
 // newClaimSpec checks the arguments of a call, and starts its wait.
 func newClaimSpec(options Options, names ...string) (*claimSpec, error) {
 	options, err := options.withDefaults(names...)
-	if err == nil {
-		err = options.refuse("calls other than Register", "ReplacementTimeout")
-	}
 	return &claimSpec{Options: options, waitUntil: time.Now().Add(options.Wait)}, err
 }
 

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/url"
 	"os"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -76,8 +75,9 @@ func New(config Config) (*Client, error) {
 		return nil, err
 	}
 	// Clients spread over the nodes, also when one fails.
-	config.Endpoints = slices.Clone(config.Endpoints)
-	rand.Shuffle(len(config.Endpoints), reflect.Swapper(config.Endpoints))
+	endpoints := slices.Clone(config.Endpoints)
+	rand.Shuffle(len(endpoints), func(i, j int) { endpoints[i], endpoints[j] = endpoints[j], endpoints[i] })
+	config.Endpoints = endpoints
 	return newClient(config, newClock(), new(net.Dialer).DialContext)
 }
 
@@ -114,8 +114,9 @@ func newClient(config Config, now func() instant, dial dialFunc) (*Client, error
 	return c, nil
 }
 
-// Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace, and then
-// at most 1 s for the releases. The lease of work that hangs is not released. Later calls fail with [ErrStopped].
+// Close stops all calls in order, with the cause [ErrStopped]. It waits for their work, at most for its grace or else
+// 10 s, and then at most 1 s for the releases. The lease of work that hangs is not released. Later calls fail
+// with [ErrStopped].
 //
 // Work must write "go client.Close()", or it would wait for itself until it hangs. Close can be called more than once,
 // and always returns nil.
@@ -137,9 +138,9 @@ func (c *Client) Close() error {
 	return nil
 }
 
-// begin starts a call for which Close waits, at most until work with that grace hangs. Close also cancels the
+// begin starts a call for which Close waits, at most until its work hangs. Close also cancels the
 // returned context. The caller must call end at least once.
-func (c *Client) begin(parent context.Context, grace time.Duration) (ctx context.Context, end func(), err error) {
+func (c *Client) begin(parent context.Context, stopTimeout time.Duration) (ctx context.Context, end func(), err error) {
 	c.mu.Lock()
 	if c.open.Err() != nil {
 		c.mu.Unlock()
@@ -151,7 +152,7 @@ func (c *Client) begin(parent context.Context, grace time.Duration) (ctx context
 	finish := sync.OnceFunc(c.calls.Done)
 	stop := context.AfterFunc(c.open, func() {
 		// The grace of a partition begins up to leaveTimeout later.
-		if sleep(c.running, grace) == nil && sleep(c.running, 2*leaveTimeout) == nil {
+		if sleep(c.running, stopTimeout) == nil && sleep(c.running, 2*leaveTimeout) == nil {
 			finish()
 		}
 	})

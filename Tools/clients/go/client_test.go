@@ -148,8 +148,7 @@ func TestCloseWaitsForTheWorkAndThenOneSecond(t *testing.T) {
 	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
 		f.on("release", fakeReply{})
 		go client.WithLease(t.Context(), "x", Options{Grace: Forever}, func(ctx context.Context, lease Lease) error {
-			<-ctx.Done()
-			expectError(t, context.Cause(ctx), ErrStopped)
+			<-lease.Stopping()
 			time.Sleep(time.Minute)
 			expectError(t, lease.Check(), nil)
 			return nil
@@ -273,7 +272,7 @@ func TestAcceptedStandbySurvivesAnOutageAndRefusedCredentials(t *testing.T) {
 			}
 			return nil
 		})
-		expectError(t, client.Lead(t.Context(), "x", Options{}, noWork), nil)
+		expectError(t, client.Lead(t.Context(), "x", LeadOptions{}, noWork), nil)
 	})
 }
 

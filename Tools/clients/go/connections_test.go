@@ -101,7 +101,7 @@ func TestCandidateWaitsThroughLastingErrorsOfTheServers(t *testing.T) {
 				}
 				return nil
 			})
-			expectError(t, client.Lead(t.Context(), "x", Options{}, noWork), nil)
+			expectError(t, client.Lead(t.Context(), "x", LeadOptions{}, noWork), nil)
 		})
 	}
 }

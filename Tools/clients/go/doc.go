@@ -7,19 +7,19 @@
 // # When work should finish
 //
 // The end of the caller's context, [Client.Close] and the move of a partition are orderly stops. They close the channel
-// Stopping of the [Lease]. If the work has never asked for that channel, they also cancel its context. Either way, the
-// lease is held until the work returns, at most for Options.Grace. So the context of the work has the values of the
-// caller's context, but not its deadline.
+// Stopping of the [Lease], and cancel the context of the work. With Options.Grace, they cancel it only after that time,
+// so that the work can finish a step. The lease is held until the work returns or hangs. So the context of the work has
+// the values of the caller's context, but not its deadline.
 //
 // # When a lease is lost
 //
 // The context of the work is cancelled at once, and [context.Cause] returns an [Error] with the code [ErrLost]. Go
 // cannot stop a goroutine, so the work has to return by itself, and its call waits for that. Check the lease before
 // each step that must not run twice. A process can be paused after any check, so also pass the token to the resource
-// that the lease protects.
+// that the lease protects. A [LossPolicy] can end the process at the loss.
 //
-// Work hangs if it outlasts Options.Grace or Options.ProgressTimeout. That is a loss with the reason "hung". The lease
-// is no longer renewed, and is not released while the work runs.
+// Work hangs if it outlasts Options.ProgressTimeout, or an orderly stop by its grace, or by 10 s without one. That is a
+// loss with the reason "hung". The lease is no longer renewed, and is not released while the work runs.
 //
 // # Errors
 //

@@ -38,7 +38,7 @@ func ExampleClient_Lead() {
 	// A program gets this context from signal.NotifyContext.
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
-	err = client.Lead(ctx, "examples/scheduler", leasehold.Options{}, func(ctx context.Context, lease leasehold.Lease) error {
+	err = client.Lead(ctx, "examples/scheduler", leasehold.LeadOptions{}, func(ctx context.Context, lease leasehold.Lease) error {
 		fmt.Println("leading")
 		stop()
 		<-ctx.Done()

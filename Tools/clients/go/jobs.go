@@ -98,15 +98,17 @@ type JobRun struct {
 }
 
 // RunJob runs work as in [Client.WithLease], unless its occurrence has already succeeded on any machine. A skip is no
-// error. Options.Capacity and OnError do not apply.
+// error.
 //
 // A run succeeds if work returns nil before it was asked to stop. Otherwise RunJob fails, and a waiting call runs next.
 // The default wait is one period, or one day with OnceFor. After job.MaxAttempts, RunJob fails with
 // [ErrAttemptsExhausted]. If the cluster does not confirm a success, RunJob logs a warning, and the job may run again.
-func (c *Client) RunJob(ctx context.Context, name string, job Job, options Options, work func(context.Context, Lease) error) (JobResult, error) {
-	options.Wait = cmp.Or(options.Wait, job.OncePer.length(), day)
-	spec, err := newClaimSpec(options, name)
-	if err = cmp.Or(err, options.refuse("RunJob", "Capacity", "OnError")); err != nil {
+func (c *Client) RunJob(ctx context.Context, name string, job Job, options JobOptions, work func(context.Context, Lease) error) (JobResult, error) {
+	spec, err := newClaimSpec(Options{
+		TTL: options.TTL, Wait: cmp.Or(options.Wait, job.OncePer.length(), day), Value: options.Value, LockDelay: options.LockDelay,
+		Grace: options.Grace, ProgressTimeout: options.ProgressTimeout, OnLoss: options.OnLoss,
+	}, name)
+	if err != nil {
 		return JobResult{}, err
 	}
 	if spec.job, err = job.toJSON(time.Now()); err != nil {

@@ -15,27 +15,28 @@ const (
 	stableRun = 30 * time.Second
 )
 
-// Lead waits until this client holds the lease, and runs work as in [Client.WithLease]. It waits through every outage,
-// so options.Wait does not apply.
+// Lead waits until this client holds the lease, and runs work as in [Client.WithLease]. It waits through every outage.
 //
 // After a loss, Lead waits for work to return, and campaigns again. If work fails, panics or hangs, Lead logs a warning
 // and follows options.OnError: by default, it lets a standby go first, and campaigns again after a pause.
 //
 // Lead returns nil when work returns nil or transfers the lease, when ctx ends, and when the client is closed. It fails
 // at an error of [ClassFinal], and at one of [ClassAccess] before the cluster has accepted its first claim.
-func (c *Client) Lead(ctx context.Context, name string, options Options, work func(context.Context, Lease) error) error {
-	spec, err := newClaimSpec(options, name)
-	if err = cmp.Or(err, options.refuse("Lead", "Wait")); err != nil {
+func (c *Client) Lead(ctx context.Context, name string, options LeadOptions, work func(context.Context, Lease) error) error {
+	spec, err := newClaimSpec(Options{
+		TTL: options.TTL, Wait: Forever, Capacity: options.Capacity, Value: options.Value, LockDelay: options.LockDelay,
+		Grace: options.Grace, ProgressTimeout: options.ProgressTimeout, OnLoss: options.OnLoss,
+	}, name)
+	if err = cmp.Or(err, options.OnError.check()); err != nil {
 		return err
 	}
 	caller := ctx
-	ctx, end, err := c.begin(ctx, spec.Grace)
+	ctx, end, err := c.begin(ctx, spec.stopTimeout())
 	if err != nil {
 		return err
 	}
 	defer end()
 
-	spec.Wait = Forever
 	for failures := 0; ; {
 		var failure error
 		result := c.runTenure(ctx, []string{name}, spec, func(ctx context.Context, leases []*tenure) error {
@@ -51,7 +52,7 @@ func (c *Client) Lead(ctx context.Context, name string, options Options, work fu
 		}
 		pause := backoff(1, minPause, maxPause)
 		switch {
-		case failure != nil && spec.OnError == StopOnError:
+		case failure != nil && options.OnError == StopOnError:
 			return failure
 		case failure != nil:
 			failures++

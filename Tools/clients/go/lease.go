@@ -28,9 +28,7 @@ type Lease interface {
 	ValidFor() time.Duration
 
 	// Stopping returns a channel that is closed when the work should finish, and at every end of the lease.
-	//
-	// Like a handler for SIGTERM, the first call changes what an orderly stop does: the context of the work then lasts
-	// until the end of the grace. So call it before the first step.
+	// With Options.Grace, the context of the work outlasts an orderly stop by that time.
 	Stopping() <-chan struct{}
 
 	// Lost returns a channel that is closed at a loss. A release or a transfer is no loss.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"math"
-	"reflect"
 	"time"
 )
 
@@ -26,13 +25,13 @@ const (
 
 const (
 	defaultTTL                = 15 * time.Second
-	defaultGrace              = 10 * time.Second
-	defaultLossDelay          = 10 * time.Second
 	defaultReplacementTimeout = 10 * time.Minute
+	// returnTimeout is how long interrupted work may take to return, unless the options have another time.
+	returnTimeout = 10 * time.Second
 )
 
-// Options describe a claim on a lease, and its work. A zero field has its default. A call fails with [ErrUsage] if a
-// field is set that does not apply to it.
+// Options are for [Client.WithLease] and [Client.WithLeases]. The options of the other calls have some of these fields,
+// with the same meaning. A zero field has its default.
 type Options struct {
 	// TTL is how long the lease outlives its last renewal, from 500 ms to 24 h. The default is 15 s. A shorter TTL
 	// replaces a dead holder sooner, and a longer one outlasts longer outages.
@@ -47,21 +46,56 @@ type Options struct {
 	Value []byte
 	// LockDelay is how long the lease stays blocked for others after it has expired. It is at most 24 h.
 	LockDelay time.Duration
-	// ReplacementTimeout is how long a disruption budget counts a lost member of a service as unavailable. It applies
-	// only to [Client.Register]. The default is 10 minutes.
-	ReplacementTimeout time.Duration
-	// Grace is how long work may run after it was asked to stop. Then it hangs. The default is 10 s.
+	// Grace is how long work may run after an orderly stop before its context is cancelled. Then it hangs. By default,
+	// there is none: the context is cancelled at once, and the work hangs if it has not returned after 10 s.
 	Grace time.Duration
 	// ProgressTimeout is how long work may run without calling Check or Save on its lease. Then it hangs. By default,
 	// there is no limit.
 	ProgressTimeout time.Duration
-	// OnLoss applies to work that does not return after a loss.
+	// OnLoss says what else happens at a loss. The context of the work is always cancelled.
 	OnLoss LossPolicy
-	// OnError applies to work of [Client.Lead] and [Client.RunPartitions] that fails, panics or hangs.
-	OnError ErrorPolicy
 }
 
-// An ErrorPolicy says what follows a failure of work.
+// AcquireOptions are for [Client.Acquire]. [Options] describes the fields.
+type AcquireOptions struct {
+	TTL, Wait, LockDelay time.Duration
+	Capacity             int
+	Value                []byte
+}
+
+// LeadOptions are for [Client.Lead]. [Options] and [ErrorPolicy] describe the fields.
+type LeadOptions struct {
+	TTL, LockDelay, Grace, ProgressTimeout time.Duration
+	Capacity                               int
+	Value                                  []byte
+	OnLoss                                 LossPolicy
+	OnError                                ErrorPolicy
+}
+
+// PartitionOptions are for [Client.RunPartitions]. [Options] and [ErrorPolicy] describe the fields.
+type PartitionOptions struct {
+	TTL, LockDelay, Grace, ProgressTimeout time.Duration
+	Value                                  []byte
+	OnLoss                                 LossPolicy
+	OnError                                ErrorPolicy
+}
+
+// JobOptions are for [Client.RunJob]. [Options] describes the fields.
+type JobOptions struct {
+	TTL, Wait, LockDelay, Grace, ProgressTimeout time.Duration
+	Value                                        []byte
+	OnLoss                                       LossPolicy
+}
+
+// RegisterOptions are for [Client.Register]. [Options] describes TTL and Value.
+type RegisterOptions struct {
+	TTL   time.Duration
+	Value []byte
+	// ReplacementTimeout is how long a disruption budget counts a lost member as unavailable. The default is 10 minutes.
+	ReplacementTimeout time.Duration
+}
+
+// An ErrorPolicy says what follows when the work of a leader or a partition fails, panics or hangs.
 type ErrorPolicy int
 
 const (
@@ -71,21 +105,20 @@ const (
 	StopOnError
 )
 
-// A LossPolicy limits how long work can run beside the next holder. The zero value only logs a warning.
+// A LossPolicy keeps work from running beside the next holder. The zero value only logs a warning if the work has not
+// returned 10 s after a loss.
 type LossPolicy struct {
-	// After is how long the work may run after the loss. The default is 10 s.
+	// After delays Action, and skips it if the work has returned by then. With zero, Action is called at the loss, even
+	// if the work has returned, and the call waits for Action before it releases or returns.
 	After time.Duration
-	// Action is then called once, on a goroutine of its own. It can close a connection on which the work is blocked,
-	// or be [ExitProcess].
+	// Action is called at most once for each run of the work, and can run concurrently with it. It can close a
+	// connection on which the work is blocked, or be [ExitProcess]. A panic is only logged.
 	Action func(loss *Error)
 }
 
-// refuse returns an error if one of the fields is set.
-func (o Options) refuse(call string, fields ...string) error {
-	for _, field := range fields {
-		if !reflect.ValueOf(o).FieldByName(field).IsZero() {
-			return newError(ErrUsage, "Options.%s does not apply to %s; leave it out", field, call)
-		}
+func (p ErrorPolicy) check() error {
+	if p != RetryOnError && p != StopOnError {
+		return newError(ErrUsage, "OnError must be RetryOnError or StopOnError")
 	}
 	return nil
 }
@@ -100,25 +133,23 @@ func (o Options) withDefaults(names ...string) (Options, error) {
 	if o.Wait == NoWait {
 		o.Wait = 0
 	}
-	if min(o.TTL, o.Wait, o.LockDelay, o.ReplacementTimeout, o.Grace, o.ProgressTimeout, o.OnLoss.After) < 0 || o.Capacity < Unlimited {
+	if min(o.TTL, o.Wait, o.LockDelay, o.Grace, o.ProgressTimeout, o.OnLoss.After) < 0 || o.Capacity < Unlimited {
 		return o, newError(ErrUsage, "the durations and the capacity in the options must not be negative")
 	}
-	if o.OnError != RetryOnError && o.OnError != StopOnError {
-		return o, newError(ErrUsage, "Options.OnError must be RetryOnError or StopOnError")
-	}
 	o.TTL, o.Capacity, o.Value = cmp.Or(o.TTL, defaultTTL), cmp.Or(o.Capacity, 1), bytes.Clone(o.Value)
-	o.Grace, o.OnLoss.After = cmp.Or(o.Grace, defaultGrace), cmp.Or(o.OnLoss.After, defaultLossDelay)
 	return o, cmp.Or(
 		checkUnit("TTL", o.TTL, ErrTTLOutOfRange),
 		checkUnit("Wait", o.Wait, ErrUsage),
 		checkUnit("LockDelay", o.LockDelay, ErrUsage),
-		checkUnit("ReplacementTimeout", o.ReplacementTimeout, ErrUsage),
 		checkUnit("Grace", o.Grace, ErrUsage),
 		checkUnit("ProgressTimeout", o.ProgressTimeout, ErrUsage),
 		checkUnit("OnLoss.After", o.OnLoss.After, ErrUsage),
 		checkValue(o.Value),
 	)
 }
+
+// stopTimeout returns the time from a stop until the work hangs.
+func (o Options) stopTimeout() time.Duration { return cmp.Or(o.Grace, returnTimeout) }
 
 // checkUnit refuses a positive duration below 1 ms. It is a number without a unit, such as "Wait: 30".
 func checkUnit(field string, d time.Duration, code Code) error {

@@ -11,7 +11,7 @@ func (w *worker) stayRegistered(ctx context.Context) {
 	name, wasRegistered := w.group+"/workers", false
 	for failures := 1; ; failures++ {
 		spec := w.spec
-		spec.Options, _ = Options{TTL: w.spec.TTL, Capacity: Unlimited}.withDefaults()
+		spec.Options, spec.waitUntil = Options{TTL: w.spec.TTL, Capacity: Unlimited}, time.Time{}
 		result := w.client.runTenure(ctx, []string{name}, &spec, func(ctx context.Context, leases []*tenure) error {
 			// The claim may be from a cluster that has replaced the old one, so its index may be lower.
 			w.update(func() { w.registration, w.minIndex = leases[0], uint64(leases[0].claim.Claim) })

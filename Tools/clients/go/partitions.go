@@ -26,7 +26,7 @@ type Partition struct {
 }
 
 // RunPartitions joins a group of workers that share count partitions, from 1 to 4,096. It runs work on a goroutine of
-// its own for each partition that this worker owns. Options.Wait and Capacity do not apply.
+// its own for each partition that this worker owns.
 //
 // A move stops the work in order, with the cause [ErrMoved]. If work returns nil or loses its lease, it runs again after
 // a pause of at most 5 s. If it fails, panics or hangs, RunPartitions logs a warning and follows options.OnError. By
@@ -34,16 +34,19 @@ type Partition struct {
 //
 // When ctx ends or the client is closed, RunPartitions leaves the group, stops all work in order, waits for it, and
 // returns nil. It does the same, but fails, if the cluster refuses the worker, as with [ErrPartitionCountMismatch].
-func (c *Client) RunPartitions(ctx context.Context, group string, count int, options Options, work func(context.Context, Partition) error) error {
-	spec, err := newClaimSpec(options, group, group+"/workers")
-	if err = cmp.Or(err, options.refuse("RunPartitions", "Wait", "Capacity")); err != nil {
+func (c *Client) RunPartitions(ctx context.Context, group string, count int, options PartitionOptions, work func(context.Context, Partition) error) error {
+	spec, err := newClaimSpec(Options{
+		TTL: options.TTL, Wait: Forever, Value: options.Value, LockDelay: options.LockDelay,
+		Grace: options.Grace, ProgressTimeout: options.ProgressTimeout, OnLoss: options.OnLoss,
+	}, group, group+"/workers")
+	if err = cmp.Or(err, options.OnError.check()); err != nil {
 		return err
 	}
 	if count < 1 || count > maxPartitions {
 		return newError(ErrUsage, "a group has 1 to %d partitions, not %d", maxPartitions, count)
 	}
 	caller := ctx
-	ctx, end, err := c.begin(ctx, spec.Grace)
+	ctx, end, err := c.begin(ctx, spec.stopTimeout())
 	if err != nil {
 		return err
 	}
@@ -51,7 +54,7 @@ func (c *Client) RunPartitions(ctx context.Context, group string, count int, opt
 
 	spec.worker, spec.partitionCount = randomID(), count
 	w := &worker{
-		client: c, caller: caller, group: group, spec: *spec, work: work, plan: newPartitionPlan(count),
+		client: c, caller: caller, group: group, spec: *spec, work: work, onError: options.OnError, plan: newPartitionPlan(count),
 		cancels: make([]context.CancelCauseFunc, count), wakePublisher: make(chan struct{}, 1),
 		wake: make(chan struct{}, 1), failed: make(chan struct{}), registered: make(chan struct{}),
 	}
@@ -60,11 +63,12 @@ func (c *Client) RunPartitions(ctx context.Context, group string, count int, opt
 
 // A worker carries out a partitionPlan.
 type worker struct {
-	client *Client
-	caller context.Context
-	group  string
-	spec   claimSpec
-	work   func(context.Context, Partition) error
+	client  *Client
+	caller  context.Context
+	group   string
+	spec    claimSpec
+	onError ErrorPolicy
+	work    func(context.Context, Partition) error
 	// cancels has the function that ends the latest acquire or work of each partition. Only run uses it.
 	cancels []context.CancelCauseFunc
 	tasks   sync.WaitGroup
@@ -179,10 +183,10 @@ func (w *worker) runPartition(ctx context.Context, number int) {
 	defer w.update(func() { w.plan.handleEnd(number, outcome, time.Now()) })
 
 	spec := w.spec
-	spec.Wait, spec.wasAccepted = Forever, true
+	spec.wasAccepted = true
 	spec.onHang = func(loss *Error) {
 		w.update(func() { w.plan.handleHang(number, time.Now()) })
-		if spec.OnError == StopOnError && loss.isHang() {
+		if w.onError == StopOnError && loss.isHang() {
 			w.fail(loss)
 		}
 	}
@@ -203,7 +207,7 @@ func (w *worker) runWork(ctx context.Context, lease *tenure, number int) workOut
 		return workStopped
 	}
 	if err := lease.runLogged(w.caller, func() error { return w.work(ctx, Partition{lease, number}) }); err != nil {
-		if w.spec.OnError == StopOnError {
+		if w.onError == StopOnError {
 			w.fail(err) // Before the release, so that the worker starts no further partitions.
 		}
 		return workFailed

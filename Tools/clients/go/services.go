@@ -21,31 +21,29 @@ type Registration struct {
 }
 
 // Register makes this client a member of a service while work runs, and returns the error of work. Others find
-// options.Value with [Client.Members] or [Client.Observe]. Only options.TTL, Value and ReplacementTimeout apply.
+// options.Value with [Client.Members] or [Client.Observe].
 //
 // Work starts at once, and continues through outages. The client registers in the background, and again after each
 // loss. Only if the first registration fails in a way that no retry can change, work is cancelled, and Register
 // returns that error. When work has returned, Register waits at most 1 s for the cluster.
-func (c *Client) Register(ctx context.Context, service string, options Options, work func(context.Context, *Registration) error) (err error) {
-	if err := options.refuse("Register", "Wait", "Capacity", "LockDelay", "Grace", "ProgressTimeout", "OnLoss", "OnError"); err != nil {
+func (c *Client) Register(ctx context.Context, service string, options RegisterOptions, work func(context.Context, *Registration) error) (err error) {
+	lockDelay := cmp.Or(options.ReplacementTimeout, defaultReplacementTimeout)
+	claim, err := Options{TTL: options.TTL, Capacity: Unlimited, Value: options.Value, LockDelay: lockDelay}.withDefaults(service)
+	if err = cmp.Or(checkUnit("ReplacementTimeout", lockDelay, ErrUsage), err); err != nil {
 		return err
 	}
-	if options, err = options.withDefaults(service); err != nil {
-		return err
-	}
-	ctx, end, err := c.begin(ctx, options.Grace)
+	ctx, end, err := c.begin(ctx, returnTimeout)
 	if err != nil {
 		return err
 	}
 	defer end()
 
-	options.Capacity, options.LockDelay = Unlimited, cmp.Or(options.ReplacementTimeout, defaultReplacementTimeout)
-	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: options.Value}
+	registration := &Registration{turn: make(semaphore, 1), retry: make(chan struct{}, 1), value: claim.Value}
 	workCtx, cancelWork := context.WithCancelCause(ctx)
 	memberCtx, leave := untilDone(context.WithoutCancel(ctx), c.running)
 	refusal := make(chan error, 1)
 	go func() {
-		err := c.stayRegistered(memberCtx, service, options, registration)
+		err := c.stayRegistered(memberCtx, service, claim, registration)
 		cancelWork(err)
 		refusal <- err
 	}()

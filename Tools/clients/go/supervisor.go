@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ const (
 // ExitProcess is an action for a [LossPolicy]. It ends the process with the status 79, and runs no deferred functions.
 func ExitProcess(loss *Error) {
 	time.AfterFunc(logFlushTimeout, func() { os.Exit(lostExitStatus) }) // The write can block.
-	fmt.Fprintf(os.Stderr, "%v; exiting, because the work has not returned\n", loss)
+	fmt.Fprintf(os.Stderr, "%v; exiting, as the loss policy requires\n", loss)
 	os.Exit(lostExitStatus)
 }
 
@@ -33,13 +34,14 @@ type supervisor struct {
 	stop, cancelWork  context.CancelCauseFunc
 	// losses carries the first loss to monitor.
 	losses chan *Error
-	// isCooperative is set once the work has asked for stopping.
-	isCooperative atomic.Bool
-	progressAt    atomic.Int64
+	// actionDone is closed when the action of the loss policy has returned.
+	actionDone      chan struct{}
+	hasCalledAction atomic.Bool
+	progressAt      atomic.Int64
 }
 
 func (c *Client) newSupervisor(ctx context.Context, spec *claimSpec) *supervisor {
-	s := &supervisor{client: c, spec: spec, losses: make(chan *Error, 1)}
+	s := &supervisor{client: c, spec: spec, losses: make(chan *Error, 1), actionDone: make(chan struct{})}
 	s.stopping, s.stop = context.WithCancelCause(ctx)
 	s.workCtx, s.cancelWork = context.WithCancelCause(context.WithoutCancel(ctx))
 	return s
@@ -100,9 +102,9 @@ func (s *supervisor) monitor(returned <-chan struct{}) {
 		case <-returned:
 			return
 		case <-stopping:
-			stopping, grace = nil, time.After(s.spec.Grace)
+			stopping, grace = nil, time.After(s.spec.stopTimeout())
 			// The lost lease can be that of a surrounding call.
-			if cause := context.Cause(s.stopping); !s.isCooperative.Load() || codeOf(cause) == ErrLost {
+			if cause := context.Cause(s.stopping); s.spec.Grace == 0 || codeOf(cause) == ErrLost {
 				s.cancelWork(cause)
 			}
 		case <-grace:
@@ -114,14 +116,35 @@ func (s *supervisor) monitor(returned <-chan struct{}) {
 				s.handleHang() // After a loss, only the grace counts: the whole process may have been paused.
 			}
 		case loss = <-losses:
-			losses, overdue = nil, time.After(s.spec.OnLoss.After)
+			losses, overdue = nil, time.After(cmp.Or(s.spec.OnLoss.After, returnTimeout))
+			go s.applyImmediatePolicy(loss)
 		case <-overdue:
-			if s.spec.OnLoss.Action != nil {
-				go s.spec.OnLoss.Action(loss)
-			}
+			go s.callLossAction(loss)
 			s.client.log.warn("the work is still running after a loss", "name", loss.Name, "reason", loss.Reason)
 		}
 	}
+}
+
+// applyImmediatePolicy calls the action of a policy without a delay. The loss can be nil.
+func (s *supervisor) applyImmediatePolicy(loss *Error) {
+	if loss != nil && s.spec.OnLoss.After == 0 {
+		s.callLossAction(loss)
+	}
+}
+
+// callLossAction returns when the only call of the action has returned.
+func (s *supervisor) callLossAction(loss *Error) {
+	if s.spec.OnLoss.Action == nil {
+		return
+	}
+	if !s.hasCalledAction.Swap(true) {
+		defer close(s.actionDone)
+		if err := recovering(func() error { s.spec.OnLoss.Action(loss); return nil }); err != nil {
+			s.client.log.warn("the action of the loss policy has failed", "name", loss.Name, "error", err)
+		}
+		return
+	}
+	<-s.actionDone
 }
 
 // handleHang ends the renewals. The leases are released only when the work has returned.

@@ -35,7 +35,7 @@ func TestDifferentClustersStopAcquiresUntilOnlyOneHasALeader(t *testing.T) {
 			if !errors.Is(err, ErrWrongCluster) || !strings.Contains(err.Error(), "different clusters") {
 				t.Errorf("got %v", err)
 			}
-			expectError(t, client.Lead(t.Context(), "x", Options{}, noWork), nil)
+			expectError(t, client.Lead(t.Context(), "x", LeadOptions{}, noWork), nil)
 			expect(t, "waited", f.received("acquire")[0].at >= time.Minute, true)
 		})
 	}

@@ -43,7 +43,9 @@ func (l *tenure) Occurrence() string    { return l.supervisor.spec.job.Occurrenc
 func (l *tenure) Lost() <-chan struct{} { return l.lost }
 
 func (l *tenure) Stopping() <-chan struct{} {
-	l.supervisor.isCooperative.Store(true)
+	if l.supervisor.spec.Grace == 0 {
+		return l.supervisor.workCtx.Done() // With one channel, the work never sees only one of the two signals.
+	}
 	return l.supervisor.stopping.Done()
 }
 

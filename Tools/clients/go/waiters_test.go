@@ -35,7 +35,7 @@ func TestContendedLeaseIsGrantedWithoutDelayBesideManyStandbys(t *testing.T) {
 			return &fakeReply{202, waitingClaim(r.Name, r.Claim), maxHold}
 		})
 		for i := range maxPolls + maxFirstPolls {
-			go c.Lead(t.Context(), fmt.Sprint(i), Options{}, noWork)
+			go c.Lead(t.Context(), fmt.Sprint(i), LeadOptions{}, noWork)
 		}
 		time.Sleep(4 * time.Second)
 		var calls sync.WaitGroup

@@ -13,7 +13,7 @@ import (
 const maxNames = 100
 
 // WithLease acquires a lease, runs work once, and releases the lease when work has returned or panicked. It returns the
-// error of work. Options.OnError does not apply.
+// error of work.
 //
 // The end of ctx and [Client.Close] stop the work in order. After a loss, WithLease fails with [ErrLost], even if work
 // returns nil. A release that fails is no error, because the lease then expires.
@@ -40,7 +40,7 @@ func (c *Client) WithLeases(ctx context.Context, names []string, options Options
 		return newError(ErrUsage, "there are %d names; give at most %d", len(sorted), maxNames)
 	}
 	spec, err := newClaimSpec(options, sorted...)
-	if err = cmp.Or(err, options.refuse("WithLease or WithLeases", "OnError")); err != nil {
+	if err != nil {
 		return err
 	}
 	return c.runOnce(ctx, sorted, spec, func(ctx context.Context, leases []*tenure) error {
@@ -55,7 +55,7 @@ func (c *Client) WithLeases(ctx context.Context, names []string, options Options
 
 // runOnce is a call whose work never runs again.
 func (c *Client) runOnce(ctx context.Context, names []string, spec *claimSpec, work workFunc) error {
-	ctx, end, err := c.begin(ctx, spec.Grace)
+	ctx, end, err := c.begin(ctx, spec.stopTimeout())
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,11 @@ func (c *Client) runOnce(ctx context.Context, names []string, spec *claimSpec, w
 			return result.err
 		case result.hasRun && result.err != nil:
 			return errors.Join(result.loss, result.err)
-		case result.hasRun || !spec.isWaiting():
+		case result.hasRun:
+			return result.loss
+		case !spec.isWaiting():
+			// No work has run, but the caller can rely on the policy whenever the call fails with a loss.
+			c.newSupervisor(context.Background(), spec).applyImmediatePolicy(result.loss)
 			return result.loss
 		}
 		// An earlier lease was lost during the wait for a later one.
@@ -89,14 +93,14 @@ type AcquiredLease interface {
 
 // Acquire is like [Client.WithLease] for a lease that outlives a function. ctx limits only the wait. The lease is
 // renewed until its release. [Client.Close] releases it at once.
-//
-// Options.Grace, ProgressTimeout, OnLoss and OnError do not apply.
-func (c *Client) Acquire(ctx context.Context, name string, options Options) (AcquiredLease, error) {
-	spec, err := newClaimSpec(options, name)
-	if err = cmp.Or(err, options.refuse("Acquire", "Grace", "ProgressTimeout", "OnLoss", "OnError")); err != nil {
+func (c *Client) Acquire(ctx context.Context, name string, options AcquireOptions) (AcquiredLease, error) {
+	spec, err := newClaimSpec(Options{
+		TTL: options.TTL, Wait: options.Wait, Capacity: options.Capacity, Value: options.Value, LockDelay: options.LockDelay,
+	}, name)
+	if err != nil {
 		return nil, err
 	}
-	ctx, end, err := c.begin(ctx, spec.Grace)
+	ctx, end, err := c.begin(ctx, spec.stopTimeout())
 	if err != nil {
 		return nil, err
 	}
@@ -152,7 +156,7 @@ func (c *Client) runTenure(ctx context.Context, names []string, spec *claimSpec,
 	var completesJob bool
 	defer func() {
 		repeatsSignal := s.repeatsSignal(result.err)
-		result.loss = s.releaseAll(ctx, result.hasRun && spec.Capacity != Unlimited, completesJob)
+		result.loss = s.releaseAll(ctx, result.hasRun, completesJob)
 		if result.loss != nil && repeatsSignal {
 			result.err = nil
 		}
@@ -178,9 +182,9 @@ func (c *Client) runTenure(ctx context.Context, names []string, spec *claimSpec,
 	return result
 }
 
-// releaseAll signals the work, ends the leases together, and returns the first loss. If isPatient, it waits for the
-// releases of leases that are still valid for up to the timeout of a request.
-func (s *supervisor) releaseAll(ctx context.Context, isPatient, completesJob bool) (loss *Error) {
+// releaseAll signals the work, ends the leases together, and returns the first loss. If the leases were used, it
+// applies the loss policy, and waits up to the timeout of a request for the releases of those that are still valid.
+func (s *supervisor) releaseAll(ctx context.Context, wereUsed, completesJob bool) (loss *Error) {
 	c, patience := s.client, s.client.config.RequestTimeout
 	for _, lease := range s.leases {
 		patience = min(patience, lease.ValidFor())
@@ -190,8 +194,12 @@ func (s *supervisor) releaseAll(ctx context.Context, isPatient, completesJob boo
 	s.interrupt(nil)
 	completesJob = completesJob && loss == nil
 	var deadline time.Time
-	if isPatient {
-		deadline = time.Now().Add(patience)
+	if wereUsed {
+		if s.spec.Capacity != Unlimited {
+			deadline = time.Now().Add(patience)
+		}
+		s.applyImmediatePolicy(loss)
+		defer func() { s.applyImmediatePolicy(loss) }() // A release can reveal a loss.
 	}
 	releases := make([]*cleanup, len(s.leases))
 	for i, lease := range s.leases {

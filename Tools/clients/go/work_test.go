@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -22,29 +23,41 @@ func endingAfter(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
-func TestOptionsThatDoNotApplyAreRefused(t *testing.T) {
+// A call copies its options field by field, so a new field is easy to forget.
+func TestEachCallPassesOnItsOptions(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		ctx := t.Context()
-		_, acquireErr := c.Acquire(ctx, "x", Options{OnLoss: LossPolicy{Action: ExitProcess}})
-		_, jobErr := c.RunJob(ctx, "x", Job{OncePer: Day}, Options{Capacity: 2}, nil)
-		for _, err := range []error{
-			acquireErr, jobErr,
-			c.WithLease(ctx, "x", Options{OnError: StopOnError}, nil),
-			c.Lead(ctx, "x", Options{Wait: NoWait}, nil),
-			c.RunPartitions(ctx, "x", 1, Options{Capacity: Shared}, nil),
-			c.Register(ctx, "x", Options{Grace: time.Second}, nil),
-			c.Register(ctx, "x", Options{LockDelay: time.Second}, nil),
-			c.Lead(ctx, "x", Options{ReplacementTimeout: time.Second}, nil),
-		} {
-			expectError(t, err, ErrUsage)
-		}
-		expectError(t, c.WithLease(ctx, "x", Options{Capacity: Unlimited, Wait: NoWait}, noWork), nil)
+		expectFieldsChecked(t, func(o Options) error { return c.WithLease(ctx, "x", o, nil) })
+		expectFieldsChecked(t, func(o LeadOptions) error { return c.Lead(ctx, "x", o, nil) })
+		expectFieldsChecked(t, func(o PartitionOptions) error { return c.RunPartitions(ctx, "x", 1, o, nil) })
+		expectFieldsChecked(t, func(o RegisterOptions) error { return c.Register(ctx, "x", o, nil) })
+		expectFieldsChecked(t, func(o AcquireOptions) error { _, err := c.Acquire(ctx, "x", o); return err })
+		expectFieldsChecked(t, func(o JobOptions) error { _, err := c.RunJob(ctx, "x", Job{OncePer: Day}, o, nil); return err })
+		expect(t, "acquires", len(f.received("acquire")), 0)
 	})
+}
+
+// expectFieldsChecked makes one call for each field of T, with an invalid value in that field.
+func expectFieldsChecked[T any](t *testing.T, call func(T) error) {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[T]()) {
+		var options T
+		want := ErrUsage
+		switch value := reflect.ValueOf(&options).Elem().FieldByIndex(field.Index); field.Name {
+		case "Value":
+			value.SetBytes(make([]byte, maxValueBytes+1))
+			want = ErrTooLarge
+		case "OnLoss":
+			value.Set(reflect.ValueOf(LossPolicy{After: -1}))
+		default:
+			value.SetInt(-3)
+		}
+		expect(t, fmt.Sprintf("%T.%s", options, field.Name), codeOf(call(options)), want)
+	}
 }
 
 func TestReplacementTimeoutIsTheLockDelayOfAMember(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
-		expectError(t, c.Register(t.Context(), "x", Options{ReplacementTimeout: time.Minute}, func(context.Context, *Registration) error {
+		expectError(t, c.Register(t.Context(), "x", RegisterOptions{ReplacementTimeout: time.Minute}, func(context.Context, *Registration) error {
 			time.Sleep(time.Second)
 			return nil
 		}), nil)
@@ -63,7 +76,7 @@ func TestDeadlineOfTheCallerIsReported(t *testing.T) {
 func TestLossOfASurroundingLeaseGetsNoGrace(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		expectError(t, c.WithLease(t.Context(), "x", Options{ProgressTimeout: time.Second}, func(ctx context.Context, _ Lease) error {
-			return c.WithLease(ctx, "y", Options{}, func(ctx context.Context, lease Lease) error {
+			return c.WithLease(ctx, "y", Options{Grace: time.Minute}, func(ctx context.Context, lease Lease) error {
 				<-lease.Stopping()
 				return workUntilCancelled(ctx, lease)
 			})
@@ -72,11 +85,34 @@ func TestLossOfASurroundingLeaseGetsNoGrace(t *testing.T) {
 	})
 }
 
-func TestCloseFromTheWorkEndsAfterTheGraceAndReleasesNothing(t *testing.T) {
+func TestOnlyTheGraceDelaysTheInterruption(t *testing.T) {
+	for grace, hangsAfter := range map[time.Duration]time.Duration{0: 10 * time.Second, 20 * time.Second: 20 * time.Second} {
+		for _, readsStopping := range []bool{false, true} {
+			simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+				time.AfterFunc(time.Second, func() { c.Close() })
+				err := c.WithLease(t.Context(), "x", Options{Grace: grace}, func(ctx context.Context, lease Lease) error {
+					if readsStopping {
+						<-lease.Stopping()
+						expect(t, "time of the stop", f.elapsed(), time.Second)
+					}
+					<-ctx.Done()
+					expect(t, "time of the interruption", f.elapsed(), time.Second+grace)
+					expect(t, "is an orderly stop", codeOf(context.Cause(ctx)) == ErrStopped, grace == 0)
+					<-lease.Lost()
+					expect(t, "time of the hang", f.elapsed(), time.Second+hangsAfter)
+					return nil
+				})
+				expect(t, "reason", endReason(err), "hung")
+			})
+		}
+	}
+}
+
+func TestCloseFromTheWorkEndsAtTheHangAndReleasesNothing(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		err := c.WithLease(t.Context(), "x", Options{}, func(context.Context, Lease) error { return c.Close() })
 		expect(t, "reason", endReason(err), "hung")
-		expect(t, "time", f.elapsed().Truncate(time.Second), defaultGrace)
+		expect(t, "time", f.elapsed().Truncate(time.Second), returnTimeout)
 		expect(t, "releases", len(f.received("release")), 0)
 	})
 }
@@ -84,7 +120,7 @@ func TestCloseFromTheWorkEndsAfterTheGraceAndReleasesNothing(t *testing.T) {
 func TestPauseOfALeaderIsLimitedAndStartsAgainAfterALongRun(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		runs := 0
-		expectError(t, c.Lead(t.Context(), "x", Options{}, func(context.Context, Lease) error {
+		expectError(t, c.Lead(t.Context(), "x", LeadOptions{}, func(context.Context, Lease) error {
 			if runs++; runs == 13 {
 				return nil
 			} else if runs == 12 {
@@ -101,7 +137,7 @@ func TestPauseOfALeaderIsLimitedAndStartsAgainAfterALongRun(t *testing.T) {
 func TestPanicOfAPartitionIsAFailureWithItsStack(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("assignments", assigned)
-		err := c.RunPartitions(t.Context(), "x", 1, Options{OnError: StopOnError}, func(context.Context, Partition) error { panic("bug") })
+		err := c.RunPartitions(t.Context(), "x", 1, PartitionOptions{OnError: StopOnError}, func(context.Context, Partition) error { panic("bug") })
 		expect(t, "has the stack", strings.Contains(fmt.Sprint(err), "work_test.go"), true)
 		expect(t, "releases", len(f.received("release")), 2)
 	})
@@ -111,7 +147,7 @@ func TestMoveHasACauseAndItsErrorEndsNoWorker(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("assignments", assigned)
 		var cause error
-		err := c.RunPartitions(endingAfter(t, 5*time.Second), "x", 1, Options{OnError: StopOnError}, func(ctx context.Context, _ Partition) error {
+		err := c.RunPartitions(endingAfter(t, 5*time.Second), "x", 1, PartitionOptions{OnError: StopOnError}, func(ctx context.Context, _ Partition) error {
 			f.on("assignments", fakeReply{status: 200, body: `{"assigned": [], "version": "2", "index": 8}`})
 			<-ctx.Done()
 			cause = context.Cause(ctx)
@@ -142,7 +178,7 @@ func TestOnlyAnUndisturbedJobIsASuccess(t *testing.T) {
 	} {
 		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 			err := recovering(func() error {
-				_, err := c.RunJob(endingAfter(t, time.Second), "x", Job{OncePer: Day}, Options{}, func(_ context.Context, lease Lease) error {
+				_, err := c.RunJob(endingAfter(t, time.Second), "x", Job{OncePer: Day}, JobOptions{}, func(_ context.Context, lease Lease) error {
 					disturb(lease)
 					return nil
 				})
@@ -157,7 +193,7 @@ func TestOnlyAnUndisturbedJobIsASuccess(t *testing.T) {
 func TestRefusedTransferIsNotDescribedAsDone(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("transfer", fakeReply{409, `{"error": "transfer_refused", "class": "final", "message": "no"}`, 0})
-		lease, err := c.Acquire(t.Context(), "x", Options{})
+		lease, err := c.Acquire(t.Context(), "x", AcquireOptions{})
 		expectError(t, err, nil)
 		expect(t, "code", codeOf(lease.Transfer(8)), "transfer_refused")
 		expect(t, "explanation", strings.Contains(lease.Check().Error(), "by starting a transfer"), true)
@@ -167,7 +203,7 @@ func TestRefusedTransferIsNotDescribedAsDone(t *testing.T) {
 func TestReleaseWaitsForATransferInFlight(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		f.on("transfer", fakeReply{200, grant("x"), time.Millisecond})
-		expectError(t, c.Lead(t.Context(), "x", Options{}, func(ctx context.Context, lease Lease) error {
+		expectError(t, c.Lead(t.Context(), "x", LeadOptions{}, func(ctx context.Context, lease Lease) error {
 			go lease.Transfer(8)
 			return workUntilCancelled(ctx, lease)
 		}), nil)
@@ -180,7 +216,7 @@ func TestWorkThatUsesTheContextOfItsCallerDoesNotFailAtItsEnd(t *testing.T) {
 		f.on("assignments", assigned)
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		expectError(t, c.RunPartitions(ctx, "x", 1, Options{OnError: StopOnError}, func(context.Context, Partition) error {
+		expectError(t, c.RunPartitions(ctx, "x", 1, PartitionOptions{OnError: StopOnError}, func(context.Context, Partition) error {
 			cancel()
 			return ctx.Err()
 		}), nil)

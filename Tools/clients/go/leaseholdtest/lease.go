@@ -23,6 +23,8 @@ type LeaseConfig struct {
 	Record []byte
 	// Occurrence is that of a job.
 	Occurrence string
+	// Grace is that of the options. If it is positive, Stop does not cancel the context. It never runs out.
+	Grace time.Duration
 }
 
 // A Lease is a [leasehold.Lease] without a server. It has no timers and no limits, so it ends only when the test says so.
@@ -32,11 +34,10 @@ type Lease struct {
 	interrupt, stop context.CancelCauseFunc
 	lost            chan struct{}
 
-	mu            sync.Mutex
-	isCooperative bool
-	ending        error
-	record        leasehold.Record
-	value         []byte
+	mu     sync.Mutex
+	ending error
+	record leasehold.Record
+	value  []byte
 }
 
 // NewLease returns a lease that is held until the end of the test. Pass it to the work, with [Lease.Context].
@@ -60,11 +61,9 @@ func (l *Lease) Partition(number int) leasehold.Partition {
 	return leasehold.Partition{Lease: l, Number: number}
 }
 
-// Stop begins an orderly stop. As with a real lease, it cancels the context unless the work has called Stopping.
+// Stop begins an orderly stop. As with a real lease, it cancels the context unless there is a grace.
 func (l *Lease) Stop() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if !l.isCooperative {
+	if l.config.Grace == 0 {
 		l.interrupt(nil)
 	}
 	l.stop(nil)
@@ -101,12 +100,7 @@ func (l *Lease) ValidFor() time.Duration {
 }
 
 // Stopping implements [leasehold.Lease].
-func (l *Lease) Stopping() <-chan struct{} {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.isCooperative = true
-	return l.stopping.Done()
-}
+func (l *Lease) Stopping() <-chan struct{} { return l.stopping.Done() }
 
 // Lost implements [leasehold.Lease].
 func (l *Lease) Lost() <-chan struct{} { return l.lost }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"leasehold.invalid/leasehold"
 )
@@ -15,16 +16,20 @@ type subject struct {
 	stop, lose func()
 }
 
+// graces has the rules that need a grace.
+var graces = map[string]time.Duration{"a grace lets work finish": time.Minute}
+
 // rules hold for both, so that the fake cannot drift from the library.
 var rules = map[string]func(*testing.T, subject){
-	"a stop interrupts simple work": func(t *testing.T, s subject) {
+	"a stop without a grace interrupts": func(t *testing.T, s subject) {
+		stopping := s.Stopping()
 		s.stop()
-		<-s.ctx.Done()
+		<-stopping
 		expectError(t, s.Check(), nil)
 		expectError(t, s.Save(s.ctx, nil), context.Canceled)
 		expectError(t, s.Save(context.WithoutCancel(s.ctx), nil), nil)
 	},
-	"a stop lets cooperative work finish": func(t *testing.T, s subject) {
+	"a grace lets work finish": func(t *testing.T, s subject) {
 		stopping := s.Stopping()
 		s.stop()
 		<-stopping
@@ -58,7 +63,7 @@ func expectError(t *testing.T, err, want error) {
 func TestFakeFollowsTheRules(t *testing.T) {
 	for name, rule := range rules {
 		t.Run(name, func(t *testing.T) {
-			lease := NewLease(t, LeaseConfig{})
+			lease := NewLease(t, LeaseConfig{Grace: graces[name]})
 			rule(t, subject{lease, lease.Context(), lease.Stop, lease.Lose})
 		})
 	}

@@ -19,7 +19,7 @@ func TestRealLeaseFollowsTheRules(t *testing.T) {
 	t.Setenv("LEASEHOLD_TLS", "/of/another/cluster")
 	for name, rule := range rules {
 		t.Run(name, func(t *testing.T) {
-			server, options, hasRun := Start(t), leasehold.Options{TTL: 6 * time.Second}, false
+			server, options, hasRun := Start(t), leasehold.Options{TTL: 6 * time.Second, Grace: graces[name]}, false
 			ctx, stop := context.WithCancel(context.Background())
 			defer stop()
 			err := server.Client.WithLease(ctx, "x", options, func(ctx context.Context, lease leasehold.Lease) error {
@@ -36,7 +36,7 @@ func TestRealLeaseFollowsTheRules(t *testing.T) {
 
 func TestOutageEndsALeaseAndPasses(t *testing.T) {
 	server, ctx := Start(t), context.Background()
-	lease, err := server.Client.Acquire(ctx, "x", leasehold.Options{TTL: time.Second, Wait: time.Minute})
+	lease, err := server.Client.Acquire(ctx, "x", leasehold.AcquireOptions{TTL: time.Second, Wait: time.Minute})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestOutageEndsALeaseAndPasses(t *testing.T) {
 	<-lease.Lost()
 	server.Resume()
 	expectError(t, lease.Release(ctx), leasehold.ErrLost)
-	_, err = server.Client.Acquire(ctx, "x", leasehold.Options{Wait: time.Minute})
+	_, err = server.Client.Acquire(ctx, "x", leasehold.AcquireOptions{Wait: time.Minute})
 	expectError(t, err, nil)
 }
 
@@ -52,7 +52,7 @@ func TestLeaseIsTransferredToAListedWaiter(t *testing.T) {
 	client, ctx, granted := Start(t).Client, context.Background(), make(chan error)
 	expectError(t, client.WithLease(ctx, "x", leasehold.Options{}, func(workCtx context.Context, lease leasehold.Lease) error {
 		go func() {
-			_, err := client.Acquire(ctx, "x", leasehold.Options{Wait: time.Minute})
+			_, err := client.Acquire(ctx, "x", leasehold.AcquireOptions{Wait: time.Minute})
 			granted <- err
 		}()
 		for ; ; time.Sleep(10 * time.Millisecond) {

@@ -42,7 +42,7 @@ type command struct {
 	Forget    bool              `json:"forget"`
 
 	LockDelayMS       int      `json:"lock_delay_ms"`
-	GraceMS           int      `json:"grace_ms"`
+	GraceMS           *int     `json:"grace_ms"`
 	ProgressTimeoutMS int      `json:"progress_timeout_ms"`
 	OnLoss            string   `json:"on_loss"`
 	LossAfterMS       int      `json:"loss_after_ms"`
@@ -70,11 +70,13 @@ type command struct {
 func (c *command) options() leasehold.Options {
 	options := leasehold.Options{
 		TTL: milliseconds(c.TTLMS), Value: []byte(c.Value), LockDelay: milliseconds(c.LockDelayMS),
-		Grace: milliseconds(c.GraceMS), ProgressTimeout: milliseconds(c.ProgressTimeoutMS),
-		OnLoss: leasehold.LossPolicy{After: milliseconds(c.LossAfterMS)},
+		ProgressTimeout: milliseconds(c.ProgressTimeoutMS),
+		OnLoss:          leasehold.LossPolicy{After: milliseconds(c.LossAfterMS)},
 	}
-	if c.OnError == "stop" {
-		options.OnError = leasehold.StopOnError
+	if c.GraceMS != nil {
+		options.Grace = milliseconds(*c.GraceMS)
+	} else if c.FinishMS != nil {
+		options.Grace = 10 * time.Second
 	}
 	switch c.OnLoss {
 	case "call":
@@ -106,26 +108,41 @@ type driver struct {
 func decimal(number uint64) string { return strconv.FormatUint(number, 10) }
 
 func (d *driver) run(ctx context.Context, c *command) (object, error) {
+	o, onError := c.options(), leasehold.RetryOnError
+	if c.OnError == "stop" {
+		onError = leasehold.StopOnError
+	}
 	switch c.Op {
 	case "hold":
 		if len(c.Names) == 1 {
-			return nil, d.client.WithLease(ctx, c.Names[0], c.options(), c.workOnOne)
+			return nil, d.client.WithLease(ctx, c.Names[0], o, c.workOnOne)
 		}
-		return nil, d.client.WithLeases(ctx, c.Names, c.options(), c.work)
+		return nil, d.client.WithLeases(ctx, c.Names, o, c.work)
 	case "lead":
-		return nil, d.client.Lead(ctx, c.Name, c.options(), c.workOnOne)
+		return nil, d.client.Lead(ctx, c.Name, leasehold.LeadOptions{
+			TTL: o.TTL, Capacity: o.Capacity, Value: o.Value, LockDelay: o.LockDelay,
+			Grace: o.Grace, ProgressTimeout: o.ProgressTimeout, OnLoss: o.OnLoss, OnError: onError,
+		}, c.workOnOne)
 	case "partitions":
-		return nil, d.client.RunPartitions(ctx, c.Name, c.Count, c.options(), func(ctx context.Context, p leasehold.Partition) error {
+		return nil, d.client.RunPartitions(ctx, c.Name, c.Count, leasehold.PartitionOptions{
+			TTL: o.TTL, Value: o.Value, LockDelay: o.LockDelay,
+			Grace: o.Grace, ProgressTimeout: o.ProgressTimeout, OnLoss: o.OnLoss, OnError: onError,
+		}, func(ctx context.Context, p leasehold.Partition) error {
 			return c.workOnOne(ctx, p.Lease)
 		})
 	case "register":
-		return nil, d.client.Register(ctx, c.Name, c.options(), c.serve)
+		return nil, d.client.Register(ctx, c.Name, leasehold.RegisterOptions{TTL: o.TTL, Value: o.Value}, c.serve)
 	case "watch":
 		return nil, d.watch(ctx, c)
 	case "job":
-		return d.runJob(ctx, c)
+		return d.runJob(ctx, c, leasehold.JobOptions{
+			TTL: o.TTL, Wait: o.Wait, Value: o.Value, LockDelay: o.LockDelay,
+			Grace: o.Grace, ProgressTimeout: o.ProgressTimeout, OnLoss: o.OnLoss,
+		})
 	case "acquire":
-		lease, err := d.client.Acquire(ctx, c.Name, c.options())
+		lease, err := d.client.Acquire(ctx, c.Name, leasehold.AcquireOptions{
+			TTL: o.TTL, Wait: o.Wait, Capacity: o.Capacity, Value: o.Value, LockDelay: o.LockDelay,
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -207,7 +224,7 @@ func (d *driver) control(ctx context.Context, c *command) error {
 	return nil
 }
 
-func (d *driver) runJob(ctx context.Context, c *command) (object, error) {
+func (d *driver) runJob(ctx context.Context, c *command, options leasehold.JobOptions) (object, error) {
 	job := leasehold.Job{OnceFor: c.OnceFor, Zone: c.Zone, MaxAttempts: c.MaxAttempts, Force: c.Force}
 	switch period := c.OncePer.(type) {
 	case float64:
@@ -216,7 +233,7 @@ func (d *driver) runJob(ctx context.Context, c *command) (object, error) {
 		job.OncePer = leasehold.Period(period)
 	}
 	keys := object{}
-	result, err := d.client.RunJob(ctx, c.Name, job, c.options(), func(ctx context.Context, lease leasehold.Lease) error {
+	result, err := d.client.RunJob(ctx, c.Name, job, options, func(ctx context.Context, lease leasehold.Lease) error {
 		keys["value"] = "result" // Methods have no type parameters, so work passes its value through a variable.
 		return c.workOnOne(ctx, lease)
 	})

@@ -1,0 +1,65 @@
+//go:build go1.25
+
+package leasehold
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+)
+
+func TestLossPolicyActsOnceAndOnlyAtALoss(t *testing.T) {
+	type work = func(context.Context, Lease, *fakeCluster)
+	sleeping := func(d time.Duration) work {
+		return func(context.Context, Lease, *fakeCluster) { time.Sleep(d) }
+	}
+	for name, test := range map[string]struct {
+		after time.Duration
+		work  work
+		want  string
+	}{
+		"work that goes on":   {0, sleeping(time.Minute), "[hung at 2s]"},
+		"work that returns":   {0, func(ctx context.Context, _ Lease, _ *fakeCluster) { <-ctx.Done() }, "[hung at 2s]"},
+		"a delay that passes": {3 * time.Second, sleeping(time.Minute), "[hung at 5s]"},
+		"a return in time":    {3 * time.Second, sleeping(4 * time.Second), "[]"},
+		"no loss":             {0, sleeping(time.Second), "[]"},
+		"a transfer":          {0, func(_ context.Context, lease Lease, _ *fakeCluster) { lease.Transfer(8) }, "[]"},
+		"a loss that the return reveals": {0, func(_ context.Context, _ Lease, f *fakeCluster) {
+			f.suspended.Store(int64(time.Hour))
+		}, "[process_paused at 0s]"},
+		"a loss that the release reveals": {0, func(_ context.Context, _ Lease, f *fakeCluster) {
+			f.on("release", fakeReply{status: 200, body: `{"name": "x", "claim": "c7", "reason": "revoked"}`})
+		}, "[revoked at 0s]"},
+	} {
+		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+			calls := make(chan string, 2)
+			policy := LossPolicy{After: test.after, Action: func(loss *Error) { calls <- fmt.Sprint(loss.Reason, " at ", f.elapsed()) }}
+			c.WithLease(t.Context(), "x", Options{ProgressTimeout: 2 * time.Second, OnLoss: policy}, func(ctx context.Context, lease Lease) error {
+				test.work(ctx, lease, f)
+				return nil
+			})
+			var got []string
+			for len(calls) > 0 {
+				got = append(got, <-calls)
+			}
+			expect(t, name, fmt.Sprint(got), test.want)
+			time.Sleep(time.Minute)
+			expect(t, name+": later calls", len(calls), 0)
+		})
+	}
+}
+
+func TestReleaseWaitsForTheLossActionAndSurvivesItsPanic(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		options := Options{ProgressTimeout: time.Second, OnLoss: LossPolicy{Action: func(*Error) {
+			time.Sleep(time.Second)
+			panic("bug")
+		}}}
+		expectError(t, c.WithLease(t.Context(), "x", options, func(ctx context.Context, _ Lease) error {
+			<-ctx.Done()
+			return nil
+		}), ErrLost)
+		expect(t, "time of the release", f.received("release")[0].at, 2*time.Second)
+	})
+}

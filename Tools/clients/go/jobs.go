@@ -69,7 +69,14 @@ func (p Period) occurrence(local time.Time) string {
 type Job struct {
 	// OncePer derives the occurrence from the time at which the call starts.
 	OncePer Period
-	// Zone is the time zone of OncePer, such as "Europe/Berlin". The default is UTC. Name the zone of the scheduler.
+	// At is when the scheduler fires: "22:00" for a day or less, "Sun 22:00" for a week, or "28 22:00" for a month. For
+	// a part of a day, give any one of its firings. A day that a month lacks means its last day.
+	//
+	// A run then belongs to the latest firing, so a retry on the next morning does not replace the run of that evening.
+	// A run may start early by a tenth of the period, and at most a minute. Without At, a run belongs to the period in
+	// which it starts.
+	At string
+	// Zone is the time zone of OncePer and At, such as "Europe/Berlin". The default is UTC. Name the zone of the scheduler.
 	Zone string
 	// OnceFor names the occurrence in up to 64 bytes, such as "2026-Q4".
 	OnceFor string
@@ -142,8 +149,8 @@ func (j Job) toJSON(now time.Time) (jobJSON, error) {
 		return body, newError(ErrUsage, "Job.MaxAttempts is from 1 to %d, or 0 for no limit", math.MaxUint16)
 	case len(j.OnceFor) > maxOccurrenceBytes || !utf8.ValidString(j.OnceFor) || strings.ContainsFunc(j.OnceFor, unicode.IsControl):
 		return body, newError(ErrUsage, "Job.OnceFor has 1 to %d bytes of UTF-8 without control characters", maxOccurrenceBytes)
-	case j.OnceFor != "" && j.Zone != "":
-		return body, newError(ErrUsage, "Job.Zone does not apply to Job.OnceFor; leave it out")
+	case j.OnceFor != "" && (j.Zone != "" || j.At != ""):
+		return body, newError(ErrUsage, "Job.Zone and Job.At do not apply to Job.OnceFor; leave them out")
 	case j.OnceFor != "":
 		return body, nil
 	case j.OncePer.length() == 0:
@@ -154,6 +161,14 @@ func (j Job) toJSON(now time.Time) (jobJSON, error) {
 	if err != nil || j.Zone == "Local" || j.Zone == "localtime" {
 		return body, newError(ErrUsage, "the time zone %q is unknown; use a name such as Europe/Berlin, and install tzdata", j.Zone)
 	}
-	body.Occurrence, body.Period = j.OncePer.occurrence(now.In(zone)), formatDuration(j.OncePer.length())
+	if now = now.In(zone); j.At != "" {
+		schedule, isValid := parseSchedule(j.OncePer, j.At)
+		if !isValid {
+			return body, newError(ErrUsage, `the firing time %q does not fit the period; write "22:00" for a day or less, `+
+				`"Sun 22:00" for a week, or "28 22:00" for a month`, j.At)
+		}
+		now = schedule.firing(now)
+	}
+	body.Occurrence, body.Period = j.OncePer.occurrence(now), formatDuration(j.OncePer.length())
 	return body, nil
 }

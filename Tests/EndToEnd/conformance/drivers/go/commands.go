@@ -53,6 +53,7 @@ type command struct {
 
 	OncePer     any    `json:"once_per"`
 	OnceFor     string `json:"once_for"`
+	At          string `json:"at"`
 	Zone        string `json:"zone"`
 	MaxAttempts int    `json:"max_attempts"`
 	Force       bool   `json:"force"`
@@ -225,7 +226,7 @@ func (d *driver) control(ctx context.Context, c *command) error {
 }
 
 func (d *driver) runJob(ctx context.Context, c *command, options leasehold.JobOptions) (object, error) {
-	job := leasehold.Job{OnceFor: c.OnceFor, Zone: c.Zone, MaxAttempts: c.MaxAttempts, Force: c.Force}
+	job := leasehold.Job{OnceFor: c.OnceFor, At: c.At, Zone: c.Zone, MaxAttempts: c.MaxAttempts, Force: c.Force}
 	switch period := c.OncePer.(type) {
 	case float64:
 		job.OncePer = leasehold.Every(milliseconds(int(period)))

@@ -154,6 +154,15 @@ func (a *acquisition) timeLeft() time.Duration {
 	return time.Until(a.giveUpAt)
 }
 
+// requestTimeout keeps a short wait short in an outage too.
+func (a *acquisition) requestTimeout() time.Duration {
+	limit := a.client.config.RequestTimeout
+	if a.Wait == 0 || a.Wait == Forever {
+		return limit
+	}
+	return min(limit, max(time.Until(a.waitUntil), maxSilence))
+}
+
 func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 	for {
 		var status claimStatus
@@ -221,7 +230,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	if _, rollback := c.cluster.mark(); rollback != nil {
 		// This read finds the restored cluster.
 		probe := clusterRequest()
-		probe.slots = c.requestSlots
+		probe.slots, probe.timeout = c.requestSlots, a.requestTimeout()
 		if err := c.send(ctx, probe); err != nil {
 			return claimStatus{err: err}
 		}
@@ -235,12 +244,10 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 		message:  post("acquire", body),
 		parse:    decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
 		slots:    c.requestSlots,
+		timeout:  a.requestTimeout(),
 		silence:  silenceFor(a.TTL),
 		ttl:      a.TTL,
 		isChange: true, keepsNumber: true,
-	}
-	if (a.wasAccepted || a.failures > 0) && a.Wait > 0 {
-		r.timeout = min(c.config.RequestTimeout, max(a.timeLeft(), maxSilence))
 	}
 	err := c.send(ctx, r)
 	// A grant that an administrator is ending blocks the lease until it is given up.

@@ -73,3 +73,22 @@ func TestWaitersBehindTheCapacityShareRequests(t *testing.T) {
 		expect(t, "remaining queues", len(c.waiters.byName), 0)
 	})
 }
+
+func TestShortWaitIsShortInAnOutage(t *testing.T) {
+	for wait, want := range map[time.Duration]time.Duration{
+		200 * time.Millisecond: time.Second, 3 * time.Second: 3 * time.Second, NoWait: 10 * time.Second,
+	} {
+		for _, silentRoute := range []string{"cluster", "acquire"} {
+			simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+				f.setRule(func(r fakeRequest) *fakeReply {
+					if r.route == silentRoute || r.route == "cancel" {
+						return &fakeReply{}
+					}
+					return nil
+				})
+				expect(t, "is an outage", classOf(c.WithLease(t.Context(), "x", Options{Wait: wait}, noWork)).isOutage(), true)
+				expect(t, "time", f.elapsed(), want)
+			})
+		}
+	}
+}

@@ -13,13 +13,14 @@ import (
 )
 
 // Limits of the requests that are in flight together. Each kind has its own, so that none can hold up another.
+// The acquires, polls and shared renewals of 10,000 waiters must fit into 160 connections.
 const (
 	maxRequests = 64
 	maxCleanups = 64
 	// maxPolls limits the waiters that have a request of their own. Further ones share the requests of renewals.
-	maxPolls = 128
+	maxPolls = 64
 	// maxFirstPolls are reserved for the first request of each waiter, so that standbys cannot slow a contended lease.
-	maxFirstPolls = 32
+	maxFirstPolls = 16
 )
 
 // A Client talks to one cluster. It is safe for concurrent use. A process needs only one, which renews all its leases

@@ -6,9 +6,6 @@ import (
 	"sync"
 )
 
-// maxFrontWaiters limits the readers, or waiters for permits, that count as next for one lease.
-const maxFrontWaiters = 32
-
 // waitQueues orders the waiting claims of a client as the cluster does, by their IDs. Only those that can be granted
 // next get a connection. Otherwise later waiters would take all connections, and each grant would be noticed late.
 type waitQueues struct {
@@ -49,7 +46,7 @@ func (q *waitQueues) storeLocked(name string, queue []*queuedClaim) {
 		return
 	}
 	q.byName[name] = queue
-	for index, entry := range queue[:min(len(queue), maxFrontWaiters)] {
+	for index, entry := range queue[:min(len(queue), maxPolls)] {
 		if entry.capacity > 0 && index >= entry.capacity {
 			return
 		}

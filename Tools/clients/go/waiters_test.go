@@ -92,3 +92,30 @@ func TestShortWaitIsShortInAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestSixtyFourReadersLearnOfTheirGrantAtOnce(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		const grantedAt = 7500 * time.Millisecond
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch {
+			case r.route == "acquire":
+				return &fakeReply{status: 202, body: waitingClaim("x", ClaimID(len(f.requests)))}
+			case r.route != "renew":
+				return nil
+			case r.Claims != nil:
+				return &fakeReply{}
+			case r.at+maxHold < grantedAt:
+				return &fakeReply{202, waitingClaim("x", r.Claim), maxHold}
+			}
+			return &fakeReply{200, grantTo(r.claimJSON), grantedAt - r.at}
+		})
+		var calls sync.WaitGroup
+		for range 64 {
+			calls.Go(func() {
+				expectError(t, c.WithLease(t.Context(), "x", Options{Wait: time.Minute, Capacity: Shared}, noWork), nil)
+			})
+		}
+		calls.Wait()
+		expect(t, "time", f.elapsed(), grantedAt)
+	})
+}

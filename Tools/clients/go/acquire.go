@@ -11,6 +11,8 @@ const (
 	maxHold = 3 * time.Second
 	// sharedPollInterval is how often a waiter without a request of its own asks for its grant.
 	sharedPollInterval = time.Second
+	// maxWaitingTTL is how long a dead waiter can block a lease (rule 9).
+	maxWaitingTTL = 15 * time.Second
 	// holderReadTimeout limits the read that names the holder after a wait.
 	holderReadTimeout = time.Second
 )
@@ -42,6 +44,7 @@ type acquireJSON struct {
 	jobJSON
 	Name           string `json:"name"`
 	TTL            string `json:"ttl"`
+	WaitingTTLMS   int64  `json:"waiting_ttl_ms,omitempty"`
 	Holder         string `json:"holder"`
 	Wait           string `json:"wait"`
 	Block          bool   `json:"block"`
@@ -60,6 +63,9 @@ func (s *claimSpec) toJSON(name, holder string) acquireJSON {
 	}
 	if s.Wait != Forever {
 		body.Wait = formatDuration(max(0, time.Until(s.waitUntil)))
+	}
+	if s.TTL > maxWaitingTTL && body.Wait != formatDuration(0) {
+		body.WaitingTTLMS = maxWaitingTTL.Milliseconds()
 	}
 	if s.LockDelay > 0 {
 		body.LockDelay = formatDuration(s.LockDelay)
@@ -86,6 +92,8 @@ type acquisition struct {
 	// record is set once the claim is granted, and its record is known.
 	record    *Record
 	isGranted bool
+	// hasWaitingTTL says that the claim may live for only maxWaitingTTL, until a renewal finds it holding.
+	hasWaitingTTL bool
 	// giveUpAt applies unless Wait is Forever.
 	giveUpAt time.Time
 	// hasWait says that a part of the wait was left at the start.
@@ -166,7 +174,7 @@ func (a *acquisition) requestTimeout() time.Duration {
 func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 	for {
 		var status claimStatus
-		isNew := a.claimID == 0
+		isNew, wasGranted := a.claimID == 0, a.isGranted
 		if isNew {
 			status = a.sendAcquire(ctx)
 		} else {
@@ -197,12 +205,12 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 			} else if hasEnded {
 				timeoutErr = newError(ErrUnreachable, "the claim on %s has ended in an outage", a.name)
 			}
-		case status.token != 0 && status.validUntil-a.client.now() >= a.TTL/3:
+		case status.token != 0 && a.canStartWork(status, wasGranted):
 			return status, nil
 		case status.token != 0:
-			// The response was delayed, or an earlier attempt got the grant. A renewal gives a whole TTL.
+			// The response was delayed, or the grant is older or has the TTL of a waiter. A renewal gives a whole TTL.
 			timeoutErr = newError(ErrUnreachable, "the cluster is too slow for a TTL of %v", a.TTL)
-			if !isNew {
+			if wasGranted {
 				pause = minSilence
 			}
 		case callerHolds(ctx, a.cluster, a.name):
@@ -224,6 +232,23 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 	}
 }
 
+// canStartWork reports whether a grant needs no renewal first. wasGranted says that it was known before the request.
+func (a *acquisition) canStartWork(status claimStatus, wasGranted bool) bool {
+	remaining := status.validUntil - a.client.now()
+	if a.hasWaitingTTL && !wasGranted {
+		return remaining > max(a.TTL/2, maxWaitingTTL)
+	}
+	return remaining >= a.TTL/3
+}
+
+// claimTTL returns the TTL that sets the pace of renewals and retries until the work starts.
+func (a *acquisition) claimTTL() time.Duration {
+	if a.hasWaitingTTL {
+		return maxWaitingTTL
+	}
+	return a.TTL
+}
+
 func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 	var result statusJSON
 	c := a.client
@@ -240,13 +265,14 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 		return claimStatus{err: rollback}
 	}
 	body := a.toJSON(a.name, c.config.Holder)
+	a.hasWaitingTTL = body.WaitingTTLMS != 0
 	r := &request{
 		message:  post("acquire", body),
 		parse:    decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
 		slots:    c.requestSlots,
 		timeout:  a.requestTimeout(),
-		silence:  silenceFor(a.TTL),
-		ttl:      a.TTL,
+		silence:  silenceFor(a.claimTTL()),
+		ttl:      a.claimTTL(),
 		isChange: true, keepsNumber: true,
 	}
 	err := c.send(ctx, r)

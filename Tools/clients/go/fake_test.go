@@ -30,10 +30,11 @@ type fakeRequest struct {
 	query       url.Values
 	at          time.Duration
 	claimJSON
-	Claims    []claimJSON `json:"claims"`
-	Succeeded bool        `json:"succeeded"`
-	LockDelay string      `json:"lock_delay"`
-	Nonce     string      `json:"nonce"`
+	Claims       []claimJSON `json:"claims"`
+	Succeeded    bool        `json:"succeeded"`
+	LockDelay    string      `json:"lock_delay"`
+	WaitingTTLMS int         `json:"waiting_ttl_ms"`
+	Nonce        string      `json:"nonce"`
 }
 
 // A fakeReply with the status 0 is never sent.

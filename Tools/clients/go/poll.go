@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func (a *acquisition) hold() time.Duration { return min(maxHold, a.TTL/3) }
+func (a *acquisition) hold() time.Duration { return min(maxHold, a.claimTTL()/3) }
 
 // poll keeps a waiting claim alive. Until it is in front and gets a connection, it is renewed together with others,
 // which notices a grant later.
@@ -56,8 +56,8 @@ func (a *acquisition) pollAlone(ctx context.Context, slots semaphore) claimStatu
 		message:     renew(time.Millisecond),
 		parse:       decodeInto(&result, func(s *statusJSON) bool { return s.describes(a.claim()) }),
 		timeout:     max(time.Millisecond, min(a.hold()+renewalTimeout, a.timeLeft())),
-		silence:     silenceFor(a.TTL),
-		ttl:         a.TTL,
+		silence:     silenceFor(a.claimTTL()),
+		ttl:         a.claimTTL(),
 		onlyCluster: a.cluster,
 	}
 	if !a.isGranted {
@@ -82,7 +82,7 @@ func (a *acquisition) scheduleRenewal() (*renewal, <-chan claimStatus) {
 	// The result and the deadline can both arrive.
 	results := make(chan claimStatus, 2)
 	entry := &renewal{
-		claim: a.claim(), cluster: a.cluster, ttl: a.TTL, index: -1,
+		claim: a.claim(), cluster: a.cluster, ttl: a.claimTTL(), index: -1,
 		handle: func(status claimStatus) { results <- status },
 		expire: func() { results <- claimStatus{err: newError(ErrUnreachable, "no node has answered in time")} },
 	}

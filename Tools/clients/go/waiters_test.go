@@ -3,7 +3,9 @@
 package leasehold
 
 import (
+	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -117,5 +119,72 @@ func TestSixtyFourReadersLearnOfTheirGrantAtOnce(t *testing.T) {
 		}
 		calls.Wait()
 		expect(t, "time", f.elapsed(), grantedAt)
+	})
+}
+
+func TestOnlyAWaiterWithALongTTLSendsAWaitingTTL(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		for _, options := range []Options{
+			{Wait: Forever}, {TTL: 30 * time.Second}, {TTL: 30 * time.Second, Wait: time.Second}, {TTL: 30 * time.Second, Wait: Forever},
+		} {
+			expectError(t, c.WithLease(t.Context(), "x", options, noWork), nil)
+		}
+		for i, want := range []int{0, 0, 15000, 15000} {
+			expect(t, fmt.Sprint("acquire ", i), f.received("acquire")[i].WaitingTTLMS, want)
+		}
+	})
+}
+
+func TestShortGrantOfAWaiterIsRenewedOnceBeforeTheWork(t *testing.T) {
+	// Each test has the validity in milliseconds that the acquire and the renewals report. With 0, the claim waits.
+	for name, test := range map[string]struct {
+		ttl     time.Duration
+		validMS []int
+	}{
+		"an immediate grant":           {time.Minute, []int{59000}},
+		"a repeated acquire":           {20 * time.Second, []int{15000, 19000}},
+		"a grant during a poll":        {20 * time.Second, []int{0, 15000, 19000}},
+		"a renewal of a holder":        {time.Minute, []int{0, 59000}},
+		"half of the TTL":              {time.Minute, []int{0, 30000, 59000}},
+		"a TTL just above the limit":   {15100 * time.Millisecond, []int{0, 14900, 14950}},
+		"a grant with the default TTL": {defaultTTL, []int{0, 6000}},
+	} {
+		simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+			responses := 0
+			f.setRule(func(r fakeRequest) *fakeReply {
+				if r.route != "acquire" && r.route != "renew" {
+					return nil
+				}
+				valid := test.validMS[min(responses, len(test.validMS)-1)]
+				if responses++; valid == 0 {
+					return &fakeReply{status: 202, body: waitingClaim("x", 7)}
+				}
+				return &fakeReply{status: 200, body: strings.Replace(grant("x"), ": 15000", fmt.Sprint(": ", valid), 1)}
+			})
+			expectError(t, c.WithLease(t.Context(), "x", Options{TTL: test.ttl, Wait: time.Minute}, func(_ context.Context, lease Lease) error {
+				expect(t, name+": renewals", len(f.received("renew")), len(test.validMS)-1)
+				expect(t, name+": validity", int(lease.ValidFor().Milliseconds()), test.validMS[len(test.validMS)-1])
+				expect(t, name+": time", f.elapsed(), 0)
+				return nil
+			}), nil)
+		})
+	}
+}
+
+func TestWaiterWithALongTTLRetriesAtThePaceOfItsWaitingTTL(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply {
+			switch r.route {
+			case "acquire":
+				return &fakeReply{status: 202, body: waitingClaim("x", 7)}
+			case "renew":
+				return &fakeReply{}
+			}
+			return nil
+		})
+		c.WithLease(t.Context(), "x", Options{TTL: time.Hour, Wait: 12 * time.Second}, noWork)
+		for _, gap := range gaps(f.received("renew"))[1:] {
+			expect(t, fmt.Sprint("a gap of ", gap), gap <= maxWaitingTTL/10, true)
+		}
 	})
 }

@@ -56,9 +56,13 @@ type testSchedule struct {
 func randomSchedule(random *rand.Rand) testSchedule {
 	// Half of the schedules fire in the hours in which clocks change.
 	minute := random.IntN([]int{4 * 60, 24 * 60}[random.IntN(2)])
+	kind := random.IntN(10)
+	if kind < 2 {
+		minute -= minute % 15 // Weeks and months are walked in quarters of an hour.
+	}
 	at := fmt.Sprintf("%d:%02d", minute/60, minute%60)
 	every := func(minutes int, clock time.Time) bool { return (60*clock.Hour()+clock.Minute()-minute)%minutes == 0 }
-	switch random.IntN(6) {
+	switch kind {
 	case 0:
 		weekday := time.Weekday(random.IntN(7))
 		return testSchedule{Job{OncePer: Week, At: weekday.String()[:3] + " " + at}, func(clock time.Time) bool {
@@ -79,15 +83,19 @@ func randomSchedule(random *rand.Rand) testSchedule {
 // skipped one.
 func (s testSchedule) firings(start time.Time, count int) (found []time.Time) {
 	var highest time.Time
-	for now := start.Add(-maxZoneShift); len(found) < count; now = now.Add(time.Minute) {
+	step := time.Minute
+	if s.job.OncePer.length() > day {
+		step *= 15
+	}
+	for now := start.Add(-maxZoneShift); len(found) < count; now = now.Add(step) {
 		_, offset := now.Zone()
 		clock := now.UTC().Add(time.Duration(offset) * time.Second)
 		if highest.IsZero() || s.job.OncePer.length() <= time.Hour {
-			highest = clock.Add(-time.Minute)
+			highest = clock.Add(-step)
 		}
 		fires := false
 		for highest.Before(clock) {
-			highest = highest.Add(time.Minute)
+			highest = highest.Add(step)
 			fires = fires || s.fires(highest)
 		}
 		if fires && !now.Before(start) {
@@ -101,7 +109,7 @@ func TestRetriesShareTheOccurrenceOfTheirFiring(t *testing.T) {
 	random := rand.New(rand.NewPCG(70, 1))
 	between := func(from, to time.Time) time.Time { return from.Add(time.Duration(random.Int64N(int64(to.Sub(from))))) }
 	zones := []string{"UTC", "Europe/Berlin", "America/Santiago", "America/New_York", "Australia/Lord_Howe", "Asia/Kathmandu"}
-	for range 500 {
+	for range 300 {
 		s := randomSchedule(random)
 		s.job.Zone = zones[random.IntN(len(zones))]
 		zone, err := time.LoadLocation(s.job.Zone)

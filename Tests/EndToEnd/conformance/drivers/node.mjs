@@ -140,6 +140,7 @@ function workOf({ target, name }) {
 }
 
 const OPTIONS = {
+  at: "at",
   capacity: "capacity",
   count: "count",
   force: "force",

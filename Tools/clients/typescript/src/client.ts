@@ -64,7 +64,7 @@ const VALUE_KEYS = ["ttlMs", "value", "signal"] as const;
 const ACQUIRE_KEYS = ["waitMs", "capacity", "lockDelayMs", ...VALUE_KEYS] as const;
 const WORK_KEYS = ["graceMs", "progressTimeoutMs", "onLoss", "onLossAfterMs"] as const;
 const LEASE_KEYS = [...ACQUIRE_KEYS, ...WORK_KEYS] as const;
-const JOB_KEYS = ["oncePer", "onceFor", "zone", "maxAttempts", "force", "waitMs", "ttlMs", "signal"] as const;
+const JOB_KEYS = ["oncePer", "onceFor", "at", "zone", "maxAttempts", "force", "waitMs", "ttlMs", "signal"] as const;
 
 /** The implementation of `Client`. */
 export class ClusterClient {

@@ -9,12 +9,12 @@ import { formatDuration, parseJobRun } from "./wire.js";
 
 /** Checks the schedule of a job, and fixes its occurrence. */
 export function resolveSchedule(options: JobOptions, unixMs: number): { job: JobKeys; waitMs: number } {
-  const { oncePer, onceFor, zone, maxAttempts, force } = options;
+  const { oncePer, onceFor, at, zone, maxAttempts, force } = options;
   if ((oncePer === undefined) === (onceFor === undefined)) throw new TypeError("a job needs either oncePer or onceFor");
-  if (zone !== undefined && oncePer === undefined) throw new TypeError("zone applies only to oncePer");
+  if ((at ?? zone) !== undefined && oncePer === undefined) throw new TypeError("at and zone apply only to oncePer");
   if (force !== undefined && typeof force !== "boolean") throw new TypeError("force must be a boolean");
   if (maxAttempts !== undefined) checkInteger("maxAttempts", maxAttempts, 1, 65_535);
-  const occurrence = oncePer === undefined ? onceFor : occurrenceAt(unixMs, oncePer, zone);
+  const occurrence = oncePer === undefined ? onceFor : occurrenceAt(unixMs, oncePer, zone, at);
   if (typeof occurrence !== "string" || !isLabel(occurrence, 64)) {
     throw new TypeError("onceFor needs 1 to 64 bytes of UTF-8 without control characters");
   }

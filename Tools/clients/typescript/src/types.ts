@@ -110,8 +110,13 @@ export type JobPeriod = number | "day" | "week" | "month";
 
 /** The options of `runJob`. It needs either `oncePer` or `onceFor`. */
 export interface JobOptions extends WorkOptions {
-  /** The occurrence is the period in which the call starts. */
+  /** The occurrence is the period of the latest firing. Without `at`, it is the period in which the call starts. */
   oncePer?: JobPeriod | undefined;
+  /**
+   * When the schedule fires: `22:00` for a day or less, `Sun 22:00` for a week, or `28 22:00` for a month. With it, a
+   * late retry cannot cancel the next run. A call may start early by a tenth of the period, and at most a minute.
+   */
+  at?: string | undefined;
   /** The time zone of `oncePer`, such as `Europe/Berlin`. Name that of your scheduler. Default: UTC. */
   zone?: string | undefined;
   /** The name of the occurrence, such as `2026-Q4`: 1 to 64 bytes. */

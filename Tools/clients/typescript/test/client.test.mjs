@@ -35,7 +35,13 @@ test("a generator or a wrong schedule is refused before any request", async () =
     client.lead("a", { signal }, async function* () {}),
     /generator/,
   );
-  for (const schedule of [{}, { oncePer: "day", onceFor: "a" }, { onceFor: "a", zone: "UTC" }, { onceFor: "" }]) {
+  for (const schedule of [
+    {},
+    { oncePer: "day", onceFor: "a" },
+    { onceFor: "a", zone: "UTC" },
+    { onceFor: "a", at: "3:00" },
+    { onceFor: "" },
+  ]) {
     await assert.rejects(client.runJob("a", { ...schedule, signal }, assert.fail), TypeError);
   }
 });

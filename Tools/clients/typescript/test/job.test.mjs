@@ -2,17 +2,90 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { runJob } from "../dist/job.js";
-import { occurrenceAt } from "../dist/occurrence.js";
+import { lengthOf, occurrenceAt } from "../dist/occurrence.js";
 import { fakeSession, healthy, never, options, refusal } from "./fakes.mjs";
 
 const jobOptions = { ...options, job: { occurrence: "2026-Q4" } };
 
 test("occurrences are those of the other libraries", () => {
   for (const vector of JSON.parse(readFileSync(new URL("../../occurrences.json", import.meta.url)))) {
-    const { instant, zone, period, occurrence } = vector;
-    const derive = () => occurrenceAt(instant * 1000, typeof period === "number" ? period * 1000 : period, zone);
+    const { instant, zone, period, at, occurrence } = vector;
+    const derive = () => occurrenceAt(instant * 1000, typeof period === "number" ? period * 1000 : period, zone, at);
     if (occurrence === null) assert.throws(derive, RangeError, JSON.stringify(vector));
     else assert.equal(derive(), occurrence);
+  }
+});
+
+const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];
+
+/** Walks through the minutes around an instant like a scheduler, and returns the instants at which it fires. */
+function simulateFirings(matches, lengthMs, zone, around) {
+  const { format } = new Intl.DateTimeFormat("sv", { timeZone: zone, dateStyle: "short", timeStyle: "medium" });
+  const offsetAt = (instant) => Date.parse(`${format(instant).replace(" ", "T")}Z`) - instant;
+  const spanMs = 2 * lengthMs + 2 * HOUR;
+  const firings = [];
+  let offset = offsetAt(around - spanMs);
+  let reached = around - spanMs + offset;
+  for (let instant = around - spanMs + MINUTE; instant < around + spanMs; instant += MINUTE) {
+    if (Math.abs(instant - around) < 2 * HOUR || instant % DAY === 0) offset = offsetAt(instant);
+    // Only long periods make up for a skipped time, and ignore a repeated one.
+    if (lengthMs <= HOUR) reached = instant + offset - MINUTE;
+    while (reached < instant + offset) {
+      reached += MINUTE;
+      if (matches(reached) && firings.at(-1) !== instant) firings.push(instant);
+    }
+  }
+  return firings;
+}
+
+test("an early start and all retries share an occurrence, and the next firing has another", () => {
+  let seed = 70;
+  const below = (limit) => {
+    seed = (seed * 48_271) % 2_147_483_647;
+    return Math.floor((seed / 2_147_483_647) * limit);
+  };
+  const pick = (items) => items[below(items.length)];
+  // Each zone changes its offset at that instant, or not at all in the months around it.
+  const places = [
+    ["UTC", "2028-02-29T00:00Z"],
+    ["Asia/Kathmandu", "2026-12-31T18:15Z"],
+    ["Europe/Berlin", "2024-03-31T01:00Z"],
+    ["Europe/Berlin", "2024-10-27T01:00Z"],
+    ["America/Santiago", "2024-04-07T03:00Z"],
+    ["America/Santiago", "2024-09-08T04:00Z"],
+    ["Australia/Lord_Howe", "2024-04-06T15:00Z"],
+    ["Australia/Lord_Howe", "2024-10-05T15:30Z"],
+  ];
+  for (let round = 0; round < 200; round++) {
+    const [zone, around] = pick(places);
+    const period = pick([MINUTE, 5 * MINUTE, 45 * MINUTE, HOUR, 2 * HOUR, 6 * HOUR, "day", "week", "month"]);
+    const [hour, minute, weekday, day] = [
+      pick([0, 1, 2, 3, 23, below(24)]),
+      below(60),
+      pick([0, below(7)]),
+      31 - below(pick([4, 31])),
+    ];
+    const prefix = { week: `${["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"][weekday]} `, month: `${day} ` }[period];
+    const at = `${prefix ?? ""}${hour}:${String(minute).padStart(2, "0")}`;
+    const lengthMs = lengthOf(period);
+    const matches = (local) => {
+      if ((local - hour * HOUR - minute * MINUTE) % Math.min(lengthMs, DAY) !== 0) return false;
+      const [date, isLastDay] = [new Date(local), new Date(local + DAY).getUTCDate() === 1];
+      if (period === "month") return date.getUTCDate() === day || (isLastDay && date.getUTCDate() < day);
+      return period !== "week" || date.getUTCDay() === weekday;
+    };
+    const firings = simulateFirings(matches, lengthMs, zone, Date.parse(around));
+    const toleranceMs = Math.min(lengthMs / 10, MINUTE);
+    const afterChange = firings.findIndex((firing) => firing >= Date.parse(around));
+    for (const index of [afterChange - 1, afterChange]) {
+      const [first, next] = [firings[index] - toleranceMs, firings[index + 1] - toleranceMs];
+      const nameAt = (instant) => occurrenceAt(instant, period, zone, at);
+      const [name, context] = [nameAt(first), JSON.stringify({ zone, period, at, first })];
+      const start = Math.min(first + below(2 * toleranceMs), next - 1);
+      for (const instant of [start, first + below(next - first), next - 1])
+        assert.equal(nameAt(instant), name, context);
+      assert.notEqual(nameAt(next), name, context);
+    }
   }
 });
 

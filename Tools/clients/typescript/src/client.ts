@@ -57,7 +57,7 @@ import type {
 } from "./types.js";
 import { follow } from "./watch.js";
 import { encodeContent, encodeValue, formatDuration, isClaimID } from "./wire.js";
-import { checkWork, DEFAULT_GRACE_MS, waitForOtherWork } from "./work.js";
+import { checkWork, stopTimeout, waitForOtherWork } from "./work.js";
 
 const MAX_NAMES = 100;
 const VALUE_KEYS = ["ttlMs", "value", "signal"] as const;
@@ -71,7 +71,7 @@ export class ClusterClient {
   readonly #session: Session;
   /** Aborts when `close` is called. */
   readonly #stop = new AbortController();
-  /** The running calls, with their grace. */
+  /** The running calls, with the time that their work has to return. */
   readonly #calls = new Map<Promise<unknown>, number>();
   #closed: Promise<void> | undefined;
 
@@ -322,10 +322,10 @@ export class ClusterClient {
 
   /** Runs a call with a signal that aborts at its cancellation and at `close`. */
   async #call<T>(options: WorkOptions, run: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const graceMs = checkNumber("graceMs", options.graceMs ?? DEFAULT_GRACE_MS, 0, DAY_MS);
+    const graceMs = checkNumber("graceMs", options.graceMs ?? 0, 0, DAY_MS);
     const child = options.signal && new ChildController(options.signal, this.#stop.signal);
     const { promise: done, resolve: markDone } = new Completion();
-    this.#calls.set(done, graceMs);
+    this.#calls.set(done, stopTimeout(graceMs));
     try {
       return await run((child ?? this.#stop).signal);
     } finally {

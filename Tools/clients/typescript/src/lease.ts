@@ -18,6 +18,7 @@ export class HeldLease implements Lease {
   readonly token: bigint;
   readonly claimID: string;
   readonly signal: AbortSignal;
+  readonly stopping: AbortSignal;
   readonly occurrence: string | undefined;
   record: LeaseRecord | undefined;
   readonly #requests: Requests;
@@ -33,15 +34,12 @@ export class HeldLease implements Lease {
     this.token = tenure.token;
     this.claimID = tenure.claim.claim;
     this.signal = scope.signals.interruption;
+    this.stopping = scope.signals.stopping;
     this.occurrence = options.job?.occurrence;
     this.#requests = requests;
     this.#tenure = tenure;
     this.#scope = scope;
     this.#isExclusive = options.capacity === 1;
-  }
-
-  get stopping(): AbortSignal {
-    return this.#scope.signals.observeStopping();
   }
 
   get isLost(): boolean {

@@ -10,7 +10,7 @@ import { doNothing, isAbortOf, onAbort, pause, waitFor } from "./signals.js";
 import { Tenure } from "./tenure.js";
 import type { Lease, WorkOptions } from "./types.js";
 import { Watchdog } from "./watchdog.js";
-import { DEFAULT_GRACE_MS, runWork, WorkSignals } from "./work.js";
+import { runWork, stopTimeout, WorkSignals } from "./work.js";
 
 const DEFAULT_LOSS_DELAY_MS = 10_000;
 /** The same as that of `leasehold run`. */
@@ -53,12 +53,12 @@ export class Scope {
     this.#session = session;
     this.#options = options;
     this.#cancellation = cancellation;
-    this.#cancels.push(onAbort(cancellation, () => this.signals.stop(cancellation.reason)));
+    this.#cancels.push(onAbort(cancellation, () => this.signals.stop(cancellation.reason, options.graceMs)));
   }
 
   async acquire(names: readonly string[], call: { waitUntil: number; wasAccepted: boolean }): Promise<void> {
     const { clock, requests, renewer } = this.#session;
-    const signal = this.signals.interruption;
+    const signal = this.signals.stopping;
     for (const name of names.length > 1 ? inByteOrder(names) : names) {
       this.#acquisition = new Acquisition(this.#session, name, this.#options, call, signal);
       const { claim, token, validUntil, record } = await this.#acquisition.run();
@@ -83,7 +83,8 @@ export class Scope {
 
   /** Runs the work, and makes the leases unusable. It never rejects. Call `release` afterwards. */
   async run<T>(work: () => T, onHang = doNothing): Promise<Outcome<Awaited<T>>> {
-    const { graceMs = DEFAULT_GRACE_MS, progressTimeoutMs = Infinity } = this.#options;
+    const { progressTimeoutMs = Infinity } = this.#options;
+    const graceMs = stopTimeout(this.#options.graceMs);
     const { stopping } = this.signals;
     this.#watchdog = new Watchdog(this.#session.clock, progressTimeoutMs, () => {
       const hadLoss = this.loss !== undefined;

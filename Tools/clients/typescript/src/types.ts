@@ -80,7 +80,10 @@ export interface AcquireOptions extends ValueOptions {
 
 /** The options of every call that runs work under a lease. Its signal begins an orderly stop. */
 export interface WorkOptions extends HolderOptions {
-  /** How long the work may take to finish after `stopping`. Then the lease is lost as `hung`. Default: 10,000. */
+  /**
+   * How long the work may continue after `stopping` without an interruption. Then the lease is lost as `hung`.
+   * Default: 0, so an orderly stop interrupts at once, and the work hangs if it has not returned after 10 s.
+   */
   graceMs?: number | undefined;
   /** The lease is lost as `hung` if the work calls neither `check` nor `save` for this long. Default: no limit. */
   progressTimeoutMs?: number | undefined;
@@ -178,13 +181,10 @@ export interface Lease {
   readonly claimID: string;
   /**
    * Interrupts the work: at a loss, with a `LeaseLostError` as its reason, and before each release or transfer. In an
-   * orderly stop, it aborts at once unless the work has read `stopping`.
+   * orderly stop, it aborts at once unless the call has a `graceMs`.
    */
   readonly signal: AbortSignal;
-  /**
-   * Asks the work to finish: at a move, a cancellation or `close`, and whenever `signal` aborts. Work that has read this
-   * property gets its grace without an interruption.
-   */
+  /** Asks the work to finish: at a move, a cancellation or `close`, and whenever `signal` aborts. */
   readonly stopping: AbortSignal;
   /** Whether the lease was lost. An orderly stop, a release and a transfer are no losses. */
   readonly isLost: boolean;

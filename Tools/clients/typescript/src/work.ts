@@ -7,33 +7,24 @@ import type { Session } from "./session.js";
 import { Completion } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";
 
-export const DEFAULT_GRACE_MS = 10_000;
 const NO_GENERATOR = "the work must not be a generator, which would run after the release; iterate inside the work";
+
+/** How long work may take to return after `stopping`, before it hangs (rule 29). */
+export function stopTimeout(graceMs: number | undefined): number {
+  return graceMs || 10_000;
+}
 
 /** "Please finish" and the interruption (rule 27). */
 export class WorkSignals {
   readonly #stopping = new AbortController();
   readonly #interruption = new AbortController();
-  #isCooperative = false;
+  readonly stopping = this.#stopping.signal;
+  readonly interruption = this.#interruption.signal;
 
-  get interruption(): AbortSignal {
-    return this.#interruption.signal;
-  }
-
-  /** Only the library reads this. The work uses `observeStopping`. */
-  get stopping(): AbortSignal {
-    return this.#stopping.signal;
-  }
-
-  observeStopping(): AbortSignal {
-    this.#isCooperative = true;
-    return this.stopping;
-  }
-
-  /** Begins an orderly stop. Work that has never looked at `stopping` would miss it, and is interrupted. */
-  stop(reason: unknown): void {
+  /** Begins an orderly stop. */
+  stop(reason: unknown, graceMs = 0): void {
     // The loss of a surrounding lease gives no grace.
-    if (this.#isCooperative && !(reason instanceof LeaseLostError)) this.#stopping.abort(reason);
+    if (graceMs > 0 && !(reason instanceof LeaseLostError)) this.#stopping.abort(reason);
     else this.interrupt(reason);
   }
 

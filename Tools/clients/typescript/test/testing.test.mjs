@@ -4,7 +4,7 @@ import { LeaseLostError } from "leasehold";
 import { FakeLease, startServer } from "leasehold/testing";
 
 test("a fake lease saves in a stop, and not after a loss", async () => {
-  const lease = new FakeLease({ record: "1" });
+  const lease = new FakeLease({ record: "1", graceMs: 1000 });
   const { signal, stopping, save, check } = lease;
   lease.stop();
   await save(`${lease.record.text}2`);
@@ -13,6 +13,13 @@ test("a fake lease saves in a stop, and not after a loss", async () => {
   assert.throws(check, LeaseLostError);
   await assert.rejects(save("3"), { reason: "revoked" });
   assert.deepEqual([signal.reason.code, lease.isLost, lease.validForMs, lease.record.text], ["lost", true, 0, "12"]);
+});
+
+test("a stop interrupts a fake lease without a grace", () => {
+  const lease = new FakeLease();
+  assert.equal(lease.stopping.aborted, false);
+  lease.stop();
+  assert.ok(lease.signal.aborted);
 });
 
 test("a fake lease is unusable, but not lost, after a release or a transfer", async () => {

@@ -38,19 +38,28 @@ test("a generator that the work returns is refused", async () => {
   );
 });
 
-test("an orderly stop interrupts only work that has never read stopping", async () => {
-  for (const hasRead of [false, true]) {
-    const { clock, controller, lease } = await startWork();
-    JSON.stringify(lease);
-    if (hasRead) assert.equal(lease.stopping.aborted, false);
+test("only the grace decides whether an orderly stop interrupts", async () => {
+  for (const graceMs of [undefined, 0, 4000]) {
+    const { clock, controller, lease } = await startWork({ graceMs });
+    assert.equal(lease.stopping.aborted, false);
     controller.abort();
-    await clock.advance(9999);
-    assert.deepEqual([lease.stopping.aborted, lease.signal.aborted], [true, !hasRead]);
+    assert.deepEqual([lease.stopping.aborted, lease.signal.aborted], [true, !graceMs]);
+    await clock.advance((graceMs || 10_000) - 1);
+    assert.equal(lease.signal.aborted, !graceMs);
     await lease.save("1");
     await clock.advance(1);
     assert.ok(lease.signal.aborted);
     assert.throws(lease.check, { reason: "hung" });
   }
+});
+
+test("a grace does not delay the cancellation of a wait", async () => {
+  const { clock, controller, outcome } = await startWork({ graceMs: 10_000, waitMs: Infinity }, (attempt) =>
+    attempt.path === "acquire" ? refusal(503, "not_ready") : healthy(attempt),
+  );
+  controller.abort();
+  await clock.advance(0);
+  assert.equal(outcome.error.name, "AbortError");
 });
 
 test("hanging work is neither renewed nor released, and the loss policy acts once", async () => {
@@ -147,8 +156,7 @@ test("a leader ends after a transfer, also if the interruption makes its work fa
 
 test("the loss of a surrounding lease gives no grace", async () => {
   const outer = await startWork({ progressTimeoutMs: 500 });
-  const { controller, lease } = await startWork();
-  assert.equal(lease.stopping.aborted, false);
+  const { controller, lease } = await startWork({ graceMs: 10_000 });
   await outer.clock.advance(500);
   controller.abort(outer.lease.signal.reason);
   assert.ok(lease.signal.aborted);

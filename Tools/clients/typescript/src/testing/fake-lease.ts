@@ -20,6 +20,8 @@ export interface FakeLeaseOptions {
   occurrence?: string | undefined;
   /** What the last holder has saved. */
   record?: Data | undefined;
+  /** Above 0, `stop` aborts only `stopping`. This grace never ends. Default: 0. */
+  graceMs?: number | undefined;
 }
 
 /** A lease or partition for unit tests: pass it to your work. It has no cluster and no timers. */
@@ -30,27 +32,31 @@ export class FakeLease implements AcquiredLease, Partition {
   readonly number: number;
   readonly occurrence: string | undefined;
   readonly signal: AbortSignal;
+  readonly stopping: AbortSignal;
   record: LeaseRecord | undefined;
   /** The argument of the last `update`. */
   value: Data | undefined;
   readonly #signals = new WorkSignals();
+  readonly #graceMs: number | undefined;
   #end: LeaseLostError | undefined;
   #isLost = false;
 
   constructor(options: FakeLeaseOptions = {}) {
-    checkOptions(options, ["name", "token", "number", "occurrence", "record"]);
+    checkOptions(options, ["name", "token", "number", "occurrence", "record", "graceMs"]);
     this.name = options.name ?? "test";
     this.token = options.token ?? 2n ** 53n + 1n;
     this.claimID = `c${this.token}`;
     this.number = options.number ?? 0;
     this.occurrence = options.occurrence;
     this.signal = this.#signals.interruption;
+    this.stopping = this.#signals.stopping;
+    this.#graceMs = options.graceMs;
     if (options.record !== undefined) this.#write(options.record);
   }
 
-  /** Begins an orderly stop, as a move or `close` does. `signal` aborts too if nothing has read `stopping`. */
+  /** Begins an orderly stop, as a move or `close` does. `signal` aborts too unless the lease has a grace. */
   stop(): void {
-    this.#signals.stop(new LeaseholdError("stopped", "the test has stopped the work"));
+    this.#signals.stop(new LeaseholdError("stopped", "the test has stopped the work"), this.#graceMs);
   }
 
   /** Loses the lease: both signals abort, and `check` and `save` fail. */
@@ -58,10 +64,6 @@ export class FakeLease implements AcquiredLease, Partition {
     if (this.#end) return;
     [this.#end, this.#isLost] = [new LeaseLostError(this.name, reason), true];
     this.#signals.interrupt(this.#end);
-  }
-
-  get stopping(): AbortSignal {
-    return this.#signals.observeStopping();
   }
 
   get isLost(): boolean {

@@ -12,7 +12,7 @@ import type { Lease, WorkOptions } from "./types.js";
 import { Watchdog } from "./watchdog.js";
 import { runWork, stopTimeout, WorkSignals } from "./work.js";
 
-const DEFAULT_LOSS_DELAY_MS = 10_000;
+const DEFAULT_WARNING_DELAY_MS = 10_000;
 /** The same as that of `leasehold run`. */
 const EXIT_STATUS_LOST = 79;
 
@@ -46,6 +46,7 @@ export class Scope {
   /** The subscriptions and timers that end with the work. */
   readonly #cancels: Cancel[] = [];
   #acquisition: Acquisition | undefined;
+  #hasWorkStarted = false;
   /** Set while work runs. */
   #watchdog: Watchdog | undefined;
 
@@ -86,6 +87,7 @@ export class Scope {
     const { progressTimeoutMs = Infinity } = this.#options;
     const graceMs = stopTimeout(this.#options.graceMs);
     const { stopping } = this.signals;
+    this.#hasWorkStarted = true;
     this.#watchdog = new Watchdog(this.#session.clock, progressTimeoutMs, () => {
       const hadLoss = this.loss !== undefined;
       for (const tenure of this.#tenures) if (tenure.isHeld()) tenure.lose("hung");
@@ -164,7 +166,7 @@ export class Scope {
     // An expiry during a slow release takes nothing from the work.
     const isExpiry = reason === "expired" || reason === "claim_unknown";
     const isLate = isExpiry && this.#session.clock.now() >= tenure.validUntil;
-    if (reason && !isLate && !transfer) this.loss ??= new LeaseLostError(tenure.claim.name, reason);
+    if (reason && !isLate && !transfer) this.#recordLoss(new LeaseLostError(tenure.claim.name, reason));
     return false;
   }
 
@@ -190,23 +192,29 @@ export class Scope {
   }
 
   #handleLoss(tenure: Tenure, loss: LeaseLostError): void {
-    const { clock, renewer } = this.#session;
-    if (!this.loss && this.#watchdog) {
-      this.#watchdog.ignoreProgress();
-      const { onLossAfterMs = DEFAULT_LOSS_DELAY_MS } = this.#options;
-      this.#cancels.push(clock.at(clock.now() + onLossAfterMs, () => this.#applyLossPolicy(loss)));
-    }
-    this.loss ??= loss;
-    renewer.remove(tenure);
-    this.signals.interrupt(loss);
+    this.#session.renewer.remove(tenure);
+    this.#recordLoss(loss);
     this.#session.warn("lost", loss.leaseName, "", loss);
   }
 
-  #applyLossPolicy(loss: LeaseLostError): void {
-    const { onLoss } = this.#options;
-    if (onLoss === "exit") process.exit(EXIT_STATUS_LOST);
-    if (typeof onLoss === "function") Promise.resolve(loss).then(onLoss).catch(doNothing);
-    this.#session.warn("work_still_running", loss.leaseName, "the work is still running without its lease", loss);
+  /** Interrupts the work at the first loss, and then applies or schedules the loss policy (rule 29). */
+  #recordLoss(loss: LeaseLostError): void {
+    if (this.loss) return;
+    this.loss = loss;
+    this.#watchdog?.ignoreProgress();
+    this.signals.interrupt(loss);
+    const { clock } = this.#session;
+    const { onLoss = "wait", onLossAfterMs = onLoss === "wait" ? DEFAULT_WARNING_DELAY_MS : 0 } = this.#options;
+    const applyPolicy = () => {
+      if (onLoss === "exit") process.exit(EXIT_STATUS_LOST);
+      if (typeof onLoss === "function") Promise.resolve(loss).then(onLoss).catch(doNothing);
+    };
+    const handleOverdueWork = () => {
+      applyPolicy();
+      this.#session.warn("work_still_running", loss.leaseName, "the work is still running without its lease", loss);
+    };
+    if (this.#hasWorkStarted && onLoss !== "wait" && onLossAfterMs === 0) applyPolicy();
+    else if (this.#watchdog) this.#cancels.push(clock.at(clock.now() + onLossAfterMs, handleOverdueWork));
   }
 }
 

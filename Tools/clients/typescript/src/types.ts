@@ -34,7 +34,7 @@ export interface ClientOptions {
 
 /** A problem that no call reports, or not yet. */
 export interface Warning {
-  /** What has happened. `work_still_running` follows `onLossAfterMs` after a loss. */
+  /** What has happened. `work_still_running` follows a loss if the work outlasts the delay of `onLoss`. */
   readonly kind: "lost" | "work_failed" | "work_still_running" | "request_failed" | "success_not_recorded";
   /** The name of the lease or group, or the prefix of a watch. */
   readonly leaseName: string;
@@ -88,11 +88,11 @@ export interface WorkOptions extends HolderOptions {
   /** The lease is lost as `hung` if the work calls neither `check` nor `save` for this long. Default: no limit. */
   progressTimeoutMs?: number | undefined;
   /**
-   * What happens if the work still runs `onLossAfterMs` after a loss: only a warning, a call of this function, or the
-   * exit of the process with status 79. Default: `"wait"`.
+   * What happens at a loss, even if the work has returned: a call of this function, or the exit of the process with
+   * status 79. Default: `"wait"`, which only warns if the work still runs after 10 s.
    */
   onLoss?: "wait" | "exit" | ((loss: LeaseLostError) => unknown) | undefined;
-  /** Default: 10,000. */
+  /** Delays `onLoss`, which then acts only if the work still runs. Default: 0, or 10,000 for `"wait"`. */
   onLossAfterMs?: number | undefined;
 }
 

@@ -65,7 +65,11 @@ test("a grace does not delay the cancellation of a wait", async () => {
 test("hanging work is neither renewed nor released, and the loss policy acts once", async () => {
   const reasons = [];
   const onLoss = ({ reason }) => reasons.push(reason);
-  const { clock, sent, lease, finish, outcome } = await startWork({ progressTimeoutMs: 500, onLoss });
+  const { clock, sent, lease, finish, outcome } = await startWork({
+    progressTimeoutMs: 500,
+    onLoss,
+    onLossAfterMs: 10_000,
+  });
   await clock.advance(400);
   lease.check();
   await clock.advance(499);
@@ -77,6 +81,60 @@ test("hanging work is neither renewed nor released, and the loss policy acts onc
   finish();
   await clock.advance(0);
   assert.deepEqual([outcome.error.reason, count(sent, "release")], ["hung", 1]);
+});
+
+const revokedAt = (path) => (attempt) => {
+  if (attempt.path !== path) return healthy(attempt);
+  const error = refusal(410, "lost", { reason: "revoked" });
+  return path === "release" ? error : { claims: [error] };
+};
+
+for (const [moment, reason, more, answer, provoke] of [
+  ["a renewal", "revoked", {}, revokedAt("renew-batch"), (run) => run.clock.advance(1000)],
+  ["a hang", "hung", { progressTimeoutMs: 500 }, healthy, (run) => run.clock.advance(500)],
+  ["the return of the work", "process_paused", {}, healthy, (run) => Object.assign(run.clock, { time: 3000 })],
+  ["the release", "revoked", {}, revokedAt("release"), () => {}],
+]) {
+  test(`an explicit loss policy acts once, before the call fails: a loss at ${moment}`, async (t) => {
+    for (const isExit of [false, true]) {
+      const seen = [];
+      const record = (value) =>
+        seen.push([value, run.lease.signal.aborted, count(run.sent, "release"), run.outcome.error]);
+      t.mock.method(process, "exit", record);
+      const run = await startWork({ ...more, onLoss: isExit ? "exit" : (loss) => record(loss.reason) }, answer);
+      await provoke(run);
+      run.finish();
+      await run.clock.advance(60_000);
+      assert.equal(run.outcome.error.reason, reason);
+      const releases = isExit ? Number(moment === "the release") : seen[0][2];
+      assert.deepEqual(seen, [[isExit ? 79 : reason, true, releases, undefined]]);
+    }
+  });
+}
+
+test("a loss policy ignores a stop, a transfer, and work that returns within its delay", async () => {
+  const losses = [];
+  for (const [onLossAfterMs, provoke] of [
+    [0, (run) => run.controller.abort()],
+    [0, (run) => run.lease.transfer("c5")],
+    [1000, (run) => run.clock.advance(1499)],
+  ]) {
+    const more = { progressTimeoutMs: 500, onLoss: (loss) => losses.push(loss), onLossAfterMs };
+    const run = await startWork(more, (attempt) => ({ token: "1", ...healthy(attempt) }));
+    await provoke(run);
+    run.finish();
+    await run.clock.advance(60_000);
+  }
+  assert.deepEqual(losses, []);
+});
+
+test("without a loss policy, a warning follows after 10 s", async () => {
+  const { clock, warnings } = await startWork({ progressTimeoutMs: 500 });
+  await clock.advance(10_499);
+  assert.equal(warnings.length, 1);
+  await clock.advance(1);
+  await clock.advance(0);
+  assert.equal(warnings[1].kind, "work_still_running");
 });
 
 test("a save retries for one TTL", async () => {

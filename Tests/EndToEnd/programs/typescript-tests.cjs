@@ -31,20 +31,34 @@ testWithServer("results can be written as JSON", async ({ client }) => {
 });
 
 testWithServer("an interrupted timer is no failure", async ({ client }, warnings) => {
-  await client.lead("a", ({ signal }) => Promise.all([sleep(600_000, undefined, { signal }), client.close()]));
+  await client.lead("a", ({ signal }) => {
+    void client.close();
+    return sleep(600_000, undefined, { signal });
+  });
   await sleep(1);
   assert.ok(!warnings.includes("work_failed"));
 });
 
-testWithServer("close waits for all work except its callers", async ({ client }) => {
+testWithServer("work can begin a close, which waits for all work", async ({ client }) => {
   const events = [];
+  let closed;
   await client.runPartitions("group", { count: 3 }, async ({ number }) => {
     events.push("started");
     while (events.length < 3) await sleep(10);
-    await (number === 0 ? sleep(200) : client.close());
-    events.push(number === 0 ? "finished" : "closed");
+    closed ??= client.close().then(() => events.push("closed"));
+    await sleep(100 * number);
+    events.push("finished");
   });
-  assert.deepEqual(events.slice(3), ["finished", "closed", "closed"]);
+  await closed;
+  assert.deepEqual(events.slice(3), ["finished", "finished", "finished", "closed"]);
+});
+
+testWithServer("a call that carries the signal of a lease does not wait for that lease", async ({ client }) => {
+  await client.withLease("a", async ({ signal }) => {
+    const inner = (lease) => client.acquire("a", { waitMs: Infinity, signal: lease.signal });
+    await assert.rejects(client.withLease("b", { signal }, inner), { code: "deadlock" });
+    await assert.rejects(client.acquire("a", { waitMs: 100 }), HeldError);
+  });
 });
 
 testWithServer("an outage costs a lease, and then ends", async ({ client, pause, resume }) => {

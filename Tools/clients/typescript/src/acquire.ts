@@ -7,11 +7,10 @@ import { findHolder } from "./reads.js";
 import { RENEWAL_TIMEOUT_MS } from "./renewer.js";
 import { CLEANUP_WAIT_MS, type Session } from "./session.js";
 import { pause, waitFor } from "./signals.js";
-import type { Claim } from "./tenure.js";
+import type { Claim, Tenure } from "./tenure.js";
 import type { LeaseHolder, LeaseRecord } from "./types.js";
 import type { PollResult } from "./waiters.js";
 import { formatDuration, parseBody, parseStatus } from "./wire.js";
-import { isHeldByCaller } from "./work.js";
 
 /** The longest time for which a node holds the renewal of a waiter. A silent node is noticed only afterwards. */
 const MAX_HOLD_MS = 3000;
@@ -40,6 +39,7 @@ export interface ClaimOptions {
   readonly job?: JobKeys;
   /** Whether the cluster has accepted an earlier claim of this call. */
   readonly wasAccepted?: boolean;
+  readonly callerTenures?: readonly Tenure[] | undefined;
 }
 
 export interface Grant {
@@ -152,7 +152,7 @@ export class Acquisition {
         // The response was delayed. A renewal gives a whole TTL (rule 1).
         if (!isGranted) giveUpAt = Math.max(this.#waitUntil, clock.now()) + requests.timeoutMs;
         isGranted = true;
-      } else if (status && isHeldByCaller(claim)) {
+      } else if (status && this.#isHeldByCaller(claim)) {
         const message = `the caller already holds ${this.#name}, and would wait for itself; pass the lease on instead`;
         throw new LeaseholdError("deadlock", message);
       } else if (status && clock.now() >= this.#waitUntil) {
@@ -215,6 +215,12 @@ export class Acquisition {
         return this.cleanup;
       },
     });
+  }
+
+  /** Capacities do not matter: even a reader can wait for its own read, behind a writer. */
+  #isHeldByCaller({ name, cluster }: Claim): boolean {
+    const { callerTenures = [] } = this.#options;
+    return callerTenures.some((each) => each.claim.name === name && each.claim.cluster === cluster && each.isHeld());
   }
 
   #leaveQueue(): void {

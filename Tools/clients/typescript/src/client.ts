@@ -14,7 +14,7 @@ import { shuffled } from "./policy.js";
 import { checkToken, getLease, getMembers, listLeases, listRecords } from "./reads.js";
 import { readRecord, writeRecord } from "./records.js";
 import { register } from "./registration.js";
-import { type HoldOptions, hold, holdOne, withScope } from "./scope.js";
+import { type HoldOptions, heldUnder, hold, holdOne, withScope } from "./scope.js";
 import { CLEANUP_WAIT_MS, Session } from "./session.js";
 import {
   checkBigInt,
@@ -57,7 +57,7 @@ import type {
 } from "./types.js";
 import { follow } from "./watch.js";
 import { encodeContent, encodeValue, formatDuration, isClaimID } from "./wire.js";
-import { checkWork, stopTimeout, waitForOtherWork } from "./work.js";
+import { checkWork, stopTimeout } from "./work.js";
 
 const MAX_NAMES = 100;
 const VALUE_KEYS = ["ttlMs", "value", "signal"] as const;
@@ -90,7 +90,7 @@ export class ClusterClient {
   /**
    * Holds a lease while the work runs, and returns its result. The lease is released when the work has settled.
    * @throws `HeldError` if the wait ends without a grant; `LeaseLostError` if the lease was lost before the work had
-   * ended; `deadlock` if the call would wait for a lease that the surrounding work holds.
+   * ended; `deadlock` if the call would wait for a lease whose `signal` it was given.
    */
   async withLease<T>(name: string, ...rest: WorkArguments<LeaseOptions, (lease: Lease) => T>): Promise<Awaited<T>> {
     const [options, work] = splitArguments(rest);
@@ -302,8 +302,8 @@ export class ClusterClient {
   }
 
   /**
-   * Stops all calls in order, with the code `stopped`. It waits for their work, for its grace at most, and then at most
-   * 1 s for the releases. It never rejects. Inside work, it waits only for the other work.
+   * Stops all calls in order, with the code `stopped`. It waits for their work until that hangs, and then at most 1 s
+   * for the releases. It never rejects. Work must write `void client.close()`, or it would wait for itself.
    */
   close(): Promise<void> {
     const { clock } = this.#session;
@@ -311,8 +311,7 @@ export class ClusterClient {
     const waitForCalls = () => [...this.#calls].map(([done, graceMs]) => waitFor(clock, done, cleanupEnd + graceMs));
     this.#closed ??= Promise.all(waitForCalls()).then(() => this.#session.close(cleanupEnd));
     this.#stop.abort(new LeaseholdError("stopped", "the client was closed"));
-    const others = waitForOtherWork(this.#session);
-    return others ? Promise.race([others, this.#closed]).then(doNothing) : this.#closed;
+    return this.#closed;
   }
 
   /** Closes the client at the end of an `await using` block. */
@@ -380,6 +379,7 @@ function holdOptions(options: LeaseOptions & RetryOptions): HoldOptions & RetryO
     capacity: capacity === "shared" ? capacity : checkInteger("capacity", capacity, 1, 2 ** 32 - 3),
     lockDelayMs: checkNumber("lockDelayMs", lockDelayMs, 0, DAY_MS),
     value: () => value,
+    callerTenures: heldUnder(options.signal),
     graceMs,
     progressTimeoutMs,
     onLoss,

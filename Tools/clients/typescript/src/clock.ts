@@ -1,5 +1,5 @@
 import { Heap } from "./heap.js";
-import { clearTimeout, monotonicNow, setTimeout, wallNow } from "./real-time.js";
+import { clearTimeout, inOwnContext, monotonicNow, setTimeout, wallNow } from "./real-time.js";
 
 /** Cancels a timer or a subscription. A second call does nothing. */
 export type Cancel = () => void;
@@ -75,7 +75,7 @@ export class SystemClock implements Clock {
     const now = this.now();
     this.#wakesAt = Math.min(first.key, now + MAX_SLEEP_MS);
     clearTimeout(this.#timeout);
-    this.#timeout = setTimeout(() => this.#fire(), Math.max(1, Math.ceil(this.#wakesAt - now)));
+    this.#timeout = inOwnContext(() => setTimeout(() => this.#fire(), Math.max(1, Math.ceil(this.#wakesAt - now))));
     this.#count(0);
   }
 

@@ -8,6 +8,7 @@ import { CertificateFolder, readCredential } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
 import { fixedAddress, keepingAddresses } from "./lookup.js";
 import { messageOf } from "./policy.js";
+import { inOwnContext } from "./real-time.js";
 import type { Settings } from "./settings.js";
 import { doNothing } from "./signals.js";
 import type { Response } from "./wire.js";
@@ -78,6 +79,10 @@ export class HTTPEndpoint implements Endpoint {
   }
 
   send(message: Message): Attempt {
+    return inOwnContext(() => this.#send(message));
+  }
+
+  #send(message: Message): Attempt {
     let abort: () => void = doNothing;
     const state = { isSent: false, isReused: false };
     const response: Attempt["response"] = new Promise((resolve, reject) => {

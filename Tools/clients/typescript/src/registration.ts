@@ -117,7 +117,7 @@ export async function register<T>(
   );
   let result: Awaited<T> | undefined;
   try {
-    result = await runWork(session, [], () => work({ signal: stopWork.signal, update: (data) => value.set(data) }));
+    result = await runWork(() => work({ signal: stopWork.signal, update: (data) => value.set(data) }));
   } catch (error) {
     if (!isAbortOf(stopWork.signal, error)) throw error;
   } finally {

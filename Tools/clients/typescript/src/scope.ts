@@ -32,6 +32,14 @@ export function inByteOrder(names: readonly string[]): string[] {
   return [...new Set(names)].sort((a, b) => Buffer.compare(encoder.encode(a), encoder.encode(b)));
 }
 
+/** For the `signal` of a lease, the leases of its work and of the work around that. */
+const tenuresBySignal = new WeakMap<AbortSignal, readonly Tenure[]>();
+
+/** Returns the leases that the caller certainly holds, because it passes their `signal` (rule 13). */
+export function heldUnder(signal: AbortSignal | undefined): readonly Tenure[] | undefined {
+  return signal && tenuresBySignal.get(signal);
+}
+
 /** One try to hold some leases. */
 export class Scope {
   readonly signals = new WorkSignals();
@@ -84,10 +92,11 @@ export class Scope {
 
   /** Runs the work, and makes the leases unusable. It never rejects. Call `release` afterwards. */
   async run<T>(work: () => T, onHang = doNothing): Promise<Outcome<Awaited<T>>> {
-    const { progressTimeoutMs = Infinity } = this.#options;
+    const { progressTimeoutMs = Infinity, callerTenures = [] } = this.#options;
     const graceMs = stopTimeout(this.#options.graceMs);
     const { stopping } = this.signals;
     this.#hasWorkStarted = true;
+    tenuresBySignal.set(this.signals.interruption, [...callerTenures, ...this.#tenures]);
     this.#watchdog = new Watchdog(this.#session.clock, progressTimeoutMs, () => {
       const hadLoss = this.loss !== undefined;
       for (const tenure of this.#tenures) if (tenure.isHeld()) tenure.lose("hung");
@@ -97,7 +106,7 @@ export class Scope {
     });
     this.#cancels.push(onAbort(stopping, () => this.#watchdog?.startGrace(graceMs)));
     try {
-      const value = await runWork(this.#session, this.#tenures, work);
+      const value = await runWork(work);
       return { kind: "returned", value, wasStopped: stopping.aborted };
     } catch (error) {
       return { kind: this.#isAbort(error) ? "aborted" : "failed", error, wasStopped: stopping.aborted };

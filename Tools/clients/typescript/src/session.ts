@@ -33,7 +33,6 @@ export class Session {
   readonly renewer: Renewer;
   readonly waiters: Waiters;
   readonly queues: LocalQueues;
-  readonly runningWork = new Set<Promise<void>>();
   readonly #onWarning: SessionOptions["onWarning"];
   readonly #cleanups = new Set<Promise<unknown>>();
   #queuedWarnings = 0;

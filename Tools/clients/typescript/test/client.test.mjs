@@ -1,10 +1,13 @@
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
+import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import fs from "node:fs";
 import { createServer } from "node:http";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { Client } from "leasehold";
+import { SystemClock } from "../dist/clock.js";
 
 test("an unknown option is refused with the valid ones", async () => {
   assert.throws(() => new Client({ timeout: 5 }), { name: "TypeError", message: /'timeout'.*requestTimeoutMs/ });
@@ -54,4 +57,16 @@ test("by default, a standby at the port of another program warns on standard err
   const warning = new Promise((resolve) => t.mock.method(fs, "write", (_, line) => resolve(line)));
   void client.lead("a", assert.fail);
   assert.match(await warning, /^leasehold: .*another program.*7601/);
+});
+
+test("timers and requests run outside the trace in which the client was created", async () => {
+  const trace = new AsyncLocalStorage();
+  const seen = [];
+  subscribe("net.client.socket", () => seen.push(trace.getStore()));
+  await trace.run("request", async () => {
+    await assert.rejects(new Client({ endpoints: "http://127.0.0.1:1", requestTimeoutMs: 200 }).get("a"));
+    assert.deepEqual(new Set(seen), new Set([undefined]));
+    assert.equal(await new Promise((resolve) => new SystemClock().at(0, () => resolve(trace.getStore()))), undefined);
+    assert.equal(trace.getStore(), "request");
+  });
 });

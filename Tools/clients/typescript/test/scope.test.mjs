@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { holdOne, inByteOrder } from "../dist/scope.js";
+import { heldUnder, holdOne, inByteOrder } from "../dist/scope.js";
 import { pause } from "../dist/signals.js";
 import { count, fakeSession, grant, healthy, never, observe, options, refusal, SILENT } from "./fakes.mjs";
 
@@ -160,7 +160,8 @@ test("a call that would wait for its own caller fails", async () => {
   const { sent, session } = fakeSession((attempt) =>
     sent.length === 2 ? { name: "a", claim: "c2", position: 1 } : healthy(attempt),
   );
-  const inner = () => holdOne(session, "a", { ...options, waitMs: Infinity }, never, assert.fail);
+  const inner = ({ signal }) =>
+    holdOne(session, "a", { ...options, waitMs: Infinity, callerTenures: heldUnder(signal) }, signal, assert.fail);
   await assert.rejects(holdOne(session, "a", options, never, inner), { code: "deadlock" });
   assert.equal(count(sent, "release"), 2);
 });

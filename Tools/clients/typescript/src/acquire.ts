@@ -17,6 +17,8 @@ const MAX_HOLD_MS = 3000;
 const MAX_PAUSE_MS = 2000;
 /** How long a wait that has timed out looks for the holder. */
 const HOLDER_LOOKUP_MS = 1000;
+/** The time that an acquire gets even if less is left of its wait. */
+const MIN_REQUEST_MS = 1000;
 /** A longer wait counts as unlimited. It is about 30 years. */
 const MAX_WAIT_MS = 1e12;
 
@@ -65,7 +67,6 @@ export class Acquisition {
   /** The highest token before the acquire of the claim. */
   #mark: TokenMark | undefined;
   #entry: QueueEntry | undefined;
-  #isFirstRequest = true;
   #failures = 0;
 
   constructor(
@@ -91,7 +92,7 @@ export class Acquisition {
       } catch (error) {
         await this.#handleFailure(error);
       }
-      [this.#entry, this.#isFirstRequest] = [undefined, false];
+      this.#entry = undefined;
       const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#options.ttlMs / 5 : Infinity);
       const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
       await pause(clock, pauseMs, this.#signal);
@@ -128,11 +129,13 @@ export class Acquisition {
     const { ttlMs } = this.#options;
     let status: PollResult | undefined;
     if (!this.#claim) {
+      const limitMs = this.#options.waitMs > 0 ? Math.max(this.#waitUntil - clock.now(), MIN_REQUEST_MS) : Infinity;
+      const deadline = clock.now() + Math.min(requests.timeoutMs, limitMs);
       // This read finds the restored cluster.
-      if (requests.cluster.rollback) await requests.probe({ signal: this.#signal });
+      if (requests.cluster.rollback) await requests.probe({ deadline, signal: this.#signal });
       if (requests.cluster.rollback) throw requests.cluster.rollback;
       this.#mark = requests.cluster.mark;
-      const answer = await this.#sendAcquire();
+      const answer = await this.#sendAcquire(deadline);
       const jobRequestID = this.#options.job && answer.requestID;
       this.#claim = { name: this.#name, claim: answer.value.claim, cluster: answer.cluster, ttlMs, jobRequestID };
       this.#call.wasAccepted = true;
@@ -181,12 +184,11 @@ export class Acquisition {
     return waiters.poll(claim, holdMs, Math.min(giveUpAt, now + holdMs + 2 * RENEWAL_TIMEOUT_MS), this.#signal);
   }
 
-  #sendAcquire() {
+  #sendAcquire(deadline: number) {
     const { clock, requests, holder } = this.#session;
     const { ttlMs, capacity, lockDelayMs, value, worker, job } = this.#options;
     const name = this.#name;
-    const now = clock.now();
-    const waitMs = this.#waitUntil - now;
+    const waitMs = this.#waitUntil - clock.now();
     const body = {
       name,
       holder,
@@ -205,7 +207,7 @@ export class Acquisition {
       path: "acquire",
       body: JSON.stringify(body),
       change: "once",
-      deadline: now + Math.min(requests.timeoutMs, this.#isFirstRequest ? Infinity : Math.max(waitMs, 1000)),
+      deadline,
       silenceMs: silenceFor(ttlMs),
       ttlMs,
       signal: this.#signal,

@@ -2,7 +2,7 @@
 
 import { Acquisition, type ClaimOptions } from "./acquire.js";
 import type { Cancel } from "./clock.js";
-import { LeaseholdError, LeaseLostError } from "./errors.js";
+import { HeldError, LeaseholdError, LeaseLostError } from "./errors.js";
 import { HeldLease } from "./lease.js";
 import { backoff, codeOf, endsStandby, isOutage } from "./policy.js";
 import { CLEANUP_WAIT_MS, type Session } from "./session.js";
@@ -161,7 +161,8 @@ export class Scope {
 
   /** Ends a scope whose work has not started. In an outage, waiting for the cleanup would only delay the error. */
   async abandon(error: unknown): Promise<void> {
-    if (!this.#cancellation.aborted && isOutage(error)) this.#acquisition = undefined;
+    const cause = error instanceof HeldError ? error.cause : error;
+    if (!this.#cancellation.aborted && isOutage(cause)) this.#acquisition = undefined;
     await this.release("unused");
   }
 

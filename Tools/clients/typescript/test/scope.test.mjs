@@ -156,6 +156,21 @@ test("an acquire stays unanswered until its cancel has ended", async () => {
   assert.equal(headers["Leasehold-Lowest-Unanswered"], "1");
 });
 
+test("a short wait is short in an outage", async () => {
+  const queueOnce = ({ path }) => (path === "acquire" ? { name: "a", claim: "c2", position: 1 } : SILENT);
+  for (const [{ clock, session }, code, afterMs] of [
+    [fakeSession(() => SILENT, { clusterAt: () => SILENT }), "unreachable", 1000],
+    [fakeSession(() => SILENT), "outcome_unknown", 1000],
+    [fakeSession(queueOnce), "held", 1700],
+  ]) {
+    const outcome = holdUntilSignalled(session, "a", { ttlMs: 15_000, waitMs: 200 });
+    await clock.advance(afterMs - 1);
+    assert.deepEqual(outcome, {});
+    await clock.advance(1);
+    assert.equal(outcome.error.code, code);
+  }
+});
+
 test("a call that would wait for its own caller fails", async () => {
   const { sent, session } = fakeSession((attempt) =>
     sent.length === 2 ? { name: "a", claim: "c2", position: 1 } : healthy(attempt),

@@ -18,7 +18,8 @@ export function logWarning({ kind, message, error }: Warning): void {
 function writeNext(): void {
   const line = lines[0];
   if (line === undefined) return;
-  write(2, line, () => {
+  // Opening `process.stderr` makes a pipe non-blocking. `process.exit` would wait for a blocked write (rule 7).
+  write(process.stderr.fd ?? 2, line, () => {
     lines.shift();
     writeNext();
   });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
+import { spawn } from "node:child_process";
 import { subscribe } from "node:diagnostics_channel";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -69,4 +70,13 @@ test("timers and requests run outside the trace in which the client was created"
     assert.equal(await new Promise((resolve) => new SystemClock().at(0, () => resolve(trace.getStore()))), undefined);
     assert.equal(trace.getStore(), "request");
   });
+});
+
+test("a log that nobody reads does not prevent an exit", async () => {
+  const program = `
+    const { logWarning } = require(${JSON.stringify(createRequire(import.meta.url).resolve("../dist/log.js"))});
+    logWarning({ message: "x".repeat(10_000_000) });
+    setTimeout(() => process.exit(79), 200);`;
+  const child = spawn(process.execPath, ["-e", program], { timeout: 20_000, killSignal: "SIGKILL" });
+  assert.deepEqual(await once(child, "exit"), [79, null]);
 });

@@ -9,7 +9,7 @@ import { CLEANUP_WAIT_MS, type Session } from "./session.js";
 import { pause, waitFor } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";
 import type { LeaseHolder, LeaseRecord } from "./types.js";
-import type { PollResult } from "./waiters.js";
+import { MIN_POLL_MS, type PollResult } from "./waiters.js";
 import { formatDuration, parseBody, parseStatus } from "./wire.js";
 
 /** The longest time for which a node holds the renewal of a waiter. A silent node is noticed only afterwards. */
@@ -145,7 +145,7 @@ export class Acquisition {
     // The cluster ends the wait. The margin lets that answer arrive, also through a second node.
     let giveUpAt = this.#waitUntil + silenceFor(ttlMs) + 500;
     let isGranted = false;
-    for (let polls = 0; ; polls++) {
+    for (;;) {
       const grant = status?.value.grant;
       if (status && grant) {
         requests.cluster.recordGrant(claim.cluster, grant.token, this.#mark);
@@ -153,7 +153,8 @@ export class Acquisition {
         if (validUntil - clock.now() >= ttlMs / 3)
           return { claim, token: grant.token, validUntil, record: grant.record };
         // The response was delayed. A renewal gives a whole TTL (rule 1).
-        if (!isGranted) giveUpAt = Math.max(this.#waitUntil, clock.now()) + requests.timeoutMs;
+        if (isGranted) await pause(clock, status.sentAt + MIN_POLL_MS - clock.now(), this.#signal);
+        else giveUpAt = Math.max(this.#waitUntil, clock.now()) + requests.timeoutMs;
         isGranted = true;
       } else if (status && this.#isHeldByCaller(claim)) {
         const message = `the caller already holds ${this.#name}, and would wait for itself; pass the lease on instead`;
@@ -161,9 +162,6 @@ export class Acquisition {
       } else if (status && clock.now() >= this.#waitUntil) {
         throw this.#heldError();
       }
-      // A node may answer before the wait has passed.
-      const earliest = status && polls > 0 ? status.sentAt + 20 : 0;
-      if (clock.now() < earliest) await pause(clock, earliest - clock.now(), this.#signal);
       status = await this.#poll(claim, giveUpAt, isGranted ? undefined : status?.sentAt);
       this.#failures = 0;
     }

@@ -1,8 +1,9 @@
 import { LeaseholdError } from "./errors.js";
 import { codeOf } from "./policy.js";
+import { inOwnContext, setImmediate } from "./real-time.js";
 import { batches, halves, RENEWAL_TIMEOUT_MS, renewal } from "./renewer.js";
 import type { Requests } from "./requests.js";
-import { doNothing, onAbort } from "./signals.js";
+import { doNothing, onAbort, pause } from "./signals.js";
 import type { Claim } from "./tenure.js";
 import { type ClaimStatus, formatDuration } from "./wire.js";
 
@@ -10,6 +11,9 @@ import { type ClaimStatus, formatDuration } from "./wire.js";
 const MAX_CLAIMS_PER_POLL = 100;
 /** Beyond this number of polls with room for more claims, the oldest one is merged into the next. */
 const MAX_PARTIAL_POLLS = 16;
+
+/** Keeps a client from spinning if a node answers at once, and without a reason. */
+export const MIN_POLL_MS = 20;
 
 export interface PollResult {
   readonly value: ClaimStatus;
@@ -58,7 +62,8 @@ export class Waiters {
       const cancelTimer = clock.at(deadline, () =>
         waiter.settle({ error: new LeaseholdError("unreachable", `no node has answered the wait for ${claim.name}`) }),
       );
-      if (this.#unsent.size === 0) clock.at(clock.now(), () => this.#sendUnsent(), true);
+      // A timer would add at least 1 ms to each hand-over.
+      if (this.#unsent.size === 0) inOwnContext(() => setImmediate(() => this.#sendUnsent()));
       this.#unsent.add(waiter);
       unsubscribe = onAbort(signal, () => waiter.settle({ error: signal.reason }));
     });
@@ -91,7 +96,8 @@ export class Waiters {
     const poll = { waiters: new Set(batch), controller: new AbortController() };
     for (const waiter of batch) waiter.poll = poll;
     if (isPartial) this.#partialPolls.add(poll);
-    const now = this.#requests.clock.now();
+    const { clock } = this.#requests;
+    const now = clock.now();
     const holdMs = Math.max(1, Math.min(...batch.map((waiter) => waiter.answerBy)) - now);
     const claims = batch.map((waiter) => waiter.claim);
     try {
@@ -103,6 +109,10 @@ export class Waiters {
         deadline: now + holdMs + RENEWAL_TIMEOUT_MS,
         signal: poll.controller.signal,
       });
+      // After a grant, the next one can follow at once, so the other waiters must not pause.
+      const hasNews = results.some((result) => result instanceof LeaseholdError || result.grant);
+      const pauseMs = sentAt + Math.min(holdMs, MIN_POLL_MS) - clock.now();
+      if (!hasNews && pauseMs > 0) await pause(clock, pauseMs, poll.controller.signal);
       batch.forEach((waiter, index) => {
         const value = results[index];
         if (waiter.poll !== poll || !value) return;

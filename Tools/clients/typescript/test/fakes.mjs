@@ -5,6 +5,12 @@ import { LeaseholdError } from "../dist/errors.js";
 import { Heap } from "../dist/heap.js";
 import { Session } from "../dist/session.js";
 
+/** Waits for all promise reactions, and for the polls that they start in the next turn of the event loop. */
+async function settle() {
+  await setImmediate();
+  await setImmediate();
+}
+
 export class FakeClock {
   time = 0;
   #timers = new Heap();
@@ -21,12 +27,12 @@ export class FakeClock {
   /** Runs the timers that become due, and all promise reactions after each. */
   async advance(ms) {
     const end = this.time + ms;
-    await setImmediate();
+    await settle();
     for (let entry = this.#timers.first; entry && entry.key <= end; entry = this.#timers.first) {
       this.#timers.remove(entry);
       this.time = Math.max(this.time, entry.key);
       entry.value();
-      await setImmediate();
+      await settle();
     }
     this.time = end;
   }

@@ -115,6 +115,46 @@ test("only the front of a long queue asks for its grant, and all of it is renewe
   assert.deepEqual(claimsOf(sent), new Set(["c55"]));
 });
 
+test("a contended lease is handed over as fast as the cluster answers", async () => {
+  const queue = [];
+  const polls = new Set();
+  let lastClaim = 0;
+  const statusOf = ({ claim }) => (claim === queue[0] ? { ...grant("a"), claim } : { name: "a", claim, position: 1 });
+  const { clock, session } = fakeSession(async ({ path, body }) => {
+    await pause(clock, 1);
+    if (path === "acquire") {
+      queue.push(`c${++lastClaim}`);
+      return statusOf({ claim: queue.at(-1) });
+    }
+    if (path === "release") {
+      queue.shift();
+      for (const poll of polls) poll();
+      return { released: true };
+    }
+    return new Promise((resolve) => {
+      const poll = () => {
+        if (!body.claims.some(({ claim }) => claim === queue[0])) return;
+        polls.delete(poll);
+        resolve({ claims: body.claims.map(statusOf) });
+      };
+      polls.add(poll);
+      poll();
+    });
+  });
+  const call = () => holdOne(session, "a", { ...options, waitMs: Infinity }, never, () => 1);
+  const outcome = observe(Promise.all(Array.from({ length: 50 }, call)));
+  while (!outcome.value && clock.now() < 1000) await clock.advance(1);
+  assert.ok(clock.now() <= 55, `${clock.now()} ms`);
+});
+
+test("a node that does not hold a poll causes no busy loop", async () => {
+  const queued = { name: "a", claim: "c2", position: 1 };
+  const { clock, sent, session } = fakeSession(() => ({ ...queued, claims: [queued] }));
+  holdUntilSignalled(session, "a", { waitMs: Infinity });
+  await clock.advance(199);
+  assert.equal(count(sent, "renew-batch"), 10);
+});
+
 test("many leases share few renewals and one listener", async () => {
   const { clock, sent, session } = fakeSession();
   for (let number = 0; number < 1500; number++) holdUntilSignalled(session, `lease-${number}`);

@@ -19,6 +19,8 @@ const MAX_PAUSE_MS = 2000;
 const HOLDER_LOOKUP_MS = 1000;
 /** The time that an acquire gets even if less is left of its wait. */
 const MIN_REQUEST_MS = 1000;
+/** The longest TTL of a claim in the queue. A dead waiter blocks the lease for no longer. */
+const WAITING_TTL_MS = 15_000;
 /** A longer wait counts as unlimited. It is about 30 years. */
 const MAX_WAIT_MS = 1e12;
 
@@ -60,6 +62,8 @@ export class Acquisition {
   readonly #name: string;
   readonly #options: ClaimOptions;
   readonly #waitUntil: number;
+  /** The TTL that applies until a renewal finds the claim holding. */
+  readonly #waitingTtlMs: number;
   readonly #signal: AbortSignal;
   /** All acquisitions of one call share it. */
   readonly #call: { wasAccepted: boolean };
@@ -80,6 +84,7 @@ export class Acquisition {
     this.#name = name;
     this.#options = options;
     this.#waitUntil = call.waitUntil;
+    this.#waitingTtlMs = Math.min(options.ttlMs, options.waitMs > 0 ? WAITING_TTL_MS : Infinity);
     this.#signal = signal;
     this.#call = call;
   }
@@ -93,7 +98,7 @@ export class Acquisition {
         await this.#handleFailure(error);
       }
       this.#entry = undefined;
-      const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#options.ttlMs / 5 : Infinity);
+      const longestMs = Math.min(MAX_PAUSE_MS, this.#claim ? this.#waitingTtlMs / 5 : Infinity);
       const pauseMs = Math.min(backoff(++this.#failures, 100, longestMs), this.#waitUntil - clock.now());
       await pause(clock, pauseMs, this.#signal);
       // A new claim must not queue behind the old one.
@@ -143,16 +148,17 @@ export class Acquisition {
     }
     const claim = this.#claim;
     // The cluster ends the wait. The margin lets that answer arrive, also through a second node.
-    let giveUpAt = this.#waitUntil + silenceFor(ttlMs) + 500;
+    let giveUpAt = this.#waitUntil + silenceFor(this.#waitingTtlMs) + 500;
     let isGranted = false;
     for (;;) {
       const grant = status?.value.grant;
       if (status && grant) {
         requests.cluster.recordGrant(claim.cluster, grant.token, this.#mark);
         const validUntil = status.sentAt + grant.validForMs;
-        if (validUntil - clock.now() >= ttlMs / 3)
-          return { claim, token: grant.token, validUntil, record: grant.record };
-        // The response was delayed. A renewal gives a whole TTL (rule 1).
+        const leftMs = validUntil - clock.now();
+        const hasFullTtl = isGranted || ttlMs === this.#waitingTtlMs || leftMs > Math.max(ttlMs / 2, WAITING_TTL_MS);
+        if (hasFullTtl && leftMs >= ttlMs / 3) return { claim, token: grant.token, validUntil, record: grant.record };
+        // The response was delayed, or the claim still has its waiting TTL. A renewal gives a whole TTL (rule 1).
         if (isGranted) await pause(clock, status.sentAt + MIN_POLL_MS - clock.now(), this.#signal);
         else giveUpAt = Math.max(this.#waitUntil, clock.now()) + requests.timeoutMs;
         isGranted = true;
@@ -162,7 +168,11 @@ export class Acquisition {
       } else if (status && clock.now() >= this.#waitUntil) {
         throw this.#heldError();
       }
-      status = await this.#poll(claim, giveUpAt, isGranted ? undefined : status?.sentAt);
+      status = await this.#poll(
+        { ...claim, ttlMs: this.#waitingTtlMs },
+        giveUpAt,
+        isGranted ? undefined : status?.sentAt,
+      );
       this.#failures = 0;
     }
   }
@@ -192,6 +202,7 @@ export class Acquisition {
       holder,
       ttl: formatDuration(ttlMs),
       wait: waitMs > MAX_WAIT_MS ? "forever" : formatDuration(waitMs),
+      waiting_ttl_ms: waitMs > 0 && this.#waitingTtlMs < ttlMs ? this.#waitingTtlMs : undefined,
       block: false,
       nonce: String(randomID()),
       capacity,
@@ -206,8 +217,8 @@ export class Acquisition {
       body: JSON.stringify(body),
       change: "once",
       deadline,
-      silenceMs: silenceFor(ttlMs),
-      ttlMs,
+      silenceMs: silenceFor(this.#waitingTtlMs),
+      ttlMs: this.#waitingTtlMs,
       signal: this.#signal,
       parse: (response) => parseStatus(parseBody(response), name),
       undo: (requestID, cluster) => {

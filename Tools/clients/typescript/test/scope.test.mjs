@@ -196,6 +196,42 @@ test("an acquire stays unanswered until its cancel has ended", async () => {
   assert.equal(headers["Leasehold-Lowest-Unanswered"], "1");
 });
 
+test("only a wait with a long TTL has a waiting TTL, and an immediate grant needs no renewal", async () => {
+  for (const [ttlMs, waitMs, expected] of [
+    [60_000, 1, 15_000],
+    [60_000, 0, undefined],
+    [15_000, Infinity, undefined],
+  ]) {
+    const { sent, session } = fakeSession(() => grant("a", ttlMs));
+    await holdOne(session, "a", { ...options, ttlMs, waitMs }, never, () => 1);
+    assert.deepEqual([sent[0].body.waiting_ttl_ms, count(sent, "renew-batch")], [expected, 0]);
+  }
+});
+
+test("a grant that may have the waiting TTL is renewed once before the work starts", async () => {
+  for (const ttlMs of [15_001, 20_000, 600_000]) {
+    for (const first of [{ name: "a", claim: grant("a").claim, position: 1 }, undefined]) {
+      // Without the first answer, a repeated acquire reports the grant.
+      const answers = [first, grant("a", 14_900), grant("a", ttlMs - 100)].filter(Boolean);
+      const { session } = fakeSession(({ path }) =>
+        path === "renew-batch" ? { claims: [answers.shift()] } : (answers.shift() ?? {}),
+      );
+      const more = { ...options, ttlMs, waitMs: Infinity };
+      assert.equal(await holdOne(session, "a", more, never, (lease) => lease.validForMs), ttlMs - 100);
+    }
+  }
+});
+
+test("a waiter with a long TTL retries as often as one with 15 s", async () => {
+  const { clock, sent, session } = fakeSession(({ path }) =>
+    path === "acquire" ? { name: "a", claim: "c2", position: 1 } : SILENT,
+  );
+  holdUntilSignalled(session, "a", { ttlMs: 600_000, waitMs: Infinity });
+  await clock.advance(12_000);
+  const times = sent.slice(2).map(({ at }) => at);
+  assert.ok(times.length >= 6 && times.slice(1).every((at, index) => at - times[index] <= 1500), String(times));
+});
+
 test("a short wait is short in an outage", async () => {
   const queueOnce = ({ path }) => (path === "acquire" ? { name: "a", claim: "c2", position: 1 } : SILENT);
   for (const [{ clock, session }, code, afterMs] of [

@@ -8,7 +8,7 @@ import type { Claim } from "./tenure.js";
 import { type ClaimStatus, formatDuration } from "./wire.js";
 
 /** A node answers for all claims of a poll when one of them is granted, so polls are smaller than renewals. */
-const MAX_CLAIMS_PER_POLL = 100;
+const MAX_CLAIMS_PER_POLL = 200;
 /** Beyond this number of polls with room for more claims, the oldest one is merged into the next. */
 const MAX_PARTIAL_POLLS = 16;
 

@@ -53,6 +53,11 @@ extension ClientCore {
         let index = try submit(.acquire, timeout: timeout, now: now)
         if mayWait { requests.setMayWait(index) }
         requests[index].responseTimeout = requests[index].deadline - now
+        if isManaged, mayWait {
+            // One silent node must not use up the time of a short wait.
+            requests[index].attemptTimeout = Swift.min(
+                requests[index].attemptTimeout, requests[index].responseTimeout / 2)
+        }
         var acquire = acquire
         if isManaged, mayWait, acquire.ttlInQueue > ClientTiming.waitingTTL {
             acquire.waitingTTL = ClientTiming.waitingTTL

@@ -197,6 +197,7 @@ extension ErrorCode {
         switch self {
         case .alreadyDone: "`occurrence` `holder` `token` `claim` `granted_at_ms` `ended_at_ms`"
         case .attemptsExhausted: "`occurrence` `attempts`"
+        case .stateFull: "`largest`: `leases`, `records`, `jobs` or `requests`"
         case .budgetExceeded: "`service` `available` `expected`"
         case .deadlock: "`name`"
         case .lost: "`reason`, and `remaining_ms` during a grace period; `run` also `by` `note` `last_attempt`"

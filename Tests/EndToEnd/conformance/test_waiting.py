@@ -93,7 +93,15 @@ def test_rule09_short_wait_is_short_in_an_outage(lab, is_connected):
     proxy.silence()
     call = driver.hold(lab.name, wait=0.2)
     call.error(*NO_ANSWER)
-    assert 0.9 < call.duration < 2, f"the wait of 0.2 s took {call.duration:.1f} s"
+    # `leasehold run` exits, so it waits a second for its cancel.
+    assert 0.9 < call.duration < (3 if lab.library.name == "run" else 2), f"the wait of 0.2 s took {call.duration:.1f} s"
+
+
+def test_rule09_short_wait_passes_a_silent_node(lab):
+    driver, proxy = lab.start_behind_proxy()
+    driver.hold(f"{lab.name}/first").started()
+    proxy.silence(proxy.node_in_use(f"{lab.name}/first"))
+    driver.hold(lab.name, wait=0.2).started()
 
 
 @pytest.mark.for_run

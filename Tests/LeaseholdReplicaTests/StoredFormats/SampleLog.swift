@@ -69,6 +69,7 @@ struct SampleLog {
         add(.update(Update(claim: lock, value: Array("blue".utf8))))
         add(.renew([Renewal(claimID: lock.id, name: lock.name, identity: Self.client)]))
         for wait in [Wait.none, .upTo(.seconds(900)), .forever] { acquire("lock") { $0.wait = wait } }
+        acquire("lock") { ($0.wait, $0.waitingTTL) = (.forever, .seconds(900)) }
         acquire("semaphore") { ($0.capacity, $0.nonce) = (3, 0x0102_0304_0506_0708) }
         acquire("shared") { $0.capacity = Limits.shared }
         var keyed = directory.header()

@@ -147,7 +147,7 @@ struct StoredFormatTests {
         for offset in [0, 1] { try expectOthersRefused("commands", commands, at: offset, isRefused: stopsTheNode) }
         let (numbers, flags) = (Array(0...UInt8.max), (0..<8).map { UInt8(1) << $0 })
         let fields: [(CommandKind, offset: Int, values: [UInt8])] = [
-            (.acquire, 28, Array(0..<32) + flags), (.forceEnd, 8, numbers), (.changeRights, 0, numbers),
+            (.acquire, 28, Array(0..<16) + flags), (.forceEnd, 8, numbers), (.changeRights, 0, numbers),
             (.changeCredentials, 0, numbers), (.writeRecord, 0, numbers), (.writeRecord, 1, flags.suffix(5)),
         ]
         for (kind, offset, values) in fields {

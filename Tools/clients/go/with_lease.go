@@ -72,8 +72,6 @@ func (c *Client) runOnce(ctx context.Context, names []string, spec *claimSpec, w
 		case result.hasRun:
 			return result.loss
 		case !spec.isWaiting():
-			// No work has run, but the caller can rely on the policy whenever the call fails with a loss.
-			c.newSupervisor(context.Background(), spec).applyImmediatePolicy(result.loss)
 			return result.loss
 		}
 		// An earlier lease was lost during the wait for a later one.

@@ -217,7 +217,8 @@ export class Acquisition {
       body: JSON.stringify(body),
       change: "once",
       deadline,
-      silenceMs: silenceFor(this.#waitingTtlMs),
+      // One silent node must not use up the time of a short wait.
+      silenceMs: Math.min(silenceFor(this.#waitingTtlMs), Math.max(50, (deadline - requests.clock.now()) / 4)),
       ttlMs: this.#waitingTtlMs,
       signal: this.#signal,
       parse: (response) => parseStatus(parseBody(response), name),

@@ -48,6 +48,12 @@ struct GuardianTests {
             }
         }
 
+        /// Lets the guardian exit, and waits for that.
+        func dismiss() throws -> ExitStatus {
+            channel.send(RunnerMessage.dismiss.bytes)
+            return try process.wait()
+        }
+
         /// Waits for the message that the command has started.
         func started() throws {
             guard case .started? = next() else { throw SystemError(call: .spawn, code: .notFound) }
@@ -75,7 +81,7 @@ struct GuardianTests {
         try guardian.started()
         #expect(guardian.next() == .ended(.exited(3), .finished))
         #expect(try guardian.word("token") == "7 8")
-        #expect(try guardian.process.wait() == .exited(0))
+        #expect(try guardian.dismiss() == .exited(0))
     }
 
     @Test func trap56_stubbornAndDetachedProcessesAreKilledWhenTheLeaseEnds() throws {
@@ -90,7 +96,7 @@ struct GuardianTests {
         try guardian.started()
         #expect(guardian.next() == .ended(.killed(signal: 9), .lease))
         #expect(try !guardian.isAlive("far") && !guardian.isAlive("near"))
-        #expect(try guardian.process.wait() == .exited(0))
+        #expect(try guardian.dismiss() == .exited(0))
     }
 
     @Test func trap56_everythingIsKilledWhenTheRunnerIsGone() throws {
@@ -114,7 +120,7 @@ struct GuardianTests {
         #expect(guardian.next() == .ended(.exited(5), .finished))
         #expect(try guardian.word("asked") == "yes")
         #expect(try !guardian.isAlive("far"))
-        #expect(try guardian.process.wait() == .exited(0))
+        #expect(try guardian.dismiss() == .exited(0))
     }
 
     /// The guardian process takes longer to start than a message needs to arrive.
@@ -123,7 +129,7 @@ struct GuardianTests {
         guardian.channel.send(RunnerMessage.signal(number: Signal.terminate.number).bytes)
         try guardian.started()
         #expect(guardian.next() == .ended(.killed(signal: 15), .finished))
-        #expect(try guardian.process.wait() == .exited(0))
+        #expect(try guardian.dismiss() == .exited(0))
     }
 
     @Test func signalsAreForwardedToTheCommand() throws {
@@ -132,6 +138,6 @@ struct GuardianTests {
         guardian.channel.send(RunnerMessage.signal(number: Signal.user1.number).bytes)
         try guardian.started()
         #expect(guardian.next() == .ended(.exited(9), .finished))
-        #expect(try guardian.process.wait() == .exited(0))
+        #expect(try guardian.dismiss() == .exited(0))
     }
 }

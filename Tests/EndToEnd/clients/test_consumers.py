@@ -92,7 +92,7 @@ class Group:
         self.stage, self.database, self.commands = stage, database, build_consumers()
         self.cluster, self.port = start_http(stage, nodes=3), free_base() + 1
         self.variables = environment(
-            packages.install("psycopg", postgres.DRIVER),
+            packages.installed("psycopg"),
             PATH=f"{os.path.dirname(stage.binary)}:{postgres.program_folder()}:{os.environ['PATH']}",
             LEASEHOLD_ENDPOINTS=self.cluster.endpoints,
             PGHOST="127.0.0.1",

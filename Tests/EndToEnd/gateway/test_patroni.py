@@ -14,10 +14,10 @@ import pytest
 from harness import packages, processes
 from harness.cluster import Cluster
 from harness.gateway import API, Caller
-from harness.postgres import AS_NOBODY, DRIVER, program_folder
+from harness.postgres import AS_NOBODY, program_folder
 from harness.timing import boot_time, say, wait_for
 
-PACKAGES = [*packages.REQUIRED["py-consul"], "patroni==4.1.5", *DRIVER]
+PACKAGES = [*packages.REQUIRED["py-consul"], "patroni==4.1.5", *packages.NIGHTLY["psycopg"]]
 #: Patroni's defaults, in seconds.
 TIMING = {"ttl": 30, "loop_wait": 10, "retry_timeout": 10}
 #: For each run: what the primary loses, how its Patroni reaches Leasehold, and the seconds from a renewal to the fault.

@@ -45,6 +45,16 @@ NIGHTLY = {
     "kubernetes-python": ["kubernetes==37.0.3"],
     "browser": ["playwright==1.66.1", "axe-playwright-python==0.1.8"],
     "openapi-generator": ["openapi-python-client==0.29.1"],
+    "psycopg": ["psycopg==3.3.11", "psycopg-binary==3.3.11"],
+    "python-frameworks": [
+        "fastapi==0.168.5",
+        "uvicorn==0.58.0",
+        "httpx==0.29.0",
+        "django==5.2.20",
+        "celery==5.7.0",
+        "gunicorn==27.0.1",
+        "apscheduler==3.11.4",
+    ],
 }
 #: Helm, and the programs of the local Kubernetes cluster, from conda-forge.
 KUBERNETES = [f"kubernetes-{part}=1.34.3" for part in ("server", "node", "client")]

@@ -11,7 +11,6 @@ from harness import processes
 from harness.deployment import succeed
 from harness.timing import wait_for
 
-DRIVER = ["psycopg==3.3.11", "psycopg-binary==3.3.11"]
 #: PostgreSQL refuses to run as root. In a user namespace, it has another user ID and can still read all files.
 AS_NOBODY = ["unshare", "--user", "--map-user=65534", "--map-group=65534"]
 

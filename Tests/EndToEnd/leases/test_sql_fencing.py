@@ -8,7 +8,7 @@ import pytest
 
 from harness import packages
 from harness.deployment import block
-from harness.postgres import DRIVER, running_postgres
+from harness.postgres import running_postgres
 
 #: Tokens have 16 digits.
 BASE = 1_800_000_000_000_000
@@ -72,7 +72,7 @@ def sqlite(stage, connections):
 
 @pytest.fixture
 def postgres(stage, monkeypatch, connections):
-    monkeypatch.syspath_prepend(packages.install("psycopg", DRIVER))
+    monkeypatch.syspath_prepend(packages.installed("psycopg"))
     import psycopg
 
     with running_postgres(stage) as address:

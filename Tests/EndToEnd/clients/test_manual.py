@@ -13,7 +13,7 @@ from harness import helm, libraries, manual
 from harness.cluster import Cluster
 from harness.deployment import block
 from harness.manual import LIBRARIES, MANUAL, TIMEOUT, Program, examples, run_tool
-from harness.paths import BUILD, TESTS
+from harness.paths import BUILD, TESTS, TOP
 from harness.timing import avoid_midnight, wait_for
 
 #: The first build also compiles Go's standard library.
@@ -148,6 +148,10 @@ def test_leader_has_at_most_12_lines(language):
     # gofmt gives each import a line.
     code = examples("use/leader-election.md")["Elect a leader", language, 0].split("func main")[-1]
     assert len(code.splitlines()) <= 12
+
+
+def test_recipe_for_hummingbird_is_an_excerpt_of_the_tested_server():
+    assert block("use/frameworks.md", "LeaseServices") in (TOP / "Tools/examples/server/main.swift").read_text()
 
 
 @runs("use/locks.md", "Hold a lock", "Wait for a lock")
@@ -390,6 +394,7 @@ def test_example_functions_of_go_print_their_output(cluster):
 def test_examples_are_strict_typescript(tmp_path):
     shutil.copytree(libraries.node_modules(), tmp_path / "node_modules")
     sources = [examples(page)[tuple(key)] for page, *key in sorted(RUN_HERE) if key[1] == "js"]
+    sources.append(block("use/frameworks.md", "createServer"))
     for number, source in enumerate(sources):
         (tmp_path / f"example-{number}.mts").write_text(source)
     names = list(tmp_path.glob("*.mts"))

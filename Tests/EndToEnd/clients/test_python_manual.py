@@ -14,7 +14,7 @@ from harness.paths import PYTHON_CLIENT
 from harness.python_client import environment
 from harness.timing import wait_for
 
-#: What each example prints, by its heading, language and number. The example for FastAPI runs in test_python_servers.py.
+#: What each example prints, by its heading, language and number.
 OUTPUTS = {
     ("Acquire without a block", "python", 0): ["the token is current"],
     ("Use asyncio", "python", 0): ["leading with token"],
@@ -34,7 +34,7 @@ def address(module_stage):
 
 
 def test_every_example_is_run():
-    assert set(EXAMPLES) == {*OUTPUTS, ("Lead in a web server", "python", 0), ("Test your code", "python", 0)}
+    assert set(EXAMPLES) == {*OUTPUTS, ("Test your code", "python", 0)}
 
 
 @pytest.mark.parametrize("example", OUTPUTS, ids=lambda example: f"{example[0]} {example[2]}")

@@ -37,6 +37,8 @@ NOT_RUN = {
     ("reference/comparison.md", "compare/run"): "rewrites its page; the nightly step `comparison` runs short rounds",
     ("reference/performance.md", "instructions/count"): "the nightly step `instructions` runs it with --check",
 }
+#: The pages that use the lease of another page on purpose.
+REPEATED_EXAMPLES = {"clients/python.md": "jobs/scheduler", "clients/go.md": "orders"}
 
 
 def runs(page, *headings):
@@ -129,6 +131,26 @@ def test_every_example_has_a_test():
         ignored = ("json", "text", "swift") if page == "deploy/security.md" else ("json", "text")
         untested += [(page, *key) for key, code in examples(page).items() if key[1] not in ignored and code not in known]
     assert set(untested) - RUN_HERE == set(), 'run each in a test, with @runs or block(PAGE, "words")'
+
+
+def lease_names(text):
+    """The names that commands, requests and calls acquire. A numbered lease counts as its group."""
+    verbs = "(?:with)?lease|acquire|lead|run_?job|run_?partitions|register"
+    start = rf'leasehold (?:acquire|run) |\) acquire |name\\?": \\?"|\.(?:{verbs})\(\s*(?:[\w.()]+, )?f?"'
+    return {re.sub(r"/(\d*|workers)$", "", name) for name in re.findall(rf"(?i)(?:{start})([a-z][\w/-]*)", text)}
+
+
+def test_examples_of_different_pages_use_different_leases():
+    """Otherwise a reader meets a lease that an earlier example has left held, or a job that it has done."""
+    suggested = lease_names((TOP / "Sources/LeaseholdCommand/Dev/DevCluster.swift").read_text())
+    assert "jobs/nightly" in suggested
+    owners = dict.fromkeys(suggested, "leasehold dev")
+    for page in (TOP / "README.md", *sorted(MANUAL.rglob("*.md"))):
+        # Deployments have clusters of their own. The other two pages show the program's help and the error `held`.
+        if page.parent.name != "deploy" and page.name not in ("commands.md", "error-codes.md"):
+            code = "".join(code for key, code in examples(page).items() if key[1] != "json")
+            for name in lease_names(code) - {REPEATED_EXAMPLES.get(os.path.relpath(page, MANUAL))}:
+                assert owners.setdefault(name, page) == page, name
 
 
 @pytest.mark.parametrize("task", ["locks", "leader-election", "scheduled-jobs", "partitions", "semaphores", "services"])

@@ -32,13 +32,13 @@ def test_index_from_the_future_is_named_as_the_cause(address):
 
 
 def test_example_of_the_manual(address):
-    example = block("clients/write-a-client.md", "assignments/orders").replace("127.0.0.1:7601", address)
+    example = block("clients/write-a-client.md", "assignments/clicks").replace("127.0.0.1:7601", address)
     example = example.replace("curl ", "curl -sf ")
     # A follower may apply an acquire a moment after the leader has answered it, so the reads are repeated below.
     member, _, lease, _ = map(json.loads, succeed(["bash", "-ec", example], 60).splitlines())
     caller = Caller(address)
-    assert caller.get(f"{API}assignments/orders?worker=8127&min_index={member['claim']}")["assigned"] == [0, 1, 2, 3]
-    group = caller.get(f"{API}partitions/orders?min_index={lease['claim']}")
+    assert caller.get(f"{API}assignments/clicks?worker=8127&min_index={member['claim']}")["assigned"] == [0, 1, 2, 3]
+    group = caller.get(f"{API}partitions/clicks?min_index={lease['claim']}")
     assert group["partitions"][0] == {
         "partition": 0,
         "state": "owned",

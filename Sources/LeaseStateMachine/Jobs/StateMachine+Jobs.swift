@@ -114,14 +114,10 @@ extension StateMachine {
     /// counts as a job, because it may become one. An identity that has used up its share replaces only its own jobs.
     mutating func makeRoomForJob(named name: RawSpan, of identity: RawSpan) -> Bool {
         guard jobStore.job(named: name) == nil else { return true }
-        let fitting = max(
-            1, stateLimit / 2 / StateWeight.job(nameBytes: Limits.nameBytes, ownerBytes: Limits.identityBytes))
-        let limit = min(fitting, Int(settings.jobs))
-        let share = min(max(1, fitting / 2), Int(Limits.identityShare(of: settings.jobs)))
         for evictionCount in 0...Limits.evictionsPerJob {
             let own = jobStore.identityUsage.usage(of: identity).count + claimStore.runUsage.usage(of: identity).count
-            let isShareUsed = identity.byteCount > 0 && own >= share
-            guard isShareUsed || jobStore.count + claimStore.runCount >= limit else { return true }
+            let isShareUsed = identity.byteCount > 0 && own >= jobLimits.share
+            guard isShareUsed || jobStore.count + claimStore.runCount >= jobLimits.total else { return true }
             guard evictionCount < Limits.evictionsPerJob,
                 let evicted = jobStore.firstToEvict(of: isShareUsed ? identity.array : nil), mayEvict(evicted)
             else { break }
@@ -131,6 +127,19 @@ extension StateMachine {
         }
         marks.hit(.jobRefused)
         return false
+    }
+
+    private var jobLimits: (total: Int, share: Int) {
+        let fitting = stateLimit / 2 / StateWeight.job(nameBytes: Limits.nameBytes, ownerBytes: Limits.identityBytes)
+        return (
+            min(max(1, fitting), Int(settings.jobs)),
+            min(max(1, fitting / 2), Int(Limits.identityShare(of: settings.jobs)))
+        )
+    }
+
+    /// About how many jobs a new one evicts. Each run beyond the limit costs one more.
+    var expectedEvictionCount: Int {
+        min(max(1, jobStore.count + claimStore.runCount + 1 - jobLimits.total), Limits.evictionsPerJob)
     }
 
     private func mayEvict(_ job: Job) -> Bool {

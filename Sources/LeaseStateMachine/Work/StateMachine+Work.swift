@@ -122,7 +122,7 @@ extension StateMachine {
         // The claim may end before it is applied. The estimate of that command cannot see it.
         work *= 2
         if command.job != nil {
-            work += Work.jobRun * (jobStore.job(named: command.name) == nil ? 1 + Limits.evictionsPerJob : 1)
+            work += Work.jobRun * (jobStore.job(named: command.name) == nil ? 1 + expectedEvictionCount : 1)
         }
         guard let lease = claimStore.lease(named: command.name) else { return work }
         return work + accessWork(lease, at: time) + grantWork(lease, at: time, pending)

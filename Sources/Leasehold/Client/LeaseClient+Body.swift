@@ -83,8 +83,10 @@ extension LeaseClient {
         } else {
             end.error = LeaseholdError.notDone(.stopped)
         }
-        await finishWork(under: tenures, recordsSuccess: recordsSuccess, options.timeout, &end)
-        // The body may have noticed the loss before the client's thread.
+        await finishWork(
+            under: tenures, recordsSuccess: recordsSuccess, onLoss: end.hasStarted ? work.onLoss : nil, options.timeout,
+            &end)
+        // The body may have noticed the loss before the client's thread, or only the release has revealed it.
         if end.hasStarted, let loss = end.loss { work.onLoss.handleLoss(loss, thread.callbackQueue) }
         // No caller gets these errors.
         if let tenure = tenures.first, let error = end.error, !Self.reportsInterruption(error),
@@ -97,7 +99,8 @@ extension LeaseClient {
 
     /// Sets the stop signals, and then releases all leases at the same time.
     func finishWork(
-        under tenures: [SharedTenure], recordsSuccess: Bool = false, _ timeout: Duration?, _ end: inout BodyEnd
+        under tenures: [SharedTenure], recordsSuccess: Bool = false, onLoss: LossHandler? = nil, _ timeout: Duration?,
+        _ end: inout BodyEnd
     ) async {
         end.wasStopped = tenures.contains { $0.isStopping }
         let lost = tenures.compactMap { tenure in tenure.finishWork().map { (tenure: tenure, reason: $0) } }
@@ -109,17 +112,31 @@ extension LeaseClient {
             for tenure in tenures { tenure.withValidity { validity, _ in validity.recordsSuccess = true } }
         }
         if !Task.isCancelled { end.loss = ending }
-        if tenures.count == 1 {
-            await releaseAfterBody(tenures[0], timeout)
-        } else {
-            await withDiscardingTaskGroup { group in
-                for tenure in tenures { group.addTask { await self.releaseAfterBody(tenure, timeout) } }
-            }
+        if let loss = lost.first.map({ $0.tenure.lostError($0.reason) }) ?? ending { onLoss?.exitAtOnce(after: loss) }
+        let revoked = await releaseAll(tenures, timeout)
+        if let revoked, end.loss == nil, ending == nil, !end.hasResigned {
+            (end.loss, end.wasStopped) = (revoked, true)
         }
         // A hang can follow from the loss of another lease.
         guard let (tenure, reason) = lost.first(where: { $0.reason != .hung }) ?? lost.first else { return }
         // Only the client's thread knows why a lease expired.
         end.loss = tenure.lostError(tenure.endReason ?? reason)
+    }
+
+    /// Releases leases at the same time. Returns the loss of one that an administrator had already ended.
+    private func releaseAll(_ tenures: [SharedTenure], _ timeout: Duration?) async -> LeaseLostError? {
+        @Sendable func release(_ tenure: SharedTenure) async -> LeaseLostError? {
+            // A lease that has expired during a slow release was held throughout the work.
+            guard let reason = await releaseAfterBody(tenure, timeout), case .revoked = reason else { return nil }
+            return tenure.lostError(reason)
+        }
+        if tenures.count == 1 { return await release(tenures[0]) }
+        return await withTaskGroup { group in
+            for tenure in tenures { group.addTask { await release(tenure) } }
+            var first: LeaseLostError?
+            for await loss in group { first = first ?? loss }
+            return first
+        }
     }
 
     /// Whether an error of a body only says that it was interrupted.

@@ -64,7 +64,7 @@ extension LeaseClient {
     /// If the calling task is cancelled, the limit becomes zero. Further calls have no effect. A closed client cannot
     /// be started again.
     /// - Parameter limit: After this time, the remaining leases are lost with ``TenureEndReason/stopped``, and expire.
-    ///   By default, each body gets its whole grace.
+    ///   By default, each body gets its whole grace, or ten seconds without one.
     public func close(within limit: Duration? = nil) async {
         thread.stop(within: limit)
         if HeldLeases.isInBody(of: thread) { return }
@@ -84,7 +84,8 @@ extension LeaseClient {
     /// ```swift
     /// try client.closeOnTerminationSignal()
     /// ```
-    /// - Parameter limit: How long the bodies may take to return after the signal. By default, their grace.
+    /// - Parameter limit: How long the bodies may take to return after the signal. By default, their grace, or ten
+    ///   seconds without one.
     /// - Throws: `.notDone(.system)` if the system provides no thread or file descriptor.
     public func closeOnTerminationSignal(within limit: Duration? = nil) throws(LeaseholdError) {
         do throws(SystemError) { try onTerminationSignal { [thread] in thread.stop(within: limit) } } catch {

@@ -34,7 +34,13 @@ extension LeaseClient {
                 if isDraining { throw .notDone(.stopped) }
                 let delay = Duration(retry.time - now)
                 if retry.isReported {
-                    thread.callbackQueue.notify(.acquireFailed(name: options.name, error, retryAfter: delay))
+                    let event = Event.acquireFailed(name: options.name, error, retryAfter: delay)
+                    // A limit of the cluster does not pass by itself.
+                    if error.errorClass.core == .busy {
+                        thread.callbackQueue.warn(event)
+                    } else {
+                        thread.callbackQueue.notify(event)
+                    }
                 }
                 guard (try? await thread.pause(for: delay)) != nil else { throw .notDone(.cancelled) }
             }

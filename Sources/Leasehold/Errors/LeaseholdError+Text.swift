@@ -171,8 +171,8 @@ extension LeaseholdError.NotDoneReason: CustomStringConvertible {
                 + "cluster, and see leasehold status"
         case .diskLow: "the disk space reserved for the journal is nearly used up"
         case .stateFull(StateKind.jobs.name):
-            "the cluster's state has no room for more, mostly because of remembered jobs: remove some with leasehold "
-                + "job forget, or raise the limit with leasehold settings set state-bytes, or jobs"
+            "the cluster remembers too many jobs: remove some with leasehold job forget, or raise the limit with "
+                + "leasehold settings set state-bytes; the setting jobs limits them too"
         case .stateFull(let largest):
             "the cluster's state, or this identity's half of it, is full, mostly of \(largest): "
                 + (largest == StateKind.requests.name ? "wait for the setting retention" : "remove some")

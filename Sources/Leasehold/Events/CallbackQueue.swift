@@ -23,7 +23,7 @@ final class CallbackQueue: Sendable {
         for handler in handlers { handler.enqueue(event) }
     }
 
-    /// Reports work that fails or hangs. No caller learns of that, so a client without handlers writes it to standard
+    /// Reports work that fails, hangs or finds no room. No caller learns of that, so a client without handlers writes it to standard
     /// error.
     func warn(_ event: LeaseClient.Event) {
         if hasEventHandlers { notify(event) } else { standardError.enqueue(event) }

@@ -5,7 +5,7 @@ internal import LeaseholdSystem
 
 /// How a run gets its occurrence, for `runJob` and `leasehold run`.
 package enum JobSchedule {
-    case calendar(CalendarPeriod, at: String?, zone: String)
+    case calendar(CalendarPeriod, at: String?, zone: String?)
     case named(String)
 
     /// With one period, at most two runs of a job pile up on a machine.
@@ -20,7 +20,13 @@ package enum JobSchedule {
         }
         switch self {
         case .calendar(let period, let firing, let zone):
-            let rules = try Self.rules(ofZone: zone)
+            // Schedulers fire in local time. In another zone, a retry could take the place of the next run.
+            guard firing == nil || zone != nil else {
+                throw .refused(
+                    .argumentInvalid(
+                        "'at' needs 'zone': name the time zone of your scheduler, such as UTC or Europe/Berlin"))
+            }
+            let rules = try Self.rules(ofZone: zone ?? "UTC")
             var occurrence = period.occurrence(at: time, in: rules)
             if let firing { occurrence = try Self.parse(firing, in: period).occurrence(at: time, in: rules) }
             return JobRequest(occurrence, period: period.length, maxAttempts: limit, isForced: isForced)

@@ -14,7 +14,7 @@ extension LeaseClient {
     /// client runs the body again. A second run must therefore be harmless.
     ///
     /// ```swift
-    /// let result = try await client.runJob("jobs/report", oncePer: .day, at: "03:00", zone: "Europe/Rome") { lease in
+    /// let result = try await client.runJob("jobs/report", oncePer: .day, at: "03:00", zone: "UTC") { lease in
     ///     try await makeReport(under: lease.token)
     /// }
     /// if case .skipped(let run) = result { print("\(run.holder) has made the report of \(run.occurrence)") }
@@ -24,7 +24,8 @@ extension LeaseClient {
     ///   - period: All clients of a job must use the same period, firing time and zone.
     ///   - firingTime: When the scheduler starts the job: `22:00`, for a week `Sun 22:00`, and for a month `28 22:00`.
     ///     An occurrence lasts until the next firing. Without it, a retry after midnight makes the next run skip.
-    ///   - zone: The time zone of the scheduler that starts the job, from the system's database.
+    ///   - zone: The time zone of the scheduler that starts the job, from the system's database. A firing time
+    ///     needs it. Otherwise the default is UTC.
     ///   - maxAttempts: After this many failures of the occurrence on any clients, the call throws
     ///     ``LeaseholdError/Refusal/attemptsExhausted(occurrence:attempts:)``. The default is no limit.
     ///   - force: Whether to run the body whatever has happened before, for a run by hand. It still waits for the
@@ -40,7 +41,7 @@ extension LeaseClient {
     /// - Throws: The same errors as `withLease`.
     @discardableResult
     public func runJob<Value>(
-        _ name: String, oncePer period: JobPeriod, at firingTime: String? = nil, zone: String = "UTC",
+        _ name: String, oncePer period: JobPeriod, at firingTime: String? = nil, zone: String? = nil,
         maxAttempts: Int? = nil, force: Bool = false,
         ttl: Duration = .seconds(15), wait: JobWait = .onePeriod, grace: Duration = .zero,
         progressTimeout: Duration? = nil, onLoss: LossPolicy = .waitForBody, timeout: Duration? = nil,

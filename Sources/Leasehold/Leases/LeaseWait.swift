@@ -4,6 +4,7 @@ internal import LeaseholdBase
 /// How long an acquire waits in the queue of a lease that others hold.
 ///
 /// A wait also covers outages and full quotas. If one lasts until the wait ends, the call fails with its error.
+/// A short wait shortens the timeout of its requests, but not below one second or a tenth of that timeout.
 @nonexhaustive public enum LeaseWait: Hashable, Sendable {
     /// The acquire does not wait, and fails with `.refused(.held)`.
     case none

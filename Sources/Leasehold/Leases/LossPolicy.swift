@@ -50,12 +50,19 @@ final class LossHandler: Sendable {
         if policy.delay <= .zero { act(on: loss, queue) }
     }
 
-    /// Applies the policy, unless that has happened.
-    func act(on loss: LeaseLostError, _ queue: CallbackQueue) {
-        // The exit is never left to another thread: this one could let the program go on before it.
+    /// Applies a policy without a delay only if it ends the process.
+    func exitAtOnce(after loss: LeaseLostError) { if policy.delay <= .zero { exitIfRequired(after: loss) } }
+
+    private func exitIfRequired(after loss: LeaseLostError) {
         if case .exitProcess = policy.action {
             CurrentProcess.exitImmediately(79, message: "leasehold: \(loss): exiting")
         }
+    }
+
+    /// Applies the policy, unless that has happened.
+    func act(on loss: LeaseLostError, _ queue: CallbackQueue) {
+        // The exit is never left to another thread: this one could let the program go on before it.
+        exitIfRequired(after: loss)
         guard case .notify(let action) = policy.action, !hasActed.withLock({ exchange(&$0, with: true) }) else {
             return
         }

@@ -26,7 +26,7 @@ extension LeaseClient {
     /// cancelled, or when the client is drained or closed. It then leaves the group, and waits for all bodies.
     ///
     /// ```swift
-    /// try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(2)) { partition in
+    /// try await client.runPartitions(of: "orders", count: 6, ttl: .seconds(2), grace: .seconds(10)) { partition in
     ///     var offset = partition.record?.contentString.flatMap { Int($0) } ?? 0
     ///     while !partition.isStopping {
     ///         offset += try await consume(partition.number, from: offset, fencedBy: partition.token)

@@ -53,7 +53,8 @@ extension Subcommand {
             partition that this worker owns, with LEASE_PARTITION (from 0) and LEASE_PARTITION_COUNT. When a partition
             moves, its command gets TERM, and KILL after the grace period. A command that ends is started again, after
             at most 5s, or 30s if it fails. After three failures in a row, its partition is offered to other workers.
-            On TERM, INT, HUP or QUIT the worker stops all commands, leaves the group, and exits with 0.
+            On TERM, INT, HUP or QUIT the worker stops all commands as for a move, with TERM for all their processes,
+            leaves the group, and exits with 0.
 
               leasehold run orders --partitions 32 --record -- ./consume.sh
 
@@ -64,7 +65,7 @@ extension Subcommand {
             PERIOD, or one day with --once-for. With -o json, a skipped run prints the run that has succeeded. If a
             success cannot be recorded, the command runs again, so it must tolerate a second run:
 
-              0 3 * * *  /usr/bin/leasehold run cron/report --once-per day --at 03:00 -- /usr/local/bin/report
+              0 3 * * *  /usr/bin/leasehold run cron/report --once-per day --at 03:00 --zone UTC -- report
 
             With --record, LEASE_RECORD is the path of a file with the record of the lease, for example how far the
             last run got. If the command exits with 0, a changed file is saved in the same step as the release, and a

@@ -53,7 +53,7 @@ enum CommentCode {
 
     static func scheduling(client: LeaseClient) async throws {
         @Sendable func makeReport(under token: Lease.Token) async throws -> String { "\(token)" }
-        let result = try await client.runJob("jobs/report", oncePer: .day, zone: "Europe/Berlin") { lease in
+        let result = try await client.runJob("jobs/report", oncePer: .day, at: "03:00", zone: "UTC") { lease in
             try await makeReport(under: lease.token)
         }
         if case .skipped(let run) = result { print("\(run.holder) has made the report of \(run.occurrence)") }

@@ -70,13 +70,13 @@ extension ReferenceModel {
         }
     }
 
-    /// At a limit, removes up to two jobs that no longer run. An identity that has used up its share can only remove its
+    /// At a limit, removes up to 64 jobs that no longer run. An identity that has used up its share can only remove its
     /// own. Runs count as jobs.
     mutating func makeRoomForJob(_ name: String, of identity: String) -> Bool {
         if jobs.contains(where: { $0.name == name }) { return true }
         let fitting = max(1, stateLimit / 2 / (6_400 + 255 + 255))
         let runs = claims.filter { $0.job != nil }.map(\.identity)
-        for removed in 0...2 {
+        for removed in 0...64 {
             let owners = runs + jobs.map(\.owner)
             let ownLimit = min(max(1, fitting / 2), share(of: settings.jobs, for: identity))
             let isShareUsed = !identity.isEmpty && owners.count { $0 == identity } >= ownLimit
@@ -86,7 +86,7 @@ extension ReferenceModel {
                 let times = (left.evictableAt, right.evictableAt)
                 return times.0 == times.1 ? left.name.precedes(right.name) : times.0 < times.1
             }
-            guard removed < 2, let oldest else { break }
+            guard removed < 64, let oldest else { break }
             jobs.removeAll { $0.name == oldest.name }
         }
         return false

@@ -174,7 +174,7 @@ extension Command {
             let named: [String?: JobPeriod] = ["day": .day, "week": .week, "month": .month]
             let period = named[amount.word] ?? .every(.milliseconds(amount.number ?? 0))
             return try await client.runJob(
-                name, oncePer: period, at: at, zone: zone ?? "UTC", maxAttempts: maxAttempts, force: force, ttl: ttl,
+                name, oncePer: period, at: at, zone: zone, maxAttempts: maxAttempts, force: force, ttl: ttl,
                 wait: wait, grace: grace, progressTimeout: progressTimeout, onLoss: lossPolicy, body)
         // The compiler refuses all other combinations.
         default: throw DriverError(code: "usage")

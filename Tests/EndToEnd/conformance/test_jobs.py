@@ -144,7 +144,8 @@ def test_rule31_occurrence_is_named_by_the_latest_firing(lab):
 def test_rule31_invalid_firing_time_is_refused(lab):
     driver = lab.start()
     cases = [("day", "24:00"), ("day", "Sun 22:00"), ("week", "22:00"), ("month", "32 22:00")]
-    for keys in [{"at": "22:00"}, *({"once_per": period, "at": at} for period, at in cases)]:
+    without_period, without_zone = {"at": "22:00"}, {"once_per": "day", "at": "22:00"}
+    for keys in [without_period, without_zone, *({"once_per": period, "at": at, "zone": "UTC"} for period, at in cases)]:
         job(lab, driver, fail_names=[lab.name], **keys).error("usage")
 
 

@@ -76,7 +76,7 @@ type Job struct {
 	// A run may start early by a tenth of the period, and at most a minute. Without At, a run belongs to the period in
 	// which it starts.
 	At string
-	// Zone is the time zone of OncePer and At, such as "Europe/Berlin". The default is UTC. Name the zone of the scheduler.
+	// Zone is the time zone of the scheduler, such as "Europe/Berlin". At needs it. Without At, the default is UTC.
 	Zone string
 	// OnceFor names the occurrence in up to 64 bytes, such as "2026-Q4".
 	OnceFor string
@@ -153,6 +153,8 @@ func (j Job) toJSON(now time.Time) (jobJSON, error) {
 		return body, newError(ErrUsage, "Job.Zone and Job.At do not apply to Job.OnceFor; leave them out")
 	case j.OnceFor != "":
 		return body, nil
+	case j.At != "" && j.Zone == "":
+		return body, newError(ErrUsage, "at needs zone: name the time zone of your scheduler, such as UTC or Europe/Berlin")
 	case j.OncePer.length() == 0:
 		return body, newError(ErrUsage, "the period %s does not fit the calendar; use whole minutes that divide a day, Week or Month", j.OncePer)
 	}

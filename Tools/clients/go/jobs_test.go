@@ -39,7 +39,8 @@ func TestOccurrencesMatchTheSharedVectors(t *testing.T) {
 func TestInvalidJobsAreRefused(t *testing.T) {
 	for _, job := range []Job{
 		{}, {OncePer: Day, OnceFor: "a"}, {OnceFor: "a", Zone: "UTC"}, {OncePer: Day, Zone: "Local"}, {OnceFor: "\xff"},
-		{OncePer: Day, MaxAttempts: -1}, {OnceFor: "a", At: "22:00"}, {OncePer: Day, At: "22:00\n"}, {OncePer: Month, At: "001 22:00"},
+		{OncePer: Day, MaxAttempts: -1}, {OnceFor: "a", At: "22:00"}, {OncePer: Day, At: "22:00"},
+		{OncePer: Day, At: "22:00\n", Zone: "UTC"}, {OncePer: Month, At: "001 22:00", Zone: "UTC"},
 	} {
 		if _, err := job.toJSON(time.Time{}); codeOf(err) != ErrUsage {
 			t.Errorf("%+v: got %v", job, err)

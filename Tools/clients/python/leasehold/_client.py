@@ -118,7 +118,7 @@ class Client(BaseClient):
         at: When the schedule fires: "22:00", "Sun 22:00" for a week, or "28 22:00" for a month. The occurrence is then
             that of the latest firing, so a late retry does not make the next run skip.
         once_for: Names the occurrence instead, such as "2026-Q4".
-        zone: The time zone for `once_per` and `at`, such as "Europe/Berlin". The default is UTC.
+        zone: The time zone of your scheduler, such as "Europe/Berlin". `at` needs it. Without `at`, the default is UTC.
         max_attempts: After this many failed runs of the occurrence, the error is `attempts_exhausted`.
         force: Runs the function even after a success, and makes no other process skip its run.
         wait: How long to wait for the lease, in seconds. The default is one period, or one day with `once_for`.

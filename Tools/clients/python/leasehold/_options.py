@@ -96,6 +96,8 @@ def job_options(
         raise ValueError("give either once_per or once_for")
     attempts = None if max_attempts is None else check_integer(max_attempts, "max_attempts", _MAX_ATTEMPTS)
     if once_per is not None:
+        if at is not None and zone is None:
+            raise ValueError("at needs zone: name the time zone of your scheduler, such as UTC or Europe/Berlin")
         period, local = period_seconds(once_per), datetime.datetime.fromtimestamp(time.time(), _find_zone(zone))
         name = occurrence_at(local, period) if at is None else occurrence_of_firing(local, period, check_text(at, "at"))
         return JobOptions(name, period, attempts, bool(force))

@@ -100,3 +100,8 @@ def test_retry_has_the_occurrence_of_its_firing_and_the_next_firing_has_another(
 def test_unclear_occurrence_is_refused(keys):
     with pytest.raises(ValueError):
         Client().run_job("a", print, **keys)
+
+
+def test_firing_time_needs_a_zone():
+    with pytest.raises(ValueError, match="at needs zone"):
+        Client().run_job("a", print, once_per="day", at="3:00")

@@ -12,6 +12,9 @@ export function resolveSchedule(options: JobOptions, unixMs: number): { job: Job
   const { oncePer, onceFor, at, zone, maxAttempts, force } = options;
   if ((oncePer === undefined) === (onceFor === undefined)) throw new TypeError("a job needs either oncePer or onceFor");
   if ((at ?? zone) !== undefined && oncePer === undefined) throw new TypeError("at and zone apply only to oncePer");
+  if (at !== undefined && zone === undefined) {
+    throw new TypeError("at needs zone: name the time zone of your scheduler, such as UTC or Europe/Berlin");
+  }
   if (force !== undefined && typeof force !== "boolean") throw new TypeError("force must be a boolean");
   if (maxAttempts !== undefined) checkInteger("maxAttempts", maxAttempts, 1, 65_535);
   const occurrence = oncePer === undefined ? onceFor : occurrenceAt(unixMs, oncePer, zone, at);

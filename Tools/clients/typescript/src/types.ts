@@ -120,7 +120,7 @@ export interface JobOptions extends WorkOptions {
    * late retry cannot cancel the next run. A call may start early by a tenth of the period, and at most a minute.
    */
   at?: string | undefined;
-  /** The time zone of `oncePer`, such as `Europe/Berlin`. Name that of your scheduler. Default: UTC. */
+  /** The time zone of your scheduler, such as `Europe/Berlin`. `at` needs it. Default without `at`: UTC. */
   zone?: string | undefined;
   /** The name of the occurrence, such as `2026-Q4`: 1 to 64 bytes. */
   onceFor?: string | undefined;

@@ -53,13 +53,40 @@ func TestLossPolicyActsOnceAndOnlyAtALoss(t *testing.T) {
 func TestReleaseWaitsForTheLossActionAndSurvivesItsPanic(t *testing.T) {
 	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
 		options := Options{ProgressTimeout: time.Second, OnLoss: LossPolicy{Action: func(*Error) {
-			time.Sleep(time.Second)
+			time.Sleep(time.Second / 2)
 			panic("bug")
 		}}}
 		expectError(t, c.WithLease(t.Context(), "x", options, func(ctx context.Context, _ Lease) error {
 			<-ctx.Done()
 			return nil
 		}), ErrLost)
-		expect(t, "time of the release", f.received("release")[0].at, 2*time.Second)
+		expect(t, "time of the release", f.received("release")[0].at, 1500*time.Millisecond)
+	})
+}
+
+func TestLossActionCanWaitForTheCall(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		closed := make(chan error)
+		options := Options{ProgressTimeout: time.Second, OnLoss: LossPolicy{Action: func(*Error) { closed <- c.Close() }}}
+		expectError(t, c.WithLease(t.Context(), "x", options, workUntilCancelled), ErrLost)
+		<-closed
+		expect(t, "time of the release", f.received("release")[0].at, time.Second+actionTimeout)
+		expect(t, "end of Close", f.elapsed(), time.Second+actionTimeout)
+	})
+}
+
+func TestLossBeforeTheWorkCallsNoAction(t *testing.T) {
+	simulate(t, func(t *testing.T, c *Client, f *fakeCluster) {
+		f.setRule(func(r fakeRequest) *fakeReply {
+			if r.route == "acquire" && r.Name == "y" {
+				f.suspended.Store(int64(time.Hour))
+			}
+			return nil
+		})
+		options := Options{OnLoss: LossPolicy{Action: func(*Error) { t.Error("the action was called") }}}
+		expectError(t, c.WithLeases(t.Context(), []string{"x", "y"}, options, func(context.Context, []Lease) error {
+			t.Error("the work has run")
+			return nil
+		}), ErrLost)
 	})
 }

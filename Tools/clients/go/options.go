@@ -109,10 +109,12 @@ const (
 // returned 10 s after a loss.
 type LossPolicy struct {
 	// After delays Action, and skips it if the work has returned by then. With zero, Action is called at the loss, even
-	// if the work has returned, and the call waits for Action before it releases or returns.
+	// if the work has returned, and the call gives Action up to 1 s before it releases or returns. That is enough for
+	// [ExitProcess].
 	After time.Duration
 	// Action is called at most once for each run of the work, and can run concurrently with it. It can close a
-	// connection on which the work is blocked, or be [ExitProcess]. A panic is only logged.
+	// connection on which the work is blocked, close the client, or be [ExitProcess]. A panic is only logged. A loss
+	// before the work has started does not call it.
 	Action func(loss *Error)
 }
 

@@ -15,6 +15,8 @@ const (
 	reasonHung = "hung"
 	// lostExitStatus is also the status of "leasehold run" after a loss.
 	lostExitStatus = 79
+	// actionTimeout limits the wait for the action of a loss policy, because that action may wait for the call.
+	actionTimeout = time.Second
 )
 
 // ExitProcess is an action for a [LossPolicy]. It ends the process with the status 79, and runs no deferred functions.
@@ -34,7 +36,7 @@ type supervisor struct {
 	stop, cancelWork  context.CancelCauseFunc
 	// losses carries the first loss to monitor.
 	losses chan *Error
-	// actionDone is closed when the action of the loss policy has returned.
+	// actionDone is closed when the action of the loss policy has returned, or has had its time.
 	actionDone      chan struct{}
 	hasCalledAction atomic.Bool
 	progressAt      atomic.Int64
@@ -132,19 +134,31 @@ func (s *supervisor) applyImmediatePolicy(loss *Error) {
 	}
 }
 
-// callLossAction returns when the only call of the action has returned.
+// callLossAction calls the action once. It returns when the action has returned, or has run for actionTimeout.
 func (s *supervisor) callLossAction(loss *Error) {
 	if s.spec.OnLoss.Action == nil {
 		return
 	}
-	if !s.hasCalledAction.Swap(true) {
-		defer close(s.actionDone)
+	if s.hasCalledAction.Swap(true) {
+		<-s.actionDone
+		return
+	}
+	defer close(s.actionDone)
+	returned := make(chan struct{})
+	go func() {
+		defer close(returned)
 		if err := recovering(func() error { s.spec.OnLoss.Action(loss); return nil }); err != nil {
 			s.client.log.warn("the action of the loss policy has failed", "name", loss.Name, "error", err)
 		}
-		return
+	}()
+	// Short steps keep a pause of the whole process from using up the time that ExitProcess needs.
+	for range actionTimeout / logFlushTimeout {
+		select {
+		case <-returned:
+			return
+		case <-time.After(logFlushTimeout):
+		}
 	}
-	<-s.actionDone
 }
 
 // handleHang ends the renewals. The leases are released only when the work has returned.

@@ -9,7 +9,7 @@ from typing import Any, Callable, Mapping, Sequence
 
 from ._arguments import check_bytes, check_integer, check_seconds, check_text
 from ._blocks import DetachedBlock, LeaseBlock, LeasesBlock, RegistrationBlock
-from ._callers import identify
+from ._callers import entered_blocks, identify
 from ._core import calls
 from ._core.claim import JobOptions, Options, WorkOptions
 from ._core.errors import LeaseholdError
@@ -231,7 +231,9 @@ class BaseClient:
     def _begin_close(self, task: asyncio.Task[Any] | None) -> tuple[Session, Command]:
         session = self._session()
         session.is_closed = True
-        caller = identify(session.runtime.owner(), task)
+        # Work can await `to_thread(client.close)`. A task that has only inherited the context of the work must wait.
+        enclosing = frozenset(entered_blocks() if task is None else ())
+        caller = identify(session.runtime.owner(), task)._replace(enclosing=enclosing)
         return session, lambda core, ticket, now: core.close(caller, ticket, now)
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import sys
+from types import FrameType
 from typing import Any, Callable, Generic, Sequence, TypeVar, cast
 
 from . import _system
@@ -36,6 +38,9 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
 
     #: The task that awaits the task of this block, and how often it was cancelled before.
     _parent: tuple[asyncio.Task[Any], int] | None = None
+    #: The frame and the instruction that have called `__enter__`. The activity must not keep the frame, or its
+    #: variables would keep a dropped block alive.
+    _entry: tuple[FrameType | None, int] | None = None
 
     def _run_as_child(self) -> None:
         """Lets only the cancellation of the calling task count as a cancellation of the work.
@@ -61,12 +66,16 @@ class Block(Scope[Subject], Generic[Subject, ForThread, ForTask]):
     def __enter__(self) -> ForThread:
         self._start()
         try:
+            frame = sys._getframe().f_back
+            self._entry = frame, frame.f_lasti if frame else 0
             return self._for_thread()
         except BaseException as error:
+            self._entry = None, 0
             self._session.clean_up(self._leave_command(error))
             raise
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        self._entry = None, 0
         self._session.clean_up(self._finish(error))
         self._raise_outcome(error, is_own_cancellation=False)
 

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import asyncio
 import contextvars
+import sys
 import weakref
+from types import FrameType
 from typing import Any, Coroutine, TypeVar
 
 from ._core.claim import Caller
@@ -34,10 +36,28 @@ def start_child(coroutine: Coroutine[Any, Any, Value], name: str) -> asyncio.Tas
     return task
 
 
+def entered_blocks() -> dict[weakref.ref[Hold], Hold]:
+    """Returns the running blocks of this context, by their marks. Another thread or task may have entered them."""
+    return {mark: one for mark in _entered.get() if (one := mark()) and not one.has_ended}
+
+
+def _is_inside(hold: Hold) -> bool:
+    """Whether the calling code is inside a block of its context. A pool thread can have one context for all tasks."""
+    reference = hold.reference
+    block = reference and reference()
+    if block is None or block._entry is None:
+        return block is not None
+    entry, instruction = block._entry
+    frame: FrameType | None = sys._getframe()
+    while frame is not None and frame is not entry:
+        frame = frame.f_back
+    # The loop of a worker can call `__enter__` and later tasks from one frame, but it does so from one instruction.
+    return frame is not None and frame.f_lasti != instruction
+
+
 def identify(thread: Any, task: asyncio.Task[Any] | None, hold: Hold | None = None) -> Caller:
     """Describes a task on this thread, or the thread itself if it blocks. With `hold`, it enters that block."""
-    outer = {mark: one for mark in _entered.get() if (one := mark()) and not one.has_ended}
-    own = None
+    outer, own = entered_blocks(), None
     if hold is not None:
         own, names = weakref.ref(hold), set(hold.names)
         _entered.set((*outer, own))
@@ -51,4 +71,6 @@ def identify(thread: Any, task: asyncio.Task[Any] | None, hold: Hold | None = No
     while task is not None:
         blocks.append(task)
         task = _parents[task]() if task in _parents else None
-    return Caller(frozenset(needs), frozenset(blocks), own, frozenset(outer))
+    return Caller(
+        frozenset(needs), frozenset(blocks), own, frozenset(mark for mark in outer if _is_inside(outer[mark]))
+    )

@@ -312,7 +312,8 @@ class Runtime:
             return
         on_loss, activity.has_applied_policy = activity.on_loss, True
         if on_loss is _exit.exit_process:
-            return _exit.exit_process(error)
+            _exit.exit_process(error)
+            return
         if on_loss is None:
             return self.log.add(logging.WARNING, f"the work is still running, although {error.message}")
 

@@ -9,6 +9,7 @@ import concurrent.futures
 import contextlib
 import copy
 import functools
+import gc
 import http.server
 import io
 import itertools
@@ -201,6 +202,8 @@ class BlockTests(ClientTest):
                     raise KeyboardInterrupt
             return trace
 
+        # The garbage of earlier tests has callbacks, which would swallow an interrupt.
+        gc.collect()
         with self.client.lease("bystander"):
             for line in range(1, 1000):
                 lines_left = line

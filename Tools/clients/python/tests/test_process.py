@@ -50,7 +50,8 @@ def hang(_):
 
 client, started = leasehold.Client(sys.argv[1]), threading.Semaphore(0)
 for name, work, grace in ("finishing", finish, 0), ("hanging", hang, 0.2):
-    threading.Thread(target=client.lead, args=[name, work], kwargs={"grace": grace}, daemon=True).start()
+    options = {"grace": grace, "on_loss": leasehold.exit_process}
+    threading.Thread(target=client.lead, args=[name, work], kwargs=options, daemon=True).start()
     started.acquire()
 client.acquire("acquired")
 block = client.lease("own", grace=600)

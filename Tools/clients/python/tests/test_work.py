@@ -5,8 +5,10 @@ import concurrent.futures
 import contextlib
 import contextvars
 import math
+import multiprocessing.pool
 import queue
 import threading
+import weakref
 from unittest import mock
 
 from leasehold import FOREVER, AsyncClient, LeaseholdError, LeaseLostError, _blocks, _exit, _runtime, _work
@@ -33,6 +35,14 @@ class SupervisionTests(WorldTest):
         self.world.run(16)
         self.assert_no_claims()
         self.assertEqual(self.sent("release"), [])
+
+    def test_end_of_the_wait_at_the_exit_is_no_loss(self):
+        hold, exited, began = self.work("a", grace=40, exits_process=True), Ticket(), self.world.now
+        self.world.core.handle_exit(Caller(), exited, began)
+        self.assertEqual((self.finish(exited).time, hold.loss), (began + 40, None))
+        self.world.cluster.live("a")[0].reason = "revoked"
+        self.world.run(16)
+        self.assertEqual(hold.loss.reason, "revoked")
 
     def test_loss_of_one_lease_begins_the_grace_of_the_others(self):
         self.work("a", "b", grace=10)
@@ -101,6 +111,58 @@ class WorkTests(ClientTest):
             # A renewal after the acquire shows that the claim waits.
             pool.submit(lambda: (wait_for_renewal(), block.__exit__(None, None, None), self.client.close()))
             contextvars.copy_context().run(self.client.acquire, "a", wait=FOREVER)
+
+    def check_wait_after_an_earlier_task_has_entered(self, submit):
+        block, outcomes = self.client.lease("a"), queue.Queue()
+
+        def wait():
+            try:
+                self.client.acquire("a", wait=FOREVER)
+            except LeaseholdError as error:
+                outcomes.put(error.code)
+
+        submit(block.__enter__)
+        submit(lambda: outcomes.put(len(self.requests)))
+        count = outcomes.get(timeout=HANG)
+        submit(wait)
+        with self.lock:
+            # The request after the acquire is a renewal, or the release after a deadlock.
+            self.lock.wait_for(lambda: len(self.requests) >= count + 2, HANG)
+        block.__exit__(None, None, None)
+        self.client.close()
+        self.assertEqual(outcomes.get(timeout=HANG), "stopped")
+
+    def test_pool_thread_with_one_context_is_no_caller(self):
+        with concurrent.futures.ThreadPoolExecutor(1) as pool:
+            self.check_wait_after_an_earlier_task_has_entered(pool.submit)
+
+    def test_pool_thread_with_one_frame_is_no_caller(self):
+        with multiprocessing.pool.ThreadPool(1) as pool:
+            self.check_wait_after_an_earlier_task_has_entered(pool.apply_async)
+
+    def test_block_keeps_no_frame_after_its_end(self):
+        def work():
+            variable = threading.Event()
+            with block:
+                return weakref.ref(variable)
+
+        block = self.client.lease("a")
+        self.assertIsNone(work()())
+
+    @in_loop
+    async def test_close_waits_in_a_task_that_has_inherited_the_context_of_the_work(self):
+        async with self.tasks.lease("a", grace=HANG) as lease:
+            closing = asyncio.create_task(self.tasks.close())
+            await lease.stopping.wait()
+            await lease.save("last")
+            self.assertFalse(closing.done())
+        await closing
+
+    @in_loop
+    async def test_work_can_await_a_close_on_another_thread(self):
+        async with self.client.lease("a", grace=HANG) as lease:
+            await asyncio.to_thread(self.client.close)
+            lease.check()
 
     def test_exit_policy_acts_once_before_the_release_and_the_end_of_the_block(self):
         exits = queue.Queue()
@@ -190,11 +252,6 @@ class WorkTests(ClientTest):
         self.assertEqual(await self.tasks.lead("a", body), "result")
         with self.assertRaisesRegex(Exception, "TaskGroup"):
             await self.tasks.run_partitions("g", 1, body, on_error="stop")
-
-    @in_loop
-    async def test_close_in_a_child_task_does_not_wait_for_the_work_that_awaits_it(self):
-        async with self.tasks.lease("a", grace=10) as lease:
-            await asyncio.gather(lease.stopping.wait(), self.tasks.close())
 
     @in_loop
     async def test_cancelled_call_lets_its_work_finish_and_records_no_success(self):

@@ -12,7 +12,7 @@ from .activity import Activity
 from .claim import Claim, Options
 from .core import Core
 from .errors import HeldError, LeaseholdError, LeaseLostError
-from .messages import Changed, Completed, LossPolicyDue
+from .messages import Changed, Completed, LossPolicyDue, Notice
 from .requests import Result
 from .tenure import Tenure
 
@@ -75,7 +75,7 @@ class Hold(Activity):
         self.loss: LeaseLostError | None = None
         self.names = sorted(set(names), key=str.encode)
         self._pause = pause
-        self._is_grace_over = False
+        self._is_grace_over = self._is_exiting = False
         #: One for each name, once all are held. Any thread can read it.
         self.tenures: list[Tenure] = []
         self._ticket: Any = None
@@ -105,6 +105,7 @@ class Hold(Activity):
         self._begin_grace(now)
 
     def handle_exit(self, now: float) -> None:
+        self._is_exiting = True
         if self._ticket is not None:
             # This ends a thread without a traceback.
             self._fail(SystemExit(), now)
@@ -207,7 +208,11 @@ class Hold(Activity):
 
     def _end_grace(self, now: float) -> None:
         self._is_grace_over = True
-        self._handle_hang(now)
+        if self._is_exiting and self.loss is None:
+            # The lease stays held until the process ends. A loss policy could replace the exit status of the program.
+            self.core.effects.append(Notice(f"the work of {self.names[0]} has not returned, and ends with the process"))
+        else:
+            self._handle_hang(now)
 
     def _handle_hang(self, now: float) -> None:
         for claim, tenure in zip(self.claims, self.tenures):

@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import statistics
 import time
 
 import pytest
@@ -34,8 +33,8 @@ def delay_of_grant(lab, call, holder):
 
 def test_rule09_each_of_64_waiters_learns_of_its_grant_at_once(lab):
     waiters = queue_for_different_leases(lab, lab.start(), 64)
-    # The others still wait meanwhile.
-    delay = statistics.median(delay_of_grant(lab, *waiter) for waiter in waiters[::-7])
+    # The others still wait meanwhile. A busy machine may delay one grant.
+    delay = sorted(delay_of_grant(lab, *waiter) for waiter in waiters[::-7])[-2]
     assert delay < 0.2, f"a grant takes {delay:.2f} s"
 
 
@@ -90,4 +89,4 @@ def test_rule09_waiters_use_at_most_160_connections(lab, count):
         most = max(most, count_connections(driver.process))
         time.sleep(0.2)
     say(f"{lab.library.name}: {count:,} waiters use {most} connections")
-    assert most <= 160, f"the waiters use {most} connections"
+    assert 0 < most <= 160, f"the waiters use {most} connections"

@@ -14,14 +14,14 @@ import Testing
 
         func count(of worker: String) -> Int { state.withLock { $0.owners.values.count { $0 == worker } } }
 
-        /// Works until it is cancelled, and then saves its name.
+        /// Works until it is asked to stop, and then saves its name.
         func run(_ partition: Partition, as worker: String) async throws {
             state.withLock { state in
                 #expect(state.owners.updateValue(worker, forKey: partition.number) == nil, "two owners")
                 state.startCount += 1
             }
             defer { state.withLock { $0.owners[partition.number] = nil } }
-            try? await Task.sleep(for: .seconds(3_600))
+            try? await partition.waitUntilStopping()
             try await partition.save(worker.utf8)
         }
     }
@@ -47,7 +47,7 @@ import Testing
         let second = start("second", bodies)
         await advance { bodies.count(of: "second") == 3 }
         #expect(bodies.count(of: "first") == 3 && bodies.startCount == 9)
-        #expect(try await second.client.getRecord("orders/5")?.contentString == "first", "saved after the cancellation")
+        #expect(try await second.client.getRecord("orders/5")?.contentString == "first", "saved after the stop")
         let partitions = try await first.client.partitions(of: "orders")
         #expect(partitions.map(\.owner?.label) == ["first", "first", "first", "second", "second", "second"])
         #expect(partitions.allSatisfy { $0.owner == $0.target })

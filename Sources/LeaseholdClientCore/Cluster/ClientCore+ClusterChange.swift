@@ -13,7 +13,8 @@ extension ClientCore {
         context.marks.hit(.otherClusterSeen)
         guard let since = cluster.recordOtherCluster(other, now: context.now), managedLeaseCount == 0,
             connections.wereAllTried(since: since),
-            welcome.predecessor == cluster.id || connections.isReportedByMajority(other, since: since)
+            welcome.predecessor == cluster.id || survey.hasFoundConflict
+                || connections.isReportedByMajority(other, since: since)
         else { return false }
         moveToCluster(other, of: index)
         return true

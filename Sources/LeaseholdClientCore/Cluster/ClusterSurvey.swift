@@ -34,6 +34,9 @@ package struct ClusterSurvey: Sendable {
     private static var slot: UInt32 { .max }
 
     private(set) var hasPassed: Bool
+    /// Whether the last verdict has found several clusters. The client has then sent no acquire, so nothing ties it to
+    /// the cluster that it has reached first.
+    private(set) var hasFoundConflict = false
     /// Whether an acquire has waited for the survey since its last verdict.
     var isWanted = false
     /// The addresses behind names that have several.
@@ -90,6 +93,7 @@ package struct ClusterSurvey: Sendable {
         recordAnswer(now: context.now)
         guard probes.isEmpty, let round else { return nil }
         (isWanted, hasPassed) = (false, round.clusters.allSatisfy { $0 == own })
+        hasFoundConflict = !hasPassed
         return hasPassed
     }
 

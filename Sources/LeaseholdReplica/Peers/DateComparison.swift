@@ -43,8 +43,18 @@ struct DateStatus: Sendable {
     private(set) var outvoting: [NodeID] = []
     private(set) var correction = Nanoseconds.zero
     private var checkedAt: TimeReading?
-    /// A transfer pauses all proposals, so a leader with a wrong date does not repeat it at once.
-    var transfers = Throttle(interval: .seconds(10))
+    private var earliestTransfer = MonotonicTime.zero
+
+    /// Whether a leader with a wrong date may hand over now. Call ``recordTransfer(now:)`` if it does.
+    ///
+    /// A new leader first learns which voters work. Otherwise it could return the lead to the node that has just failed.
+    mutating func allowsTransfer(isLeader: Bool, now: MonotonicTime) -> Bool {
+        if !isLeader { earliestTransfer = max(earliestTransfer, now + .seconds(3)) }
+        return now >= earliestTransfer
+    }
+
+    /// A transfer pauses all proposals, so a leader does not repeat it at once.
+    mutating func recordTransfer(now: MonotonicTime) { earliestTransfer = now + .seconds(10) }
 
     var problem: Problem? {
         guard !outvoting.isEmpty else { return nil }

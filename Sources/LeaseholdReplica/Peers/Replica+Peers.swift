@@ -149,12 +149,14 @@ extension Replica {
             processRaftEffects(now: now)
         }
         if raft.isLeader { peers.logClockVerdicts(&output) }
-        guard health.date.update(peers, raft.membership, now: now, &output), !health.date.outvoting.isEmpty,
+        let mayTransfer = health.date.allowsTransfer(isLeader: raft.isLeader, now: now.monotonic)
+        guard health.date.update(peers, raft.membership, now: now, &output), mayTransfer,
+            !health.date.outvoting.isEmpty,
             stopState == .running, !raft.isTransferring,
             let target = verdict?.bestSuccessor(
-                of: raft, where: { $0.isCaughtUp && health.date.outvoting.contains($0.id) }),
-            health.date.transfers.allow(now: now.monotonic)
+                of: raft, where: { $0.isCaughtUp && health.date.outvoting.contains($0.id) })
         else { return }
+        health.date.recordTransfer(now: now.monotonic)
         log(.info, "clock_transfer", "transferring leadership to node \(target), which has the date of the majority")
         startTransfer(to: target, now: now)
         processRaftEffects(now: now)

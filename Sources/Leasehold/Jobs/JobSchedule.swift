@@ -24,7 +24,8 @@ package enum JobSchedule {
             guard firing == nil || zone != nil else {
                 throw .refused(
                     .argumentInvalid(
-                        "'at' needs 'zone': name the time zone of your scheduler, such as UTC or Europe/Berlin"))
+                        "a firing time needs a zone: name the time zone of your scheduler, such as UTC or Europe/Berlin"
+                    ))
             }
             let rules = try Self.rules(ofZone: zone ?? "UTC")
             var occurrence = period.occurrence(at: time, in: rules)
@@ -41,9 +42,11 @@ package enum JobSchedule {
 
     private static func parse(_ text: String, in period: CalendarPeriod) throws(LeaseholdError) -> FiringTime {
         if let firing = FiringTime(text, in: period) { return firing }
-        let example = period == .week ? "Sun 22:00" : period == .month ? "28 22:00" : "22:00"
+        let example = period == .week ? "Sun 22:00" : period == .month ? "28 22:00" : period == .day ? "22:00" : "00:05"
         throw .refused(
-            .argumentInvalid("'at' must say when this schedule fires, as in '\(example)', not '\(printable(text))'"))
+            .argumentInvalid(
+                "the firing time must be one at which this schedule fires, as in '\(example)', not '\(printable(text))'"
+            ))
     }
 
     /// Reads the database each time, so that a program sees its updates.
@@ -58,7 +61,7 @@ package enum JobSchedule {
         }
         throw .refused(
             .argumentInvalid(
-                "the time zone '\(printable(name))' cannot be read from \(folder): use a name such as Europe/Berlin, "
-                    + "and install tzdata"))
+                "the time zone '\(printable(name))' cannot be read from \(folder): use a name such as UTC or "
+                    + "Europe/Berlin, with its capitals; if the folder is missing, install tzdata"))
     }
 }

@@ -10,7 +10,7 @@ extension Flag {
     static let job: [Flag] = [
         .value("once-per", "PERIOD", "run once per PERIOD of the calendar, such as 15m, 1h, day, week or month"),
         .value("at", "TIME", "when the schedule of --once-per fires, such as 22:00, 'Sun 22:00' or '28 22:00'"),
-        .value("zone", "NAME", "the scheduler's time zone, such as Europe/Berlin; --at needs it (default UTC)"),
+        .value("zone", "NAME", "the scheduler's time zone, such as UTC or Europe/Berlin; --at needs it"),
         .value("once-for", "TEXT", "run once for the occurrence with this name, such as 2026-Q4"),
         .value("max-attempts", "COUNT", "give up an occurrence after COUNT failures (default no limit)"),
         .boolean("force", "run a job now, by hand; no scheduled run is skipped because of it"),

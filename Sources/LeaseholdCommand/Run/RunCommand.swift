@@ -60,8 +60,9 @@ extension Subcommand {
 
             With --once-per, the same crontab can run on several machines. One machine runs the command, and the others
             wait until it has ended. If it succeeds (exit 0), they exit with 0 and print nothing; otherwise the next
-            machine runs it. The start of leasehold run decides the occurrence, such as 2026-12-29, which the command
-            gets as LEASE_OCCURRENCE. If cron does not use UTC, name its zone with --zone. The default of --wait is one
+            machine runs it. The latest firing decides the occurrence, such as 2026-12-29, which the command gets as
+            LEASE_OCCURRENCE. Repeat cron's time with --at, and its time zone with --zone. Otherwise occurrences begin at
+            midnight in UTC, and a retry can make the next run skip. The default of --wait is one
             PERIOD, or one day with --once-for. With -o json, a skipped run prints the run that has succeeded. If a
             success cannot be recorded, the command runs again, so it must tolerate a second run:
 

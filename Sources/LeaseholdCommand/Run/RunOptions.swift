@@ -84,7 +84,10 @@ struct RunOptions {
         if names.count > 1,
             let flag = ["once-per", "once-for", "record", "budget-of", "partitions"].first(where: isGiven)
         {
-            throw CommandError(.usage, "--\(flag) applies to one lease, but \(names.count) names are given")
+            throw CommandError(
+                .usage,
+                "--\(flag) applies to one lease, but \(names.count) names are given: \(printable(names.joined(separator: " ")))"
+            )
         }
         let singleCommandFlags = [
             "wait", "once-per", "once-for", "capacity", "shared", "lock-delay", "max-hold", "budget-of", "held-exit",

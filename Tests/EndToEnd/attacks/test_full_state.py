@@ -125,7 +125,8 @@ def test_tenant_at_its_share_is_told_why_and_leaves_room_for_others(stage):
     cluster.admin.value(None, "settings", "set", "state-bytes", "100000")
     fill(cluster, "first", "requests")
     first, victim = (cluster.line(cluster.client_identity(name)) for name in ("first", "victim"))
-    assert "settings set state-bytes" in first.failure(69, "state_full", "acquire", "first/a")["message"]
+    error = first.failure(69, "state_full", "acquire", "first/a", keys=["largest"])
+    assert error["largest"] == "requests" and "settings set state-bytes" in error["message"]
     caller = Caller(node.http_address, tls=cluster.client_identity("first"))
     assert caller.post("acquire", 429, name="first/a")["error"] == "state_full"
     victim.value(None, "acquire", "victim/a")

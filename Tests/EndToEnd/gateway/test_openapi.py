@@ -13,6 +13,7 @@ import pytest
 
 from harness import packages, processes
 from harness.cluster import Cluster
+from harness.command_line import CommandLine
 from harness.gateway import API, Caller, events_of
 from harness.paths import TESTS
 from harness.timing import say, wait_for
@@ -215,6 +216,9 @@ def test_every_operation_responds_exactly_as_described(stage):
     call = CheckedClient(leader.http_address)
     for use in (use_groups, use_claims, use_records, use_jobs):
         use(call)
+    CommandLine(stage.binary, cluster.endpoints).value(None, "settings", "set", "jobs", "1")
+    call("acquire", name="first-job", occurrence="1")
+    call("acquire", 429, name="second-job", occurrence="1")
     for operation in ("getCluster", "getStatus", "getDescription", "getLiveness", "getReadiness", "getMetrics", "getPage"):
         call(operation)
     call("getCluster", 409, {"Leasehold-Cluster": "1" * 32})

@@ -14,6 +14,9 @@ struct WorkOptions: Sendable {
     init(_ grace: Duration, _ progressTimeout: Duration?, _ onLoss: LossPolicy, _ timeout: Duration?) {
         (self.grace, self.progressTimeout, self.onLoss, self.timeout) = (grace, progressTimeout, onLoss, timeout)
     }
+
+    /// How long a body may take to return after it was asked to stop. Then it hangs.
+    static func stopLimit(grace: Duration) -> Duration { grace > .zero ? grace : .seconds(10) }
 }
 
 /// The rules for work, for blocks, leaders, partitions and jobs: the signals of a body, and the release that follows.
@@ -176,13 +179,10 @@ extension LeaseClient {
 }
 
 extension ClientThread {
-    /// How long a body without a grace may take to return after its cancellation.
-    private static var interruptionLimit: Duration { .seconds(10) }
-
     /// Sets the limits after which the work under a tenure hangs.
     /// - Parameter grace: Nil for a lease without a body.
     func limitWork(under tenure: SharedTenure, _ grace: Duration?, _ progressTimeout: Duration?) {
-        let limit = grace.map { Nanoseconds($0 > .zero ? $0 : Self.interruptionLimit) }
+        let limit = grace.map { Nanoseconds(WorkOptions.stopLimit(grace: $0)) }
         tenure.withValidity { validity, now in
             validity.finishesInGrace = grace ?? .zero > .zero
             validity.limitWork(grace: limit, progressTimeout: progressTimeout.map { Nanoseconds($0) }, now: now)

@@ -201,7 +201,9 @@ final class PartitionTasks: Sendable {
         state.withLock { state in
             guard tenure.isWorking, state.graceTimers[number] == nil else { return }
             state.graceTimers[number] = Task {
-                if reason != .hung { try? await self.client.thread.pause(for: self.options.work.grace) }
+                if reason != .hung {
+                    try? await self.client.thread.pause(for: WorkOptions.stopLimit(grace: self.options.work.grace))
+                }
                 self.update { state, now in
                     if tenure.isWorking { self.handleHang(of: number, under: tenure, &state, now) }
                 }

@@ -60,6 +60,7 @@ _DETAILS = {
     "denied": b"\x02" + _TEXT * 2 + b"\x00",
     "version_mismatch": struct.pack("<Q", 1),
     "partition_count_mismatch": struct.pack("<H", 1),
+    "state_full": b"\x01",
 }
 
 

@@ -11,6 +11,11 @@ extension ClientCore {
         connections.recordCluster(other, of: index, isOwn: false, now: context.now)
         guard configuration.clusterID == .uninitialized, welcome.leader.node != nil else { return false }
         context.marks.hit(.otherClusterSeen)
+        // Before the first acquire, a cluster without a leader keeps no client. The survey then checks the other one.
+        if survey.isWanted, !survey.hasPassed, !cluster.hasShownLeader {
+            moveToCluster(other, of: index)
+            return true
+        }
         guard let since = cluster.recordOtherCluster(other, now: context.now), managedLeaseCount == 0,
             connections.wereAllTried(since: since),
             welcome.predecessor == cluster.id || survey.hasFoundConflict

@@ -32,6 +32,8 @@ struct ClusterView: Sendable {
     private(set) var newestLogTime = LogTime.zero
     /// Until when callers may hold claims that the client does not renew itself.
     private(set) var callerClaimsEndAt = MonotonicTime.zero
+    /// Whether a node of this cluster has ever reported a leader.
+    private(set) var hasShownLeader = false
     var rollbackDetector = RollbackDetector()
     private var replacement: Replacement?
 
@@ -89,7 +91,7 @@ struct ClusterView: Sendable {
     }
 
     /// Records that the client's cluster has a leader.
-    mutating func recordOwnLeader() { replacement = nil }
+    mutating func recordOwnLeader() { (replacement, hasShownLeader) = (nil, true) }
 
     /// Records that a node belongs to another cluster, which has a leader.
     /// - Returns: Since when all endpoints must have agreed for the client to move there, or nil if it is too early.

@@ -89,7 +89,9 @@ def test_rule21_cluster_without_a_leader_stops_no_work(lab):
     wait_for(lambda: (other.nodes[1].status() or {"leader": True})["leader"] in (0, None), 30, "the loss of the leader")
     # A server can take 2 s to notice that.
     time.sleep(2)
-    lab.start(lab.addresses([other.nodes[1], lab.cluster.nodes[1]])).hold(lab.name).started()
+    # Each client begins at a random endpoint.
+    for number in range(5):
+        lab.start(lab.addresses([other.nodes[1], lab.cluster.nodes[1]])).hold(f"{lab.name}/{number}").started()
 
 
 def test_rule21_endpoint_of_another_cluster_grants_nothing(lab):

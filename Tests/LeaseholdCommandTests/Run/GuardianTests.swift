@@ -49,9 +49,9 @@ struct GuardianTests {
         }
 
         /// Lets the guardian exit, and waits for that.
-        func dismiss() throws -> ExitStatus {
+        func dismiss() throws {
             channel.send(RunnerMessage.dismiss.bytes)
-            return try process.wait()
+            #expect(try process.wait() == .exited(0))
         }
 
         /// Waits for the message that the command has started.
@@ -81,7 +81,7 @@ struct GuardianTests {
         try guardian.started()
         #expect(guardian.next() == .ended(.exited(3), .finished))
         #expect(try guardian.word("token") == "7 8")
-        #expect(try guardian.dismiss() == .exited(0))
+        try guardian.dismiss()
     }
 
     @Test func trap56_stubbornAndDetachedProcessesAreKilledWhenTheLeaseEnds() throws {
@@ -96,7 +96,7 @@ struct GuardianTests {
         try guardian.started()
         #expect(guardian.next() == .ended(.killed(signal: 9), .lease))
         #expect(try !guardian.isAlive("far") && !guardian.isAlive("near"))
-        #expect(try guardian.dismiss() == .exited(0))
+        try guardian.dismiss()
     }
 
     @Test func trap56_everythingIsKilledWhenTheRunnerIsGone() throws {
@@ -120,7 +120,7 @@ struct GuardianTests {
         #expect(guardian.next() == .ended(.exited(5), .finished))
         #expect(try guardian.word("asked") == "yes")
         #expect(try !guardian.isAlive("far"))
-        #expect(try guardian.dismiss() == .exited(0))
+        try guardian.dismiss()
     }
 
     /// The guardian process takes longer to start than a message needs to arrive.
@@ -129,7 +129,7 @@ struct GuardianTests {
         guardian.channel.send(RunnerMessage.signal(number: Signal.terminate.number).bytes)
         try guardian.started()
         #expect(guardian.next() == .ended(.killed(signal: 15), .finished))
-        #expect(try guardian.dismiss() == .exited(0))
+        try guardian.dismiss()
     }
 
     @Test func signalsAreForwardedToTheCommand() throws {
@@ -138,6 +138,6 @@ struct GuardianTests {
         guardian.channel.send(RunnerMessage.signal(number: Signal.user1.number).bytes)
         try guardian.started()
         #expect(guardian.next() == .ended(.exited(9), .finished))
-        #expect(try guardian.dismiss() == .exited(0))
+        try guardian.dismiss()
     }
 }

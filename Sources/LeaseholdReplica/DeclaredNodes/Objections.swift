@@ -86,8 +86,12 @@ struct Objections: Sendable {
         let isGrantingSuccessor =
             report.membership?.predecessor == context.cluster && !report.restore.isUnused
             && !report.restore.isInQuarantine
-        // The restored cluster has given way, or the operator has emptied that node.
-        if !isGrantingSuccessor { received.removeAll { $0.reason == .replaced && $0.name == report.peerAddress } }
+        // The restored cluster has given way, or the operator has emptied that node. A report that merely does not show a
+        // successor proves nothing: the first one on a connection has no membership, and a starting node has no state.
+        received.removeAll {
+            $0.reason == .replaced && $0.name == report.peerAddress
+                && (report.cluster != $0.cluster || report.restore.isInQuarantine)
+        }
         guard report.fault == nil, report.cluster != .uninitialized else { return }
         let id = context.identity.node
         let reason: Objection.Reason

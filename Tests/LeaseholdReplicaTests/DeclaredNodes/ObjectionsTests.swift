@@ -102,6 +102,19 @@ struct ObjectionsTests {
         #expect(results == [true, false, true, false, true, false])
     }
 
+    @Test mutating func incompleteReportOfTheSuccessorEndsNoSuspension() throws {
+        var successor = try #require(scene["b"])
+        successor.cluster = ClusterID(high: 9, low: 9)
+        successor.membership?.predecessor = DeclaredScene.cluster
+        var (first, starting) = (successor, successor)
+        (first.membership, starting.restore.isUnused) = (nil, true)
+        scene["b"] = nil
+        scene["c"]?.hasLeader = false
+        var results: [Bool] = []
+        for report in [successor, first, starting] { results.append(try isSuspended(by: report, against: .unknown)) }
+        #expect(results == [true, true, true])
+    }
+
     @Test mutating func blockEndsASuspension() throws {
         scene = DeclaredScene(list: "a", voters: "a")
         var sender = stranger

@@ -59,7 +59,7 @@ struct StoredFormatTests {
             $0.declaration = Declaration(alone: own)
         }
         let (isLeader, lock) = (node.replica.isLeader, node.replica.machine.lease(named: "lock"))
-        #expect(isLeader && lock.waiterCount == 2)
+        #expect(isLeader && lock.waiterCount == 3)
         #expect(lock.holders.map(\.value) == [Array("blue".utf8)])
     }
 

@@ -25,7 +25,7 @@ struct ScopedTests {
         let (client, other) = (try SharedNode.client(), try SharedNode.client())
         let (begun, cancelled, mayReturn) = (Gate(), Gate(), Gate())
         let task = Task {
-            try await client.withLease("scoped/cancelled", ttl: .seconds(15)) { _ in
+            try await client.withLease("scoped/cancelled", ttl: .seconds(15), grace: .seconds(3_600)) { _ in
                 await withTaskCancellationHandler {
                     begun.open()
                     await mayReturn.wait()

@@ -101,21 +101,19 @@ struct StopTests {
 
     @Test func trap60_stopReleasesTheLeaseAfterTheBodyReturned() async throws {
         let (client, other) = (try SharedNode.client(), try SharedNode.client())
-        let (begun, cancelled, mayReturn) = (Gate(), Gate(), Gate())
+        let (begun, asked, mayReturn) = (Gate(), Gate(), Gate())
         let working = Task {
-            try await client.withLease("stop/body", ttl: .seconds(15)) { lease in
-                await withTaskCancellationHandler {
-                    begun.open()
-                    await mayReturn.wait()
-                } onCancel: {
-                    cancelled.open()
-                }
+            try await client.withLease("stop/body", ttl: .seconds(15), grace: .seconds(3_600)) { lease in
+                begun.open()
+                try await lease.waitUntilStopping()
+                asked.open()
+                await mayReturn.wait()
                 return lease.isHeld
             }
         }
         await begun.wait()
         let stopping = Task { await client.close(within: .seconds(3_600)) }
-        await cancelled.wait()
+        await asked.wait()
         #expect(try await other.get("stop/body").isHeld)
         mayReturn.open()
         #expect(try await working.value)

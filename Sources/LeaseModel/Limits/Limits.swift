@@ -41,7 +41,7 @@ package enum Limits {
     /// How many requests of one client instance are stored beyond their limit for changes of settings. Without this
     /// reserve, an operator could not raise the limit once it is reached.
     package static let operatorReserve: UInt64 = 16
-    /// The most jobs that one acquire removes to make room for a new job. If that is not enough, a retry continues.
+    /// The most jobs that an acquire removes to make room for a new job. If that is not enough, a retry continues.
     package static let evictionsPerJob = 64
     /// One identity uses up to a quarter of the number of records, jobs and requests with a key. So no client can take
     /// them from all others. Anonymous clients count as many, and have no such limit.

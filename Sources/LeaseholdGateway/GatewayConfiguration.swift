@@ -57,7 +57,7 @@ package struct GatewayConfiguration: Sendable {
         let policy = HTTPOriginPolicy(
             isEncrypted: certificates != nil, knownHosts: hosts, trustedOrigin: trustedOrigin)
         var settings = GatewaySettings(
-            endpoints: cluster.map(\.description), policy: policy, version: version, describe: LeaseholdError.describe)
+            endpoints: cluster.map(\.description), policy: policy, version: version)
         (settings.isInNode, settings.isDirect, settings.requestTimeout) = (node != nil, isDirect, requestTimeout)
         settings.maxConnections = maxConnections
         return settings

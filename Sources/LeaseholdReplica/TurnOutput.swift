@@ -72,7 +72,7 @@ struct TurnOutput: Sendable {
 
     /// Refuses one attempt of a client. A denial has to be audited too, so it goes through the replica.
     mutating func refuse(_ requester: Requester, with refusal: Refusal, _ context: NodeContext) {
-        metrics.value.countRefusal(refusal.code.errorCode.rawValue)
+        metrics.value.countRefusal(refusal.code.rawValue)
         let header = context.responseHeader(for: requester, .refused)
         send(to: requester.connection) { refusal.encodeFrame(header, into: &$0) }
     }

@@ -72,7 +72,7 @@ extension FuzzTarget {
     private static func perform(_ request: HTTPRequest, _ record: [UInt8]) throws(HTTPError) {
         let now = MonotonicTime(1)
         var call = try RoutedRequest(request, caller: "a")
-            .makeCall(CallContext(receivedAt: now, endpoints: "a:1", timeout: .seconds(1), describe: { $0.code }))
+            .makeCall(CallContext(receivedAt: now, timeout: .seconds(1)))
         var core = ClientCore(
             configuration: ClientConfiguration(endpoints: ["a:1"]), instance: ClientInstance(1), seed: 1, now: now)
         guard case .wait = try call.handle(.begin, &core, now: now), let first = call.channel.pending.first else {

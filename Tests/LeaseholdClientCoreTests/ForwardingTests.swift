@@ -180,8 +180,8 @@ struct ForwardingTests {
     }
 
     /// Only a new connection lets a load balancer choose another node. Overload passes, so it keeps the connection.
-    @Test(arguments: [RefusalCode.notReady, .overloaded])
-    func singleAddressIsReconnectedWhenItsNodeIsNotReadyForAWatch(code: RefusalCode) throws {
+    @Test(arguments: [ErrorCode.notReady, .overloaded])
+    func singleAddressIsReconnectedWhenItsNodeIsNotReadyForAWatch(code: ErrorCode) throws {
         var harness = ClientHarness(endpoints: ["balancer:7401"])
         _ = try harness.core.watch(.name("jobs/a"), now: harness.now)
         harness.turn()

@@ -228,7 +228,7 @@ struct RequestTests {
         let secondSent = harness.takeRequests().first
         let second = try #require(secondSent)
         #expect(second.body == first.body)
-        harness.refuse(second, Refusal(.shuttingDown, retryAfter: .seconds(5)))
+        harness.refuse(second, Refusal(.notReady, retryAfter: .seconds(5)))
         harness.run(.seconds(1))
         #expect(harness.results.map(\.result) == [.unknown])
     }

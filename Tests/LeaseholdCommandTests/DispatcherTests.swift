@@ -159,7 +159,7 @@ struct DispatcherTests {
     /// The parser needs this too: flags may precede the command, so it does not know the command yet.
     @Test func flagsAreFewAndHaveOneTypeEach() {
         let uses = Dictionary(grouping: Subcommand.all.flatMap(\.flags) + Flag.common, by: \.name)
-        #expect(uses.count <= 87)
+        #expect(uses.count <= 89)
         for (name, flags) in uses { #expect(Set(flags.map(\.placeholder)).count == 1, "--\(name)") }
     }
 

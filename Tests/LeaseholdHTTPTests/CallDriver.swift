@@ -8,7 +8,7 @@ import LeaseholdWire
 struct CallDriver {
     static let start = MonotonicTime(1_000_000_000_000)
     static let context = CallContext(
-        receivedAt: start, endpoints: "127.0.0.1:1", timeout: .seconds(10), describe: { $0.code })
+        receivedAt: start, timeout: .seconds(10))
 
     private(set) var core = {
         var configuration = ClientConfiguration(endpoints: ["127.0.0.1:1"])

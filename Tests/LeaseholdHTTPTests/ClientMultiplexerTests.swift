@@ -26,8 +26,7 @@ struct ClientMultiplexerTests {
         init(identities: Int) throws {
             for index in 0...identities {
                 let configuration = GatewaySettings(
-                    endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "",
-                    describe: { $0.code })
+                    endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "")
                 var core = configuration.makeClient(instance: UInt64(index + 1), seed: 1, now: now)
                 if index > 0 { _ = try core.get(name: "a", now: now) }
                 clients.start(core, at: index, as: index == 0 ? nil : .credential([UInt8(index)]))

@@ -25,8 +25,7 @@ final class GatewayHarness: GatewayDriver {
 
     init(maxConnections: Int = 10_000, maxIdentities: Int = HTTPLimits.callers) {
         var settings = GatewaySettings(
-            endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "",
-            describe: { $0.code })
+            endpoints: ["node:1"], policy: HTTPOriginPolicy(isEncrypted: true, knownHosts: []), version: "")
         (settings.isInNode, settings.maxConnections, settings.maxIdentities) = (true, maxConnections, maxIdentities)
         gateway = GatewayCore(settings, client: settings.makeClient(instance: 1, seed: 1, now: now), driver: self)
     }

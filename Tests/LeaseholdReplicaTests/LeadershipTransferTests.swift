@@ -10,7 +10,7 @@ struct LeadershipTransferTests {
         TransferRequest(target: target).encode(into: &body)
         let response = try #require(try node.request(.transfer, body))
         #expect(response.header.kind == .refused)
-        #expect(try Refusal(decoding: response.body.span.bytes).code == .memberUnknown)
+        #expect(try Refusal(decoding: response.body.span.bytes).code == .notFound)
         #expect(node.replica.isLeader)
     }
 

@@ -85,7 +85,7 @@ struct LevelTests {
         let isAdded = node.addLearner()
         #expect(isAdded)
         let silent = try refusal(try raise(&node, to: 2))
-        #expect(silent.code == .levelUnsupported && silent.message.hasPrefix("node 2 is not connected"))
+        #expect(silent.code == .notSupported && silent.message.hasPrefix("node 2 is not connected"))
         #expect(node.replica.machine.settings.level == 1)
     }
 
@@ -95,7 +95,7 @@ struct LevelTests {
         node.isDiskWorking = false
         let isAppended = node.addLearner()
         #expect(isAppended)
-        #expect(try refusal(try raise(&node, to: 2)).code == .changeInProgress)
+        #expect(try refusal(try raise(&node, to: 2)).code == .inProgress)
     }
 
     @Test(arguments: [1, 2] as [UInt64]) func olderProgramCannotJoin(level: UInt64) throws {

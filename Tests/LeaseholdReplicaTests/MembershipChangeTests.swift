@@ -18,7 +18,7 @@ struct MembershipChangeTests {
         return try MemberList(decoding: response.body.span.bytes).members
     }
 
-    private func refusal(_ response: SingleNode.Response?) throws -> RefusalCode {
+    private func refusal(_ response: SingleNode.Response?) throws -> ErrorCode {
         let response = try #require(response)
         #expect(response.header.kind == .refused)
         return try Refusal(decoding: response.body.span.bytes).code
@@ -55,9 +55,9 @@ struct MembershipChangeTests {
     @Test func impossibleChangesAreRefused() throws {
         var node = try SingleNode()
         node.addLearner()
-        #expect(try refusal(ask(&node, .init(promote: [NodeID(2)]))) == .notCaughtUp)
-        #expect(try refusal(ask(&node, .init(promote: [NodeID(9)]))) == .memberUnknown)
-        #expect(try refusal(ask(&node, .init(remove: [NodeID(1)]))) == .losesQuorum)
+        #expect(try refusal(ask(&node, .init(promote: [NodeID(2)]))) == .inProgress)
+        #expect(try refusal(ask(&node, .init(promote: [NodeID(9)]))) == .notFound)
+        #expect(try refusal(ask(&node, .init(remove: [NodeID(1)]))) == .forceRequired)
         #expect(try refusal(node.request(.changeMembers, [9, 9])) == .malformed)
         #expect(node.replica.isLeader && node.replica.raft.membership.voters == [NodeID(1)])
     }

@@ -20,7 +20,7 @@ extension SingleNode {
             {
                 return found
             }
-            #expect(try response.refusal().code == .snapshotInProgress)
+            #expect(try response.refusal().code == .inProgress)
             time += 100_000_000
             runTurn()
         }

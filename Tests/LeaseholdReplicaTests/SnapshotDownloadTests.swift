@@ -26,7 +26,7 @@ struct SnapshotDownloadTests {
         #expect(response.header.kind == .outcome)
     }
 
-    private func refusal(_ response: SingleNode.Response?) throws -> RefusalCode {
+    private func refusal(_ response: SingleNode.Response?) throws -> ErrorCode {
         try #require(response).refusal().code
     }
 
@@ -71,18 +71,18 @@ struct SnapshotDownloadTests {
         var node = try node()
         node.isDiskWorking = false
         let request = SnapshotRequest.begin(atLeast: node.replica.appliedIndex, timeout: .seconds(3))
-        var codes: [RefusalCode] = []
+        var codes: [ErrorCode] = []
         for _ in 0..<3 {
             codes.append(try refusal(node.request(request)))
             node.time += 2_000_000_000
         }
-        #expect(codes == [.snapshotInProgress, .snapshotInProgress, .snapshotGone])
+        #expect(codes == [.inProgress, .inProgress, .backupInterrupted])
     }
 
     /// A snapshot was created while the last entry was written. It blocks the next one until another batch installs it.
     @Test func downloadDoesNotWaitForAnotherEntry() throws {
         var node = try SingleNode { $0.snapshotStepBytes = 256 }
-        #expect(try refusal(node.request(.begin(atLeast: node.replica.appliedIndex))) == .snapshotInProgress)
+        #expect(try refusal(node.request(.begin(atLeast: node.replica.appliedIndex))) == .inProgress)
         // An entry that makes nothing due.
         let renewal = Command.renew([Renewal(claimID: ClaimID(1 << 40), name: "jobs/none")])
         node.receiveFromClient(node.frame(renewal, correlation: 5))
@@ -107,13 +107,13 @@ struct SnapshotDownloadTests {
         _ = try node.downloadAll(first)
         try grant(&node, 1_000)
         let index = node.replica.appliedIndex
-        #expect(try refusal(node.request(.begin(atLeast: index))) == .snapshotInProgress)
+        #expect(try refusal(node.request(.begin(atLeast: index))) == .inProgress)
         let second = try node.beginDownload(atLeast: index)
         #expect(second.index >= index && second.index > first.index)
         // Once the second is installed, the first is gone.
         try grant(&node, 1_001)
         node.runTurn()
-        #expect(try refusal(node.request(.chunk(first, offset: 0, count: 10))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(first, offset: 0, count: 10))) == .backupInterrupted)
     }
 
     @Test func laggingNodeRefusesADownload() throws {
@@ -147,7 +147,7 @@ struct SnapshotDownloadTests {
             node.runTurn()
         }
         #expect(node.replica.journal.snapshot.map { $0.id.lastIndex > reference.index } == true)
-        #expect(try refusal(node.request(.chunk(reference, offset: 700, count: 700))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(reference, offset: 700, count: 700))) == .backupInterrupted)
     }
 
     @Test func concurrentDownloadsAreLimited() throws {
@@ -183,7 +183,7 @@ struct SnapshotDownloadTests {
         var node = try node()
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         node.disk.faults.failingReads = 1
-        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .backupInterrupted)
         let next = try node.beginDownload(atLeast: reference.index)
         #expect(next != reference && node.stopReason == nil)
         #expect(try node.downloadAll(next).count == next.byteCount)
@@ -202,7 +202,7 @@ struct SnapshotDownloadTests {
         let reference = try node.beginDownload(atLeast: node.replica.appliedIndex)
         let marked = node.replica.appliedIndex
         node.disk.faults.failingReads = 1
-        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .snapshotGone)
+        #expect(try refusal(node.request(.chunk(reference, offset: 0, count: 700))) == .backupInterrupted)
         let start = node.time
         let next = try node.beginDownload(atLeast: marked)
         #expect(next != reference && node.time - start < 5_000_000_000)

@@ -76,7 +76,7 @@ struct ClientMessageTests {
     }
 
     @Test(arguments: Refusal.Scope.allCases) func refusalsRoundTrip(scope: Refusal.Scope) throws {
-        for code in RefusalCode.allCases {
+        for code in ErrorCode.allCases {
             let refusal = Refusal(code, scope: scope, retryAfter: .milliseconds(250), message: "busy")
             var frame: [UInt8] = []
             refusal.encodeFrame(Self.header, into: &frame)

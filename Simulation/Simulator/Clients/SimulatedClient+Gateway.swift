@@ -24,7 +24,7 @@ extension SimulatedClient {
         let latest = world.keyedAcquire.flatMap { world.now < $0.repeatedUntil && random.chance(2, in: 3) ? $0 : nil }
         let request = latest ?? makeKeyedAcquire(world)
         world.keyedAcquire = request
-        let context = CallContext(receivedAt: now, endpoints: "", timeout: randomTimeout(), describe: { $0.code })
+        let context = CallContext(receivedAt: now, timeout: randomTimeout())
         var fields = CallerFields()
         fields.requestID = CallerFields.requestID(ofKey: request.key)
         continueCall(APIRequest.acquire(request.acquire).makeCall(fields, context), .begin, world)

@@ -73,7 +73,7 @@ extension SimulatedClient {
     }
 
     func handleRaiseResult(_ result: RequestResult, _ world: World) {
-        guard case .notDone(.refused(let refusal)) = result, refusal.code == .levelUnsupported else { return }
+        guard case .notDone(.refused(let refusal)) = result, refusal.code == .notSupported else { return }
         world.upgrade.possibleRaises -= 1
         world.upgrade.refusedRaises += 1
     }

@@ -63,7 +63,7 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         var settings = GatewaySettings(
             endpoints: nodes.map(\.listing.clientAddress),
             policy: HTTPOriginPolicy(isEncrypted: isEncrypted, knownHosts: []),
-            version: "", describe: { $0.code })
+            version: "")
         (settings.isInNode, settings.isDirect) = (node != nil, world.plan.http?.hasProxies == false)
         let client = settings.makeClient(
             instance: randomSource.next() >> 1 | 1, seed: randomSource.next(), now: reading(at: world.now).monotonic)

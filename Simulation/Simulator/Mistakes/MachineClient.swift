@@ -55,7 +55,7 @@ final class MachineClient: CoreProcess {
         case .completed(let handle, let result):
             guard let index = requests.firstIndex(where: { $0.handle == handle }) else { return }
             let request = requests.remove(at: index)
-            if result == .notDone(.unreachable(.wrongCluster)) { isStranded = true }
+            if case .notDone(.unreachable(let refusal)) = result, refusal.code == .wrongCluster { isStranded = true }
             guard case .done(.acquired(let claim)) = result, case .holding(let token, _) = claim.status else { return }
             let grant = MistakeScene.Grant(token: token, cluster: core.clusterID)
             scene.record(grant, above: request.floor, isShared: request.isShared, by: self)

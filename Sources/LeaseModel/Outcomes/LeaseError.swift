@@ -81,14 +81,6 @@ package enum LeaseError: Error, Hashable, Sendable {
         /// The label of the first waiter, if the holders would allow the acquire, and only the queue does not.
         package var waiter = ""
 
-        /// Describes who holds a lease, for people.
-        package static func describe(
-            _ holder: String, of lease: String, token: UInt64, remaining: Nanoseconds
-        ) -> String {
-            "\(lease) is held by \(holder) under token \(token) for another \(formatRemaining(remaining)) unless it is "
-                + "renewed"
-        }
-
         package init(name: String, holder: String, token: FencingToken, remaining: Nanoseconds) {
             self.name = name
             self.holder = holder

@@ -115,6 +115,8 @@ extension LeaseClient {
         case endpointInvalid(String)
         /// A cluster ID does not consist of 32 hexadecimal digits, or is zero.
         case clusterIDInvalid(String)
+        /// `LEASEHOLD_ENDPOINTS` is not set, and a variable that may be mistyped is. Contains the reason.
+        case variableUnknown(String)
         /// The certificate folder cannot be used, or OpenSSL is not installed. Contains the reason.
         case tlsInvalid(String)
         /// The file with the credential cannot be read, or contains none. Contains the reason.
@@ -123,7 +125,7 @@ extension LeaseClient {
         /// A stable code for scripts, logs and metrics.
         public var code: String {
             switch self {
-            case .noEndpoint, .tooManyEndpoints, .endpointInvalid, .clusterIDInvalid: "usage"
+            case .noEndpoint, .tooManyEndpoints, .endpointInvalid, .clusterIDInvalid, .variableUnknown: "usage"
             case .tlsInvalid, .credentialInvalid: "certificate_invalid"
             }
         }
@@ -136,7 +138,7 @@ extension LeaseClient {
             case .endpointInvalid(let text): EndpointListError.invalid(entry: text).description
             case .clusterIDInvalid(let text):
                 "invalid cluster ID '\(text)': use the 32 hexadecimal digits that `leasehold status` shows"
-            case .tlsInvalid(let reason), .credentialInvalid(let reason): reason
+            case .tlsInvalid(let reason), .credentialInvalid(let reason), .variableUnknown(let reason): reason
             }
         }
     }

@@ -32,9 +32,14 @@ extension LeaseClient.Configuration {
     /// | `LEASEHOLD_TLS` | ``tls``: a folder | no TLS |
     /// | `LEASEHOLD_CREDENTIAL_FILE` | ``credential``: a file | no credential |
     ///
-    /// - Throws: If an endpoint is invalid, or if there are only URLs.
+    /// - Throws: If an endpoint is invalid, or if there are only URLs. Also if `LEASEHOLD_ENDPOINTS` is missing and an
+    ///   unknown variable begins with `LEASEHOLD_`, because that may be meant to name the nodes.
     public static func fromEnvironment() throws(LeaseClient.ConfigurationError) -> Self {
-        try Self(environment: CurrentProcess.environment)
+        let configuration = try Self(environment: CurrentProcess.environment)
+        if configuration.hasDefaultEndpoints, let reason = ClientVariable.objectionToDefault() {
+            throw .variableUnknown(reason)
+        }
+        return configuration
     }
 
     /// Creates the configuration that these variables describe.

@@ -87,7 +87,7 @@ extension ClientThread {
         after error: LeaseholdError, acquiring name: String, _ pacer: inout RetryPacer
     ) async throws(CancellationError) {
         let delay = Duration(pacer.nextDelay(atLeast: error.retryAfter.map { Nanoseconds($0) } ?? .zero))
-        callbackQueue.notify(.acquireFailed(name: name, error, retryAfter: delay))
+        callbackQueue.warn(ofFailedAcquire: name, error, retryAfter: delay, now: now)
         try await pause(for: delay)
     }
 }

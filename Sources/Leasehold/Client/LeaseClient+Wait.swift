@@ -34,13 +34,7 @@ extension LeaseClient {
                 if isDraining { throw .notDone(.stopped) }
                 let delay = Duration(retry.time - now)
                 if retry.isReported {
-                    let event = Event.acquireFailed(name: options.name, error, retryAfter: delay)
-                    // A limit of the cluster does not pass by itself.
-                    if error.errorClass.core == .busy {
-                        thread.callbackQueue.warn(event)
-                    } else {
-                        thread.callbackQueue.notify(event)
-                    }
+                    thread.callbackQueue.warn(ofFailedAcquire: options.name, error, retryAfter: delay, now: now)
                 }
                 guard (try? await thread.pause(for: delay)) != nil else { throw .notDone(.cancelled) }
             }

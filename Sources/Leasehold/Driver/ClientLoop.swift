@@ -39,9 +39,6 @@ package struct ClientLoop: ~Copyable {
     /// The events of the last turn, in order. Ranges in them are valid until the next turn.
     package private(set) var coreEvents: [CoreEvent] = []
 
-    /// Why the last connection could not be protected. Nil if a node has answered since.
-    package private(set) var tlsFailure: TLSFailure?
-
     /// How new connections prove who the clients are. Nil: they do not use TLS.
     package var certificates: DialCertificates?
     /// The secret that identifies the clients instead of a certificate, if there is one.
@@ -91,12 +88,6 @@ package struct ClientLoop: ~Copyable {
         self.loop = loop
         self.environment = link
     }
-
-    /// Whether any endpoint has ever accepted a connection.
-    package private(set) var hasConnected = false
-
-    /// Which name does not resolve, and why. Nil if no such name is known.
-    package var resolutionFailure: String? { loop.lastResolutionError?.message }
 
     private static var timerTag: Int { 2 }
 
@@ -267,39 +258,30 @@ package struct ClientLoop: ~Copyable {
     private mutating func handle(_ event: LoopEvent, now: MonotonicTime) {
         switch event {
         case .connected(let connection):
-            hasConnected = true
             guard let owner = owner(of: connection) else { return loop.abort(connection) }
             scheduleTurn(of: owner.core)
             let proof = (credential?.nextConnection()).map { IdentityProof.credential($0) }
             guard proof == nil || loop.isPrivate(connection) else {
                 // Nothing was sent. Others on the network could read the credential.
-                tlsFailure = .required
                 owners[connection.slot] = nil
                 loop.abort(connection)
-                return cores[owner.core].dialFailed(owner.endpoint, refusal: SettingsRefusal(.required), now: now)
+                return cores[owner.core].dialFailed(owner.endpoint, EndpointFailure(.tls(.required)), now: now)
             }
-            tlsFailure = nil
             cores[owner.core].connected(owner.endpoint, connection, proof: proof, now: now)
         case .dialFailed(let connection, let failure):
-            var refusal: SettingsRefusal? = failure.isRefused ? .notListening : nil
-            if case .tls(let reason) = failure {
-                refusal = SettingsRefusal(reason)
-                if reason != .wrongPort { tlsFailure = reason }
-            }
+
             guard let owner = owner(of: connection) else { return }
             owners[connection.slot] = nil
-            cores[owner.core].dialFailed(owner.endpoint, refusal: refusal, error: "\(failure)", now: now)
+            let resolution = loop.lastResolutionError?.message
+            cores[owner.core].dialFailed(owner.endpoint, EndpointFailure(failure, resolution: resolution), now: now)
             scheduleTurn(of: owner.core)
         case .received(let connection):
             guard let owner = owner(of: connection) else { return }
-            tlsFailure = nil
             Self.receive(connection, from: &loop, by: &cores[owner.core], now: now)
             scheduleTurn(of: owner.core)
-        case .closed(let connection, let reason):
-            guard owner(of: connection) != nil else { return }
-            // A node refuses the certificate of a client only after the client has completed its handshake.
-            if case .tls(let failure) = reason { tlsFailure = failure }
-            handleEnd(of: connection, now: now)
+        // A node refuses the certificate of a client only after the client has completed its handshake.
+        case .closed(let connection, .tls(let failure)): handleEnd(of: connection, because: "\(failure)", now: now)
+        case .closed(let connection, _): handleEnd(of: connection, now: now)
         case .expiring(let connection):
             // The core connects again, with the current files, and repeats the requests in flight.
             loop.close(connection)
@@ -308,10 +290,12 @@ package struct ClientLoop: ~Copyable {
         }
     }
 
-    private mutating func handleEnd(of connection: ConnectionID, now: MonotonicTime) {
+    private mutating func handleEnd(
+        of connection: ConnectionID, because reason: String = "the connection was closed", now: MonotonicTime
+    ) {
         guard let owner = owner(of: connection) else { return }
         owners[connection.slot] = nil
-        cores[owner.core].closed(connection, now: now)
+        cores[owner.core].closed(connection, because: reason, now: now)
         scheduleTurn(of: owner.core)
     }
 
@@ -323,16 +307,24 @@ package struct ClientLoop: ~Copyable {
     }
 }
 
-extension SettingsRefusal {
-    /// Nil if another attempt with the same settings may succeed.
-    fileprivate init?(_ failure: TLSFailure) {
-        switch failure {
-        case .notSpoken: self = .tlsNotSpoken
-        case .wrongPort: self = .wrongPort
-        case .untrusted(let reason): self = .untrustedNode(reason)
-        case .required: self = .tlsRequired("\(failure)")
-        case .refused, .violation: return nil
-        }
+extension EndpointFailure {
+    /// Classifies a failed dial.
+    /// - Parameter resolution: Which name does not resolve, and why.
+    package init(_ failure: DialFailure, at address: String = "", resolution: String? = nil) {
+        let (cause, detail): (Cause, String) =
+            switch failure {
+            case .timedOut: (.silent, "no answer")
+            case .unresolvable: (.unresolved, resolution ?? "\(failure)")
+            case .failed where failure.isRefused: (.notListening, "connection refused")
+            case .failed(let error): (.closed, "\(error.code)")
+            case .tls(.wrongPort): (.wrongPort, "wrong port")
+            case .tls(.notSpoken): (.tlsNotSpoken, "the nodes do not use TLS")
+            case .tls(.required): (.tlsRequired, "\(failure), because others could read it")
+            case .tls(.untrusted(let reason)):
+                (.untrusted, "the node is not trusted, and nothing was sent to it: \(reason)")
+            case .tls(.refused), .tls(.violation): (.closed, "no TLS connection: \(failure)")
+            }
+        self.init(cause, at: address, detail)
     }
 }
 
@@ -364,7 +356,6 @@ extension ClientLoop {
     private mutating func handle(_ event: EnvironmentEvent, from link: EnvironmentLink, now: MonotonicTime) {
         switch event {
         case .connected(let connection):
-            hasConnected = true
             guard let owner = owner(of: connection) else { return link.close(connection) }
             cores[owner.core].connected(owner.endpoint, connection, now: now)
             scheduleTurn(of: owner.core)

@@ -176,16 +176,10 @@ extension ClientEngine {
         }
     }
 
-    private func unreachableReason(_ code: ConnectionErrorCode?) -> LeaseholdError.NotDoneReason {
-        if let refusal = loop.cores[0].settingsRefusal { return .init(refusal) }
-        if code == nil, loop.tlsFailure == nil { return .unreachable(loop.resolutionFailure) }
-        return .init(unreachable: code, message: loop.cores[0].connectionError?.message ?? "", loop.tlsFailure)
-    }
-
     private mutating func callResult(for call: any RequestCall, _ result: RequestResult) -> CallResult {
         switch result {
         case .notDone(.abandoned): .failure(.notDone(call.isAbandoned ? .cancelled : .stopped))
-        case .notDone(.unreachable(let code)): .failure(.notDone(unreachableReason(code)))
+
         case .notDone(let reason): .failure(LeaseholdError(reason))
         case .unknown:
             .failure(

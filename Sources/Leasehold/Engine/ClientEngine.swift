@@ -161,7 +161,7 @@ struct ClientEngine: ~Copyable {
     private mutating func checkSettings() {
         let refusal = loop.cores[0].wasAccepted ? nil : loop.cores[0].settingsRefusal
         thread.commandQueue.withLock { queue in queue.hasWrongSettings = refusal != nil }
-        if let refusal { endWatches(thread.now, with: .notDone(.init(refusal))) }
+        if let refusal { endWatches(thread.now, with: LeaseholdError(refusal)) }
     }
 
     private func notify(_ changes: [ConnectionChange]) {

@@ -120,7 +120,7 @@ final class ClientThread: Sendable {
     }
 
     /// Ends a tenure, and reports that once. Returns the work to cancel.
-    func end(_ tenure: SharedTenure, _ reason: LossReason, after failure: AttemptFailure?) -> SharedTenure.Work? {
+    func end(_ tenure: SharedTenure, _ reason: LossReason, after failure: EndpointFailure?) -> SharedTenure.Work? {
         guard let ended = tenure.end(reason, after: failure) else { return nil }
         let event = LeaseClient.Event.lost(tenure.lostError(TenureEndReason(reason)))
         if reason == .hung { callbackQueue.warn(event) } else { callbackQueue.notify(event) }

@@ -29,8 +29,9 @@ public struct LeaseLostError: Error, Hashable, Sendable, CustomStringConvertible
         /// A phrase for people.
         public let description: String
 
-        init(_ failure: AttemptFailure) {
-            (cause, node, error, description) = (failure.cause.code, failure.address, failure.error, "\(failure)")
+        init(_ failure: EndpointFailure) {
+            (cause, node, error) = (failure.lossCode, failure.address, failure.detail)
+            description = "\(failure)"
         }
     }
 

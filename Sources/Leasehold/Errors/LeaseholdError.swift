@@ -90,11 +90,13 @@ internal import LeaseholdBase
 
     /// Why nothing was done.
     @nonexhaustive public enum NotDoneReason: Hashable, Sendable {
-        /// No suitable node was reached in time. The text is the last error of a node, of TLS or of a name lookup.
-        case unreachable(String?)
+        /// No suitable node was reached in time. Contains the most telling failure of all attempts.
+        case unreachable(String)
+        /// A node has lacked a leader for longer than an election takes, usually because a majority is down or cut off.
+        case noQuorum(String)
         /// A node is overloaded, or a limit is reached. The delay is the one that the node asked for, if it did.
         case unavailable(String, retryAfter: Duration?)
-        /// A node answered, but could not serve the call, for example because it is behind or stopping. Contains its
+        /// A node answered, but could not serve the call, for example before `leasehold init`, or while it stops. Contains its
         /// reason, and the delay that it asked for.
         case notReady(String, retryAfter: Duration?)
         /// The cluster was restored from a backup, and grants no lease for this time: clients of the old cluster may
@@ -104,7 +106,8 @@ internal import LeaseholdBase
         /// client accepts no more leases from it. An operator must restore it with `leasehold backup restore`.
         case clusterRolledBack(token: Lease.Token, earlierToken: Lease.Token)
         /// The endpoints belong to different clusters, or to another one than the client's. Each would grant the same lease.
-        case wrongCluster
+        /// Contains their addresses.
+        case wrongCluster(String)
         /// The disk space for the cluster's journal is almost used up. New leases are refused.
         case diskLow
         /// The state of the cluster has reached the setting `state-bytes`, or this identity its half of that, or the
@@ -138,6 +141,8 @@ internal import LeaseholdBase
         case leaseLost(TenureEndReason)
         /// The operating system provided no thread, no file descriptor, or another resource.
         case system(String)
+        /// A node has sent an error without a case of its own. Contains its code and its reason.
+        case other(code: String, String)
         /// A newer node has sent an error that this library does not know. Contains its reason and its class.
         case unrecognized(String, Class)
     }

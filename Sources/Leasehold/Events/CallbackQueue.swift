@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdSystem
 
 /// Runs code of the user: event handlers, and the cancellation handlers of bodies.
@@ -8,6 +10,7 @@ internal import LeaseholdSystem
 final class CallbackQueue: Sendable {
     private let handlers: [EventQueue]
     private let standardError = EventQueue(StandardErrorLog())
+    private let failedAcquires = Monitor(FailureThrottle())
     private let cancellations = Monitor<(jobs: [@Sendable () -> Void], threadCount: Int)>(([], 0))
 
     private static var maxCancellationThreads: Int { 16 }
@@ -23,10 +26,16 @@ final class CallbackQueue: Sendable {
         for handler in handlers { handler.enqueue(event) }
     }
 
-    /// Reports work that fails, hangs or finds no room. No caller learns of that, so a client without handlers writes it to standard
-    /// error.
+    /// Reports trouble of which no caller learns, such as work that fails or a wait without a cluster. A client without
+    /// handlers writes it to standard error.
     func warn(_ event: LeaseClient.Event) {
         if hasEventHandlers { notify(event) } else { standardError.enqueue(event) }
+    }
+
+    /// Reports an acquire that will be repeated. Standard error gets only a few of them, however many calls wait.
+    func warn(ofFailedAcquire name: String, _ error: LeaseholdError, retryAfter delay: Duration, now: MonotonicTime) {
+        guard hasEventHandlers || failedAcquires.withLock({ $0.allow(error.errorCode, now: now) }) else { return }
+        warn(.acquireFailed(name: name, error, retryAfter: delay))
     }
 
     /// Waits until each handler has handled the events that were queued so far.

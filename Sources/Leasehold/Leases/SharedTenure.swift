@@ -26,7 +26,7 @@ final class SharedTenure: Sendable {
         var isLeaving = false
         /// The transfer that the holder has begun.
         var transfer: Task<Lease.Token, any Error>?
-        var lastFailure: AttemptFailure?
+        var lastFailure: EndpointFailure?
         var waiters: [Waiter] = []
         var lastWaiterID: UInt64 = 0
 
@@ -243,7 +243,7 @@ final class SharedTenure: Sendable {
     }
 
     /// Ends the tenure and resumes the tasks that wait for its end. Returns nil if it has already ended.
-    func end(_ reason: LossReason, after failure: AttemptFailure? = nil) -> Ended? {
+    func end(_ reason: LossReason, after failure: EndpointFailure? = nil) -> Ended? {
         let ended = state.withLock { state -> (Ended, [Waiter])? in
             guard state.validity.finish(reason) else { return nil }
             state.lastFailure = failure

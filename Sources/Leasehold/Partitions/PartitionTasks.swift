@@ -234,7 +234,7 @@ final class PartitionTasks: Sendable {
         var name = GroupLeaseName.workers(of: group)
         if case .partition(let number)? = role { name = GroupLeaseName.partition(number, of: group) }
         let delay = error.retryAfter ?? .zero
-        client.thread.callbackQueue.notify(.acquireFailed(name: name, error, retryAfter: delay))
+        client.thread.callbackQueue.warn(ofFailedAcquire: name, error, retryAfter: delay, now: client.thread.now)
         return Nanoseconds(delay)
     }
 }

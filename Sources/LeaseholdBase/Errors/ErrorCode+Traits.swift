@@ -65,7 +65,7 @@ extension ErrorCode {
         case .stateFull: Traits(.busy, http: 429, exit: 69)
         case .unhealthy: Traits(.busy, exit: 69)
 
-        case .noQuorum: Traits(.unavailable, exit: 69)
+        case .noQuorum: Traits(.unavailable, http: 503, exit: 69)
         case .notReady: Traits(.unavailable, http: 503, exit: 69)
         case .overloaded: Traits(.unavailable, http: 429, exit: 69)
         case .requestTimeout: Traits(.unavailable, http: 408)

@@ -65,4 +65,10 @@ package enum ErrorCode: String, Hashable, Sendable, CaseIterable {
     case versionMismatch = "version_mismatch"
     case versionRequired = "version_required"
     case wrongCluster = "wrong_cluster"
+
+    /// Nil if this build does not know the name.
+    package init?(named name: String) {
+        guard let code = Self.allCases.first(where: { $0.rawValue == name }) else { return nil }
+        self = code
+    }
 }

@@ -33,6 +33,7 @@ extension ClientCore {
         }
         cluster.change(to: other)
         connections.reset(forClusterOf: current)
+        failures.removeAll()
         leases.requestedRenewalInterval = .zero
         for index in requests.indices where requests.isActive(index) { resolveAfterClusterChange(index) }
         watches.restartAll()
@@ -53,13 +54,14 @@ extension ClientCore {
             if requests.isActive(index), requests[index].kind == .undo { requests.complete(index) }
             return
         }
+        let replaced = Refusal(.wrongCluster, message: "another cluster has replaced the one that the request was for")
         switch requests[index].kind {
         // The caller's request ID, the followed claims and a minimum index belong to the old cluster.
         case _ where requests[index].callerID != nil, .followClaims, .assignment:
-            complete(index, with: .notDone(.unreachable(.wrongCluster)))
+            complete(index, with: .notDone(.unreachable(replaced)))
         // An operator's request is meant for one cluster only.
         case _ where requests[index].traits?.isAdministrative == true, .transferLeadership, .changeMembers, .snapshot:
-            complete(index, with: .notDone(.unreachable(.wrongCluster)))
+            complete(index, with: .notDone(.unreachable(replaced)))
         case .command where requests[index].command?.kind == .cancel: restart(index)
         case .renew, .transferLease, .command:
             // A restored cluster reports that the claim has ended. Another one might use its ID for a different claim.

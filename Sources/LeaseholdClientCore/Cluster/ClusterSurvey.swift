@@ -8,6 +8,7 @@ internal import LeaseholdWire
 package struct ClusterSurvey: Sendable {
     private struct Probe: Sendable {
         let id: EndpointID
+        let address: String
         var connection: ConnectionID?
     }
 
@@ -17,8 +18,8 @@ package struct ClusterSurvey: Sendable {
         var endsAt: MonotonicTime
         /// The addresses that were dialed.
         var asked: [String] = []
-        /// The clusters that have a leader.
-        var clusters: [ClusterID] = []
+        /// The nodes that know a leader.
+        var clusters: [(address: String, cluster: ClusterID)] = []
         var probeCount = 0
         /// Whether the client's own cluster has had a leader during this round.
         var hasRoute = false
@@ -36,7 +37,9 @@ package struct ClusterSurvey: Sendable {
     private(set) var hasPassed: Bool
     /// Whether the last verdict has found several clusters. The client has then sent no acquire, so nothing ties it to
     /// the cluster that it has reached first.
-    private(set) var hasFoundConflict = false
+    var hasFoundConflict: Bool { conflict != nil }
+    /// The clusters of that verdict.
+    private(set) var conflict: Refusal?
     /// Whether an acquire has waited for the survey since its last verdict.
     var isWanted = false
     /// The addresses behind names that have several.
@@ -67,7 +70,7 @@ package struct ClusterSurvey: Sendable {
         where !current.asked.contains(address) && !own.contains(address) && current.asked.count < ClientLimits.endpoints
         {
             dialCount &+= 1
-            let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount))
+            let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount), address: address)
             probes.append(probe)
             current.asked.append(address)
             current.probeCount += 1
@@ -92,8 +95,9 @@ package struct ClusterSurvey: Sendable {
         round?.hasRoute = true
         recordAnswer(now: context.now)
         guard probes.isEmpty, let round else { return nil }
-        (isWanted, hasPassed) = (false, round.clusters.allSatisfy { $0 == own })
-        hasFoundConflict = !hasPassed
+        let connected = pool.endpoints.filter { $0.openConnection != nil }.map(\.address)
+        conflict = Refusal(mixing: [(connected.joined(separator: ", "), own)] + round.clusters)
+        (isWanted, hasPassed) = (false, round.clusters.allSatisfy { $0.cluster == own })
         return hasPassed
     }
 
@@ -141,7 +145,9 @@ package struct ClusterSurvey: Sendable {
                 break
             }
             recordAnswer(now: context.now)
-            if hello.leader.node != nil { round?.clusters.append(hello.cluster) }
+            if hello.leader.node != nil, let probe = probes.first(where: { $0.connection == connection }) {
+                round?.clusters.append((probe.address, hello.cluster))
+            }
         }
         handleEnd(of: connection)
         context.effects.append(.close(connection))

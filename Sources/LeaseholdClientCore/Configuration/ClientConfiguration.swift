@@ -42,6 +42,9 @@ package struct ClientConfiguration: Sendable {
     /// Completes requests before their timeout if all endpoints refuse the client's settings. Only requests that cannot
     /// have taken effect complete, and renewals and releases continue. Wrong ports always have this effect.
     package var failsWhenRefused = false
+    /// Whether requests fail as soon as the nodes report an outage, instead of at their timeout. A gateway's callers
+    /// retry by themselves, and give up silent attempts too early to learn the cause.
+    package var failsDuringOutage = false
     /// The shortest TTL to expect of claims that callers renew themselves. While the client has no claims of its own, it
     /// replaces a dead connection as quickly as for a managed lease with this TTL.
     package var callerTTL: Nanoseconds?

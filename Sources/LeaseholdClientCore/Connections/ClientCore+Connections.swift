@@ -26,36 +26,35 @@ extension ClientCore {
     }
 
     /// Reports that a dial has failed.
-    /// - Parameters:
-    ///   - refusal: The reason, if it lies in the client's settings.
-    ///   - error: The reason, for people.
     package mutating func dialFailed(
-        _ endpoint: EndpointID, refusal: SettingsRefusal? = nil, error: String = "no connection", now: MonotonicTime
+        _ endpoint: EndpointID, _ failure: EndpointFailure = EndpointFailure(.closed, "no connection"),
+        now: MonotonicTime
     ) {
         advance(to: now)
         guard let index = connections.dialingEndpoint(endpoint) else { return survey.handleDialFailure(endpoint) }
-        recordFailure(.unreachable, at: index, error)
-        handleDisconnection(index, at: context.now, refusal: refusal)
+        handleDisconnection(index, at: context.now, failure)
     }
 
     /// Reports that a connection has ended. Requests in flight on it will not be answered.
-    package mutating func closed(_ connection: ConnectionID, now: MonotonicTime) {
+    package mutating func closed(
+        _ connection: ConnectionID, because reason: String = "the connection was closed", now: MonotonicTime
+    ) {
         advance(to: now)
         guard let index = connections.endpoints.firstIndex(where: { $0.connection == connection }) else {
             return survey.handleEnd(of: connection)
         }
-        recordFailure(.unreachable, at: index, "the connection was closed")
-        handleDisconnection(index, at: context.now)
+        handleDisconnection(index, at: context.now, EndpointFailure(.closed, reason))
     }
 
     /// Closes a connection, or cancels a dial.
     /// - Parameter time: When the reason for it arose. A timeout that is noticed late counts from its deadline.
-    mutating func disconnect(_ index: Int, at time: MonotonicTime, refusal: SettingsRefusal? = nil) {
+    mutating func disconnect(_ index: Int, at time: MonotonicTime, _ failure: EndpointFailure? = nil) {
         connections.close(index, &context)
-        handleDisconnection(index, at: time, refusal: refusal)
+        handleDisconnection(index, at: time, failure)
     }
 
-    private mutating func handleDisconnection(_ index: Int, at time: MonotonicTime, refusal: SettingsRefusal? = nil) {
+    private mutating func handleDisconnection(_ index: Int, at time: MonotonicTime, _ failure: EndpointFailure?) {
+        if let failure { record(failure, at: index) }
         let connection = connections.endpoints[index].connection
         let wasOpen = connections.endpoints[index].openConnection != nil
         connections.markDisconnected(index, at: time, shortestTTL: leases.shortestTTL, &context)
@@ -63,35 +62,34 @@ extension ClientCore {
         if let connection, loseAttempts(on: connection, at: time) {
             connections.recordFailure(of: index, at: time, &context)
         }
-        let refusal = refusal.flatMap { isMistake($0) ? $0 : nil }
-        if refusal == .wrongPort, connections.lastError == nil { connections.recordError(.handshakeExpected) }
-        refusals.recordEnd(at: index, of: connections.endpoints.count, refusal, now: context.now)
+        let isRefusal = failure.map { isMistake($0.cause) } ?? false
+        refusals.recordEnd(at: index, of: connections.endpoints.count, isRefusal: isRefusal, now: context.now)
         if !wasOpen { failPinnedRequests(to: index) }
         // The node may have been the one that sends the notices of grants.
         if wasOpen, requests.queuedCount > 0 { leases.confirmQueuedClaims(&context) }
-        if let reason = refusals.unanimous, configuration.failsWhenRefused || reason == .wrongPort {
-            failUnsentRequests()
+        if let reason = settingsRefusal, configuration.failsWhenRefused || reason.code == .usage {
+            failUnsentRequests(reason)
         }
     }
 
     /// Whether a refusal shows a mistake in the settings. Endpoints that have once led to a node only have an outage.
-    private func isMistake(_ refusal: SettingsRefusal) -> Bool {
-        switch refusal {
+    private func isMistake(_ cause: EndpointFailure.Cause) -> Bool {
+        switch cause {
         case .wrongPort: !refusals.wasAccepted
         case .notListening: !refusals.wasAccepted && configuration.hasDefaultEndpoints
-        case .tlsRequired, .tlsNotSpoken, .untrustedNode, .unauthenticated: true
+        default: cause.isAboutSettings
         }
     }
 
     /// Completes the requests that have had no effect. Claims are still renewed and released: their time is limited
     /// anyway, and an operator may repair the settings.
-    private mutating func failUnsentRequests() {
+    private mutating func failUnsentRequests(_ reason: Refusal) {
         for index in requests.indices where requests.isActive(index) {
             let request = requests[index]
             guard request.areAttemptsResolved, !request.isQueued, !request.kind.isInternal,
                 !(request.isUrgentCommand && refusals.wasAccepted)
             else { continue }
-            completeUnanswered(index, .unreachable(connections.lastError))
+            completeUnanswered(index, .unreachable(reason))
         }
     }
 
@@ -120,7 +118,9 @@ extension ClientCore {
     /// Completes the requests that only an unreachable endpoint could answer.
     private mutating func failPinnedRequests(to endpoint: Int) {
         for index in requests.indices where requests.isActive(index) && requests[index].pinnedEndpoint == endpoint {
-            completeUnanswered(index, .unreachable(connections.lastError))
+            completeUnanswered(
+                index,
+                .unreachable(Refusal(failure(at: endpoint).map { [$0] } ?? [], endpointCount: 1, areDefault: false)))
         }
     }
 
@@ -147,9 +147,8 @@ extension ClientCore {
                     shortestTTL: leases.shortestTTL ?? configuration.callerTTL,
                     canHedge: connections.canHedge, endpointCount: connections.endpoints.count)
             }
-            recordFailure(.unreachable, at: index, "no answer")
             // An idle client may notice this late, and must not delay the next dial for it.
-            disconnect(index, at: timeout)
+            disconnect(index, at: timeout, .silence())
         }
         for index in requests.indices where requests[index].phase == .ready && requests[index].pinnedEndpoint >= 0 {
             connections.dial(requests[index].pinnedEndpoint, &context)
@@ -203,7 +202,7 @@ extension ClientCore {
 
     /// Handles a node's report about the leader.
     mutating func handleLeaderReport(_ hint: LeaderHint, from index: Int) {
-        recordLeaderKnown(hint.node != nil, at: index)
+        recordFailure(in: hint, at: index)
         if hint.node != nil { cluster.recordOwnLeader() }
         let (formerLeader, formerTerm) = (connections.reportedLeader, connections.reportedTerm)
         defer {
@@ -243,7 +242,7 @@ extension ClientCore {
     /// Records that an attempt was not answered in time.
     mutating func handleTimeout(of attempt: Attempt) {
         let isSilent = connections.endpoints[attempt.endpoint].lastAnsweredAt <= attempt.sentAt
-        recordFailure(isSilent ? .unreachable : .unconfirmed, at: attempt.endpoint, AttemptFailure.timeoutError)
+        record(EndpointFailure(isSilent ? .silent : .unconfirmed, EndpointFailure.timeout), at: attempt.endpoint)
         if attempt.isForwarded {
             // Either the follower does not reach the leader, or this client does not reach the follower.
             handleForwardingFailure(of: attempt.endpoint, isTimeout: true)

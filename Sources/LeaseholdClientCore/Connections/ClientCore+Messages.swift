@@ -16,7 +16,7 @@ extension ClientCore {
             switch FrameParser.next(in: bytes.extracting(consumed..<bytes.byteCount)) {
             case .incomplete: return consumed
             case .invalid:
-                handleProtocolError(of: index, refusal: FrameParser.isHTTPResponse(bytes) ? .wrongPort : nil)
+                handleProtocolError(of: index, FrameParser.isHTTPResponse(bytes) ? .wrongPort() : nil)
                 return bytes.byteCount
             case .frame(let header, let body, let length):
                 let body = bytes.extracting(consumed + body.lowerBound..<consumed + body.upperBound)
@@ -33,10 +33,10 @@ extension ClientCore {
         return consumed
     }
 
-    mutating func handleProtocolError(of index: Int, refusal: SettingsRefusal? = nil) {
+    mutating func handleProtocolError(of index: Int, _ failure: EndpointFailure? = nil) {
         context.marks.hit(.invalidFrameReceived)
         context.counts.protocolErrors += 1
-        disconnect(index, at: context.now, refusal: refusal)
+        disconnect(index, at: context.now, failure ?? EndpointFailure(.closed, "the answer is not that of a node"))
     }
 
     private mutating func handleMessage(
@@ -60,30 +60,24 @@ extension ClientCore {
 
     private mutating func handleConnectionError(_ error: ConnectionErrorMessage, from index: Int) {
         context.marks.hit(.connectionRefused)
-        let refusal = SettingsRefusal(error)
-        // One wrong entry must not hide what the nodes have said.
-        if refusal != .wrongPort {
-            connections.recordError(error.code, message: error.message)
-            recordFailure(.unconfirmed, at: index, error.message)
+        guard error.code == .wrongCluster, configuration.clusterID == .uninitialized else {
+            return disconnect(index, at: context.now, EndpointFailure(error))
         }
-        disconnect(index, at: context.now, refusal: refusal)
-        if error.code == .wrongCluster, configuration.clusterID == .uninitialized { connections.askForCluster(index) }
+        // Only the next handshake shows whether the client must move to that cluster.
+        disconnect(index, at: context.now, EndpointFailure(.unconfirmed, error.message))
+        connections.askForCluster(index)
     }
 
     private mutating func handleWelcome(_ welcome: ServerHello, from index: Int, over connection: ConnectionID) {
         let versions = ProtocolRange.current
         guard (versions.oldest...versions.newest).contains(welcome.protocolVersion) else {
-            connections.recordError(.protocolUnsupported)
-            return disconnect(index, at: context.now)
+            return disconnect(index, at: context.now, EndpointFailure(.incompatible, "incompatible protocol version"))
         }
         cluster.adopt(welcome.cluster)
         if welcome.cluster == cluster.id {
             connections.recordCluster(cluster.id, of: index, isOwn: true, now: context.now)
-
         } else if welcome.cluster != .uninitialized, !changeCluster(after: welcome, from: index) {
-            connections.recordError(.wrongCluster)
-            recordFailure(.unconfirmed, at: index, "the node belongs to another cluster")
-            disconnect(index, at: context.now)
+            disconnect(index, at: context.now, EndpointFailure(.otherCluster, "the node belongs to another cluster"))
             connections.recordCluster(welcome.cluster, of: index, isOwn: false, now: context.now)
             return
         }

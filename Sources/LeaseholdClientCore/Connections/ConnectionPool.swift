@@ -39,10 +39,7 @@ struct ConnectionPool: Sendable {
     private(set) var reportedTerm = Term.zero
     /// The node that this report names.
     private(set) var reportedNode: NodeID?
-    /// Why the last connection ended, if a node has said so.
-    private(set) var lastError: ConnectionErrorCode?
-    /// What the node has said about it. Empty if it has said nothing.
-    private(set) var lastErrorMessage = ""
+
     /// When an attempt last timed out. Nodes that have not answered since may be unreachable too.
     private var lastTimeoutAt = MonotonicTime.zero
     /// Reports that named no usable leader, in a row.
@@ -142,8 +139,7 @@ struct ConnectionPool: Sendable {
         endpoints[index].identity = welcome.identity
         (endpoints[index].forwardingPausedUntil, endpoints[index].forwardingFailures) = (.zero, 0)
         endpoints[index].nextPingAt = now
-        // A node has accepted the identity, so this error no longer explains a failure.
-        if lastError == .notReady || lastError == .handshakeExpected { recordError(nil) }
+
     }
 
     /// Tells the driver to close the connection, or to cancel the dial. ``markDisconnected(_:at:shortestTTL:_:)``
@@ -201,10 +197,6 @@ struct ConnectionPool: Sendable {
         leader = nil
         // What other nodes have reported is older than the end of this connection: the leader may be gone.
         if wasOpen { for other in endpoints.indices { endpoints[other].knowsLeader = false } }
-    }
-
-    mutating func recordError(_ code: ConnectionErrorCode?, message: String = "") {
-        (lastError, lastErrorMessage) = (code, message)
     }
 
     /// Records a change for the driver. If no driver takes the changes, only the last ones are kept.
@@ -548,13 +540,6 @@ struct ConnectionPool: Sendable {
             < configured.count { if case .reported(cluster, let at) = $0.clusterReport { at >= time } else { false } }
     }
 
-    /// Whether the last report of an endpoint named another cluster than this one.
-    func hasReport(ofOtherThan cluster: ClusterID) -> Bool {
-        endpoints.contains { endpoint in
-            if case .reported(let reported, _) = endpoint.clusterReport { reported != cluster } else { false }
-        }
-    }
-
     /// Records which cluster a node belongs to.
     mutating func recordCluster(_ cluster: ClusterID, of index: Int, isOwn: Bool, now: MonotonicTime) {
         endpoints[index].clusterReport = .reported(cluster, at: now)
@@ -570,7 +555,7 @@ struct ConnectionPool: Sendable {
     mutating func reset(forClusterOf current: Int) {
         (leader, leaderTerm, searchFailures) = (nil, .zero, 0)
         (reportedLeader, reportedTerm, reportedNode) = (nil, .zero, nil)
-        recordError(nil)
+
         for index in endpoints.indices {
             (endpoints[index].node, endpoints[index].isLeader, endpoints[index].omitsClusterInHello) = (
                 nil, false, false

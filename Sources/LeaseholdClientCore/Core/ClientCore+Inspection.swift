@@ -17,12 +17,7 @@ extension ClientCore {
     package var clusterID: ClusterID { cluster.id }
     /// The cluster from whose backup the client's cluster was restored, or uninitialized.
     package var predecessorID: ClusterID { cluster.predecessor }
-    /// The code and message of the last connection error that a node sent. Nil if no node has sent one.
-    package var connectionError: ConnectionErrorMessage? {
-        connections.lastError.map { ConnectionErrorMessage(code: $0, message: connections.lastErrorMessage) }
-    }
-    /// Why all endpoints refuse the client. Nil if one may accept it.
-    package var settingsRefusal: SettingsRefusal? { refusals.unanimous }
+
     /// Whether a node has ever accepted the client.
     package var wasAccepted: Bool { refusals.wasAccepted }
     /// The node that must answer a dial, if another node has directed the client to it. Otherwise any node may.

@@ -29,8 +29,10 @@ package struct ClientCore: Sendable {
     /// Whether an acquire was submitted since the last ``setNonce(_:)``.
     package internal(set) var needsNonce = false
     var nonce: UInt64 = 0
-    /// What has kept the client from the leader since the last outcome of a command, if anything.
-    package internal(set) var lastFailure: AttemptFailure?
+    /// The newest failure of each endpoint since the last outcome of a command, oldest first.
+    var failures: [EndpointFailure] = []
+    /// Whether a node has reported an outage in this turn, and requests should fail because of it.
+    var hasOutageReport = false
 
     let configuration: ClientConfiguration
     /// The output of the turn. Hot loops in other modules read it here: a `package` getter is not inlined, so calling it
@@ -79,6 +81,7 @@ package struct ClientCore: Sendable {
             if context.now < requests.nextDeadline, context.now < leases.nextDeadline { break }
         }
         if survey.deadline <= context.now { survey.closeProbes(&context) }
+        if hasOutageReport { failRequestsInOutage() }
         sendRequests()
         maintainQuietConnections()
         // After the client's own first dial, whose endpoint needs no second connection.

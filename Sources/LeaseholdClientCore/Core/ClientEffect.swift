@@ -2,7 +2,7 @@ package import LeaseholdBase
 
 /// What the driver of a client does next.
 package enum ClientEffect: Sendable {
-    /// Connect to the address, and report ``ClientCore/connected(_:_:now:)`` or ``ClientCore/dialFailed(_:now:)`` with
+    /// Connect to the address, and report ``ClientCore/connected(_:_:now:)`` or ``ClientCore/dialFailed(_:_:now:)`` with
     /// the same ID.
     case dial(EndpointID, address: String)
     /// Stop connecting. If the dial has already succeeded, report it: the client then closes the connection.

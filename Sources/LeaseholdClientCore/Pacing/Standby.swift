@@ -11,7 +11,7 @@ package struct Standby: Sendable {
     /// The next acquire.
     package struct Retry: Hashable, Sendable {
         package let time: MonotonicTime
-        /// Whether to log the error. A held lease is normal, and a lasting cause is logged once.
+        /// Whether to log the error. A held lease is normal.
         package let isReported: Bool
     }
 
@@ -23,7 +23,7 @@ package struct Standby: Sendable {
     private var wasAccepted = false
     /// Whether the last acquire had a wait.
     private var hasWaitingAcquire = false
-    private var lastCode: ErrorCode?
+    private var reports = FailureThrottle()
 
     /// Starts the wait.
     /// - Parameters:
@@ -62,9 +62,8 @@ package struct Standby: Sendable {
         // A refusal that arrives after the deadline must not hide the holder either.
         guard now < deadline || (hasWaitingAcquire && errorClass == .busy && !hasLeftQueue) else { return nil }
         hasWaitingAcquire = false
-        defer { lastCode = code }
-        return Retry(
-            time: min(now + pacer.nextDelay(), max(now, deadline)), isReported: !hasLeftQueue && code != lastCode)
+        let isReported = !hasLeftQueue && reports.allow(code, now: now)
+        return Retry(time: min(now + pacer.nextDelay(), max(now, deadline)), isReported: isReported)
     }
 }
 

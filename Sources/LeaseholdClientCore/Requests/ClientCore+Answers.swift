@@ -58,7 +58,8 @@ extension ClientCore {
             let refusal = try Refusal(decoding: answer.body)
             requests[index].resolveAttempt(at: position)
             if requests[index].kind == .keepAlive {
-                recordFailure(.unconfirmed, at: endpoint, refusal.message.isEmpty ? refusal.code.name : refusal.message)
+                let detail = refusal.message.isEmpty ? refusal.code.rawValue : refusal.message
+                record(EndpointFailure(.unconfirmed, detail), at: endpoint)
             }
             if refusal.scope == .node {
                 if attempt.isForwarded, refusal.code == .notReady { handleForwardingFailure(of: endpoint) }
@@ -72,7 +73,7 @@ extension ClientCore {
         default:
             let isFromLeader = !requests[index].allowsStale && requests[index].pinnedEndpoint < 0
             connections.recordUsefulAnswer(from: endpoint, isFromLeader: isFromLeader)
-            if header.kind == .outcome { lastFailure = nil }
+            if header.kind == .outcome, !failures.isEmpty { failures.removeAll() }
         }
         switch header.kind {
         case .outcome:
@@ -436,12 +437,12 @@ extension ClientCore {
         switch phase {
         case .free: break
         case .awaitingLateAnswer: requests.remove(index)
-        case .awaitingRenewal: completeUnanswered(index, unreachableReason(index))
+        case .awaitingRenewal: completeUnanswered(index, timeoutReason(index))
         case .ready, .backingOff, .inFlight, .awaitingNotice:
             if requests[index].kind == .keepAlive {
                 handleRenewalTimeout(index)
             } else if context.now >= requests[index].deadline {
-                completeUnanswered(index, unreachableReason(index))
+                completeUnanswered(index, timeoutReason(index))
             } else if phase == .inFlight {
                 if let attempt = requests[index].attempts.last { handleTimeout(of: attempt) }
                 retry(index, at: context.now)
@@ -451,12 +452,10 @@ extension ClientCore {
         }
     }
 
-    private func unreachableReason(_ index: Int) -> NotDone {
-        if let refusal = requests[index].lastRefusal { return .refused(refusal) }
-        // A node without a cluster rejects every cluster ID. That is no sign of another cluster.
-        let isMisleading =
-            connections.lastError == .wrongCluster && configuration.clusterID == .uninitialized
-            && !connections.hasReport(ofOtherThan: cluster.id)
-        return .unreachable(isMisleading ? nil : connections.lastError)
+    private func timeoutReason(_ index: Int) -> NotDone {
+        guard let refusal = requests[index].lastRefusal else { return .unreachable(unreachableReason) }
+        // A node that is not ready says less than one that misses its majority.
+        return refusal.code == .notReady && lastFailure?.cause == .noQuorum
+            ? .unreachable(unreachableReason) : .refused(refusal)
     }
 }

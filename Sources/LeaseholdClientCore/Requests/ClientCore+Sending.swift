@@ -28,7 +28,7 @@ extension ClientCore {
                 let isSingle = survey.verdict(for: cluster.id, connections, &context)
             else { return false }
             guard isSingle else {
-                completeUnanswered(index, .unreachable(.wrongCluster))
+                completeUnanswered(index, .unreachable(survey.conflict ?? Refusal(.wrongCluster)))
                 return true
             }
         }

@@ -14,9 +14,8 @@ package enum RequestResult: Sendable, Equatable {
 
 /// Why a request was not done.
 package enum NotDone: Sendable, Hashable {
-    /// No suitable node was reached in time. The code is the last error that ended a connection, if a node reported
-    /// one.
-    case unreachable(ConnectionErrorCode?)
+    /// No suitable node was reached in time. Contains the most telling failure.
+    case unreachable(Refusal)
     /// The last node refused the request.
     case refused(Refusal)
     /// The request is invalid, or too old.

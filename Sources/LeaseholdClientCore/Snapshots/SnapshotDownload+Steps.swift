@@ -54,7 +54,11 @@ extension SnapshotDownload {
             advance(to: .members, now: now)
         case (.members, .done(.members(let list))):
             chooseServers(from: list, leader: core.knownLeader)
-            if servers.isEmpty { return fail(options.node.map { .unknownNode($0) } ?? .notDone(.unreachable(nil))) }
+            if servers.isEmpty {
+                return fail(
+                    options.node.map { .unknownNode($0) }
+                        ?? .notDone(.unreachable(Refusal(.unreachable, message: "no node can serve"))))
+            }
             advance(to: .begin, now: now)
         case (.begin, .done(.snapshot(.begun(let found)))):
             if let failure = begin(found, &events, now: now) { return fail(failure) }
@@ -139,13 +143,13 @@ extension SnapshotDownload {
     private mutating func handleFailure(_ reason: NotDone, now: MonotonicTime) -> [Event] {
         switch (stage, reason) {
         case (_, .shutDown): return fail(.notDone(reason))
-        case (.chunk, .refused(let refusal)) where refusal.code == .snapshotGone:
+        case (.chunk, .refused(let refusal)) where refusal.code == .backupInterrupted:
             // The node has replaced its snapshot, or has restarted. The bytes are useful only if the next one is
             // identical.
             stage = .begin
             nextRequestAt = now + options.retryDelay
             return failIfStalled(.notDone(reason), now: now)
-        case (.begin, .refused(let refusal)) where refusal.code == .snapshotInProgress:
+        case (.begin, .refused(let refusal)) where refusal.code == .inProgress:
             let since = waitingSince ?? now - options.timeout
             waitingSince = since
             (lastProgressAt, nextRequestAt) = (now, now)
@@ -175,7 +179,8 @@ extension SnapshotDownload {
     private func downloadError(for reason: NotDone) -> SnapshotDownloadError {
         guard stage == .begin || stage == .chunk, let node = options.node else { return .notDone(reason) }
         switch reason {
-        case .unreachable(.wrongCluster), .unreachable(.protocolUnsupported): return .notDone(reason)
+        case .unreachable(let refusal) where refusal.code == .wrongCluster || refusal.code == .notSupported:
+            return .notDone(reason)
         case .unreachable, .abandoned: return .unresponsive(node)
         default: return .notDone(reason)
         }

@@ -27,8 +27,8 @@ package struct RunnerState: Sendable {
     /// The command's process ID, once the guardian has reported it.
     package private(set) var commandID: Int32?
     /// Why no renewal had arrived when the command's time was over. Later renewals do not change it.
-    package private(set) var lateRenewal: (reason: LossReason, failure: AttemptFailure?)?
-    private var previousFailure: AttemptFailure?
+    package private(set) var lateRenewal: (reason: LossReason, failure: EndpointFailure?)?
+    private var previousFailure: EndpointFailure?
     /// For each lease, until when it is held.
     private var leaseEnds: [MonotonicTime]
     private var loss: (reason: LossReason, lease: Int)?
@@ -80,7 +80,7 @@ package struct RunnerState: Sendable {
     /// Records a turn of the client, before its changes of leases. The guardian ends a command before the client loses
     /// the lease, so the client cannot name the reason.
     /// - Parameter dueAt: When the client had asked for this turn.
-    package mutating func recordTurn(dueAt: MonotonicTime, failure: AttemptFailure?, now: MonotonicTime) {
+    package mutating func recordTurn(dueAt: MonotonicTime, failure: EndpointFailure?, now: MonotonicTime) {
         defer { previousFailure = failure }
         guard lateRenewal == nil, now >= deadlines.terminateAt else { return }
         let wasPaused = now > dueAt && now - dueAt >= ttl / 8

@@ -111,14 +111,14 @@ extension BackupDestination where Self: ~Copyable {
     func failure(_ failure: SnapshotDownloadError, of session: borrowing ClientSession) -> CommandError {
         switch failure {
         case .damaged where corruption != nil:
-            guard let corruption else { return session.notDoneError(.abandoned) }
+            guard let corruption else { return CommandError(NotDone.abandoned) }
             return CommandError(
                 corruption.error.code == "not_supported" ? .notSupported : .corrupt,
                 "nothing was saved: the data from node \(corruption.node) is damaged, and other nodes had no better: "
                     + "\(corruption.error)")
         case .damaged(let node):
             return CommandError(.internal, "nothing was saved: node \(node) sent an outdated snapshot")
-        case .notDone(let reason): return session.notDoneError(reason)
+        case .notDone(let reason): return CommandError(reason)
         case .unknownNode(let node):
             return CommandError(
                 .notFound,

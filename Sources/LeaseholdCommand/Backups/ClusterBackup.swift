@@ -76,7 +76,7 @@ extension ClientSession {
                 throw CommandError(error)
             }
             try signals?.check()
-            if let portError { throw portError }
+            if let refusal = loop.cores[coreIndex].settingsRefusal { throw CommandError(refusal) }
             waiting.update { pull.server.map { "waiting for node \($0)" } ?? "waiting for the leader" }
             for item in loop.coreEvents {
                 guard case .completed(let request, var result) = item.effect else { continue }

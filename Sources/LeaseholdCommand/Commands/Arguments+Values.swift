@@ -35,6 +35,9 @@ extension Arguments {
 
     /// The cluster's client endpoints: `--endpoints`, `LEASEHOLD_ENDPOINTS`, or those of `leasehold dev`.
     package func endpoints() throws(CommandError) -> [Endpoint] {
+        if namedEndpoints == nil, let reason = ClientVariable.objectionToDefault() {
+            throw CommandError(.usage, reason)
+        }
         let (list, source) = namedEndpoints ?? (ClientVariable.defaultEndpoints, "the default")
         do throws(EndpointListError) { return try parseEndpoints(list) } catch {
             throw CommandError(.usage, "\(source): \(error)")

@@ -76,7 +76,7 @@ package struct Dispatcher: Sendable {
     private static func perform(_ command: Subcommand, _ arguments: Arguments) throws(CommandError) -> Int32 {
         do throws(CommandError) { return try command.action(arguments) } catch {
             guard error.code == .unreachable, command.flags.contains(where: { $0.name == "endpoints" }),
-                arguments.hasDefaultEndpoints, error.message != CommandError.notListening.message
+                arguments.hasDefaultEndpoints, !error.message.hasSuffix(ClientVariable.endpoints.rawValue)
             else { throw error }
             let advice = "if you do not use leasehold dev, name your nodes with --endpoints or LEASEHOLD_ENDPOINTS"
             throw CommandError(error.code, "\(error.message); \(advice)", details: error.details)

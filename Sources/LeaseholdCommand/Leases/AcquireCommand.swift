@@ -57,7 +57,7 @@ extension Subcommand {
             lockDelay: try arguments.lockDelay(),
             budget: try arguments.budget(forLease: arguments.positionals[0]))
         wanted.wantsRecord = true
-        var session = try ClientSession(arguments)
+        var session = try ClientSession(arguments, waits: wanted.wait != .none)
         let tenure = try session.acquire(wanted)
         try arguments.output.write(tenure.json, done: tenure.summary, details: tenure.errorDetails) { tenure.table }
         return 0
@@ -101,7 +101,7 @@ extension ClientSession {
         let answer: RequestAnswer
         switch result {
         case .done(let value): answer = value
-        case .notDone(let reason): throw notDoneError(reason)
+        case .notDone(let reason): throw CommandError(reason)
         case .unknown:
             if let signal = signals?.signal, waitForCancellations() {
                 throw CommandError(

@@ -42,7 +42,7 @@ extension ClientSession {
             throw Self.unexpectedAnswerError(answer)
         }
         guard case .holding(let token, let validFor) = renewed.status else {
-            throw ErrorReport(notExtended: renewed.status, claim, of: name, describe: LeaseholdError.describe)
+            throw ErrorReport(notExtended: renewed.status, claim, of: name)
                 .map { CommandError($0) } ?? CommandError.ended(.expired)
         }
         let left = renewed.heldUntil - SystemClocks.monotonic

@@ -60,7 +60,7 @@ struct PartitionCommands {
     // MARK: Events
 
     /// Records a turn of the client, before its changes of leases.
-    mutating func recordTurn(dueAt: MonotonicTime, failure: AttemptFailure?, now: MonotonicTime) {
+    mutating func recordTurn(dueAt: MonotonicTime, failure: EndpointFailure?, now: MonotonicTime) {
         for index in commands.indices { commands[index].state.recordTurn(dueAt: dueAt, failure: failure, now: now) }
     }
 

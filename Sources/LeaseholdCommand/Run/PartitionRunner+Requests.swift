@@ -110,7 +110,7 @@ extension PartitionRunner {
         let answer: RequestAnswer
         switch result {
         case .done(let value): (answer, exitDeadline) = (value, .never)
-        case .notDone(let reason): throw session.notDoneError(reason)
+        case .notDone(let reason): throw CommandError(reason)
         case .unknown: throw CommandError(.outcomeUnknown, "the cluster did not answer in time")
         }
         switch (purpose, answer) {

@@ -39,7 +39,7 @@ struct PartitionRunner: ~Copyable {
     /// Creates a runner from the command line.
     static func prepare(_ plan: RunOptions, count: Int, _ arguments: Arguments) throws(CommandError) -> PartitionRunner
     {
-        var session = try ClientSession(arguments)
+        var session = try ClientSession(arguments, waits: true)
         let worker: PartitionWorker
         do throws(LeaseError) {
             let seed = session.loop.cores[session.coreIndex].instance.rawValue

@@ -107,8 +107,8 @@ extension Runner {
             let result = try perform(&wait) { (core, timeout, now) throws(SubmissionError) in
                 try core.check(outer.token, of: outer.name, timeout: timeout, now: now)
             }
-            if case .notDone(let reason) = result, session.notDoneError(reason).code != .denied {
-                throw .failed(session.notDoneError(reason))
+            if case .notDone(let reason) = result, CommandError(reason).code != .denied {
+                throw .failed(CommandError(reason))
             }
             if case .done(.token(let token)) = result, case .notCurrent = token.validity { continue }
             guard session.loop.cores[session.coreIndex].clusterID == outer.cluster else { continue }
@@ -145,7 +145,7 @@ extension Runner {
 
     private mutating func grant(of name: String, in result: RequestResult) throws(CommandError) -> Grant {
         switch result {
-        case .notDone(let reason): throw session.notDoneError(reason)
+        case .notDone(let reason): throw CommandError(reason)
         case .unknown: throw session.unknownAcquireError(name)
         case .done(.acquired(let acquired)):
             switch AcquireOutcome(acquired, in: session.loop.cores[session.coreIndex]) {

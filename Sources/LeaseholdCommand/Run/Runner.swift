@@ -52,7 +52,7 @@ struct Runner: ~Copyable {
 
     /// Creates a runner from the command line.
     static func prepare(_ plan: RunOptions, _ arguments: Arguments) throws(CommandError) -> Runner {
-        var session = try ClientSession(arguments)
+        var session = try ClientSession(arguments, waits: plan.wait != .none)
         let signals: SignalQueue
         do throws(SystemError) { signals = try blockSignals(for: &session) } catch {
             throw CommandError(error)

@@ -109,20 +109,18 @@ extension ClusterInitializer {
     fileprivate mutating func run(
         certificates: DialCertificates?, every interval: Nanoseconds, until deadline: MonotonicTime
     ) throws(CommandError) -> Outcome {
-        var identityError: CommandError?
         while SystemClocks.monotonic < deadline {
+            let mistake: CommandError?
             do throws(SystemError) {
                 let probe = try ClusterProbe.ask(
                     .initialize(request), at: endpoints.compactMap { Endpoint($0) },
                     within: min(Self.roundTimeout, deadline - SystemClocks.monotonic), certificates: certificates)
                 if let outcome = record(probe.initializeResponses, from: probe.initializeResponders) { return outcome }
-                identityError = probe.identityError ?? probe.endpointError(areDefault: false)
+                mistake = probe.mistake()
             } catch { throw CommandError(error) }
-            // A proxy closes connections during the TLS handshake until its node has started.
-            if let identityError, identityError.code != .unreachable, outcomeAtTimeout != .unknown { break }
+            if let mistake, outcomeAtTimeout != .unknown { throw mistake }
             SystemClocks.sleep(interval)
         }
-        if let identityError, outcomeAtTimeout != .unknown { throw identityError }
         return outcomeAtTimeout
     }
 }

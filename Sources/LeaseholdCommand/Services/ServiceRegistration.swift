@@ -65,8 +65,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
         if state.withLock({ $0.hasExpiredLocally }) { warnOfFailedRelease() }
     }
 
-    /// Reads the service once, to report a wrong address or certificate like all other commands. The SDK has one code
-    /// for these causes.
+    /// Reads the service once, so that a wrong address ends this command like all others. The SDK would keep trying.
     private func checkConnection(_ session: consuming ClientSession, _ signals: TerminationSignals) throws(CommandError)
     {
         try signals.wake(&session)
@@ -75,7 +74,7 @@ final class ServiceRegistration: LeaseClient.EventHandler {
         }
         // The registration reports which right is missing.
         if case .notDone(.declined) = result { return }
-        if case .notDone(let reason) = result, !signals.hasReceived { throw session.notDoneError(reason) }
+        if case .notDone(let reason) = result, !signals.hasReceived { throw CommandError(reason) }
     }
 
     private func register(with client: LeaseClient) async {

@@ -35,28 +35,38 @@ package struct ClientSession: ~Copyable {
     private static var cancellationTimeout: Nanoseconds { .seconds(1) }
 
     /// Creates a client of the cluster that the arguments name.
-    package init(_ arguments: Arguments) throws(CommandError) {
-        let endpoints = try arguments.endpoints()
+    /// - Parameter waits: Whether the command outlasts an outage. Then only a mistake in its settings is an error here.
+    package init(_ arguments: Arguments, waits: Bool = false) throws(CommandError) {
+        let (endpoints, areDefault) = (try arguments.endpoints(), arguments.hasDefaultEndpoints)
         let timeout = try arguments.timeout()
-        let survey = try ClusterProbe.requireSingleCluster(
-            at: endpoints, areDefault: arguments.hasDefaultEndpoints, within: timeout)
-        try self.init(endpoints, timeout, beginningAt: survey.first)
+        var survey: (hasLeader: Bool, first: Endpoint?) = (false, nil)
+        do throws(CommandError) {
+            survey = try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: areDefault, within: timeout)
+        } catch {
+            guard waits, error.errorClass == .unavailable else { throw error }
+        }
+        try self.init(endpoints, timeout, areDefault: areDefault, beginningAt: survey.first)
         if survey.hasLeader { loop.cores[coreIndex].skipSurvey() }
     }
 
     /// Creates a client of the cluster at these endpoints.
-    init(_ endpoints: [Endpoint], _ timeout: Nanoseconds, beginningAt first: Endpoint? = nil) throws(CommandError) {
-        do throws(SystemError) { try self.init(dialing: endpoints, timeout, first) } catch {
+    init(_ endpoints: [Endpoint], _ timeout: Nanoseconds, areDefault: Bool = false, beginningAt first: Endpoint? = nil)
+        throws(CommandError)
+    {
+        do throws(SystemError) { try self.init(dialing: endpoints, timeout, areDefault, first) } catch {
             throw CommandError(error)
         }
     }
 
-    private init(dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ first: Endpoint?) throws(SystemError) {
+    private init(dialing endpoints: [Endpoint], _ timeout: Nanoseconds, _ areDefault: Bool, _ first: Endpoint?)
+        throws(SystemError)
+    {
         let certificates: DialCertificates? = try .required()
         let ordered = first.map { first in [first] + endpoints.filter { $0 != first } } ?? endpoints
         var configuration = ClientConfiguration(endpoints: ordered.map(\.description))
         configuration.beginsAtFirstEndpoint = first != nil
         configuration.surveysEndpoints = true
+        (configuration.failsWhenRefused, configuration.hasDefaultEndpoints) = (true, areDefault)
         configuration.requestTimeout = timeout
         configuration.keepsSpareConnection = certificates != nil
         let core = ClientCore(
@@ -76,7 +86,7 @@ package struct ClientSession: ~Copyable {
     ) throws(CommandError) -> RequestAnswer {
         switch try submitAndWait(submit) {
         case .done(let answer): return answer
-        case .notDone(let reason): throw notDoneError(reason)
+        case .notDone(let reason): throw CommandError(reason)
         case .unknown: throw CommandError.unknownOutcome(shownBy: verificationCommand)
         }
     }
@@ -101,10 +111,7 @@ package struct ClientSession: ~Copyable {
             waiting.update { waitStatus(of: request) }
             if let id = loop.cores[coreIndex].requestID(of: request) { lastRequestID = id }
             if loop.cores[coreIndex].queuedClaim(of: request) != nil { wasQueued = true }
-            // Time will not help. With several endpoints, another node may accept the identity.
-            // So may a follower that has answered, if the error is about the leader.
-            let hasMetCluster = loop.cores[coreIndex].clusterID != .uninitialized
-            if lastRequestID == nil, endpoints.count == 1, !hasMetCluster, let identityError { throw identityError }
+
             for event in loop.coreEvents {
                 if case .completed(request, let result) = event.effect { return result }
             }
@@ -159,41 +166,12 @@ package struct ClientSession: ~Copyable {
         if let position = core.queuePosition(of: request), let claim = core.queuedClaim(of: request) {
             return "waiting in the queue at position \(position), claim \(claim)"
         }
-        let refusal = core.lastRefusal(of: request)?.message ?? ""
+        let refusal = (core.lastRefusal(of: request) ?? core.outage)?.message ?? ""
         return refusal.isEmpty ? "waiting for the leader" : "waiting: \(refusal)"
     }
 
     /// Restarts the command's timeout. For commands that send requests without a total time limit.
     package mutating func resetDeadline() { deadline = SystemClocks.monotonic + timeout }
-
-    /// The error for a request that was not done.
-    package func notDoneError(_ reason: NotDone) -> CommandError {
-        if case .unreachable = reason, let error = portError ?? identityError ?? limitError { return error }
-        var error = CommandError(reason, endpoints: endpoints, timeout: timeout)
-        if case .unreachable = reason, !loop.hasConnected { error = .notConnected(endpoints, within: timeout) }
-        guard case .unreachable = reason, let failure = loop.resolutionFailure else { return error }
-        return CommandError(error.code, "\(error.message); \(failure)")
-    }
-
-    /// The error for a watch that has not begun. A watch needs no leader.
-    var unservedWatchError: CommandError {
-        let message = "no node has served the watch within \(formatDuration(timeout)); see leasehold status"
-        return identityError ?? limitError ?? CommandError(.unreachable, message)
-    }
-
-    /// The error if all endpoints have the wrong port.
-    var portError: CommandError? { loop.cores[coreIndex].settingsRefusal == .wrongPort ? .wrongPort(endpoints) : nil }
-
-    /// Why no node accepts this identity, or why none is trusted. Nil if there is no such reason.
-    private var identityError: CommandError? {
-        if let failure = loop.tlsFailure { return CommandError(failure, endpoints: endpoints) }
-        return loop.cores[coreIndex].connectionError.flatMap { CommandError(identityRefusal: $0, at: endpoints) }
-    }
-
-    /// Which limit on clients the last node has reached. Nil if it had no such reason.
-    private var limitError: CommandError? {
-        loop.cores[coreIndex].connectionError.flatMap { CommandError(limitRefusal: $0, at: endpoints) }
-    }
 
     /// The time left until the command's timeout ends.
     package var remaining: Nanoseconds { max(deadline - SystemClocks.monotonic, .zero) }

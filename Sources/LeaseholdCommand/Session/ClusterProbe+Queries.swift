@@ -1,5 +1,6 @@
 package import CommandLineToolkit
 package import LeaseholdBase
+internal import LeaseholdClientCore
 package import LeaseholdSystem
 package import LeaseholdWire
 
@@ -34,29 +35,15 @@ extension ClusterProbe {
     }
 
     /// Returns the status of one node; nil if it reports none in time.
-    /// - Parameters:
-    ///   - refused: Called if the node is running but reports no status.
-    ///   - identityError: Receives the reason if the node does not accept this identity, or the endpoint is wrong.
-    package static func status(
-        at endpoint: Endpoint, within timeout: Nanoseconds, refused: (Endpoint) -> Void = { _ in },
-        identityError: (CommandError) -> Void = { _ in }
-    ) throws(SystemError) -> NodeStatus? {
-        let probe = try ClusterProbe.ask(.status, at: [endpoint], within: timeout)
-        for endpoint in probe.refusals + probe.closed { refused(endpoint) }
-        if let error = probe.identityError ?? probe.resolutionError ?? probe.endpointError(areDefault: false) {
-            identityError(error)
-        }
-        return probe.nodes.first?.status
+    package static func status(at endpoint: Endpoint, within timeout: Nanoseconds) throws(SystemError) -> NodeStatus? {
+        try ClusterProbe.ask(.status, at: [endpoint], within: timeout).nodes.first?.status
     }
 
     /// Returns the clusters of the nodes at these endpoints, as far as they answer in time, and those that have a leader.
-    /// - Parameter identityError: Receives the reason if a node does not accept this identity, or the endpoints are wrong.
     package static func clusters(
-        at endpoints: [Endpoint], areDefault: Bool = false, within timeout: Nanoseconds,
-        identityError: (CommandError) -> Void = { _ in }
+        at endpoints: [Endpoint], within timeout: Nanoseconds
     ) throws(SystemError) -> (all: [FoundCluster], withLeaders: [FoundCluster]) {
         let probe = try ClusterProbe.ask(.cluster, at: endpoints, within: timeout)
-        if let error = probe.identityError ?? probe.endpointError(areDefault: areDefault) { identityError(error) }
         return (probe.clusters, probe.clustersWithLeaders)
     }
 }
@@ -67,9 +54,9 @@ extension ClusterProbe {
     /// A running node answers at once.
     private static var firstClusterTimeout: Nanoseconds { .milliseconds(250) }
 
-    /// Throws the ``endpointError(areDefault:)``, as far as the endpoints answer soon.
+    /// Throws the ``mistake(areDefault:)``, as far as the endpoints answer soon.
     static func checkPorts(of endpoints: [Endpoint], areDefault: Bool) throws(CommandError) {
-        let error = try? ask(.cluster, at: endpoints, within: firstClusterTimeout).endpointError(areDefault: areDefault)
+        let error = try? ask(.cluster, at: endpoints, within: firstClusterTimeout).mistake(areDefault: areDefault)
         if let error { throw error }
     }
 
@@ -80,15 +67,13 @@ extension ClusterProbe {
         throws(CommandError) -> (hasLeader: Bool, first: Endpoint?)
     {
         guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return (false, nil) }
-        var identityError: CommandError?
-        let found: (all: [FoundCluster], withLeaders: [FoundCluster])
+        let found: (all: [FoundCluster], withLeaders: [FoundCluster], mistake: CommandError?)
         do throws(SystemError) {
-            found = try clusters(at: endpoints, areDefault: areDefault, within: min(timeout, firstClusterTimeout)) {
-                identityError = $0
-            }
+            let probe = try ask(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
+            found = (probe.clusters, probe.clustersWithLeaders, probe.mistake(areDefault: areDefault))
         } catch { throw CommandError(error) }
         // One name may lead to a load balancer, and its next node may accept the identity.
-        if found.all.isEmpty, endpoints.count > 1, let identityError { throw identityError }
+        if endpoints.count > 1, let mistake = found.mistake { throw mistake }
         try requireSingleCluster(found.withLeaders)
         guard let leading = found.withLeaders.first else { return (false, nil) }
         let isMixed = found.all.contains { $0.cluster != leading.cluster && $0.cluster != .uninitialized }
@@ -97,18 +82,9 @@ extension ClusterProbe {
 
     /// Throws if there are different clusters. Nodes that belong to none yet are ignored.
     package static func requireSingleCluster(_ found: [FoundCluster]) throws(CommandError) {
-        var clusters: [ClusterID] = []
-        for item in found where item.cluster != .uninitialized && !clusters.contains(item.cluster) {
-            clusters.append(item.cluster)
+        if let refusal = Refusal(mixing: found.map { ($0.endpoint.description, $0.cluster) }) {
+            throw CommandError(refusal)
         }
-        guard clusters.count > 1 else { return }
-        let list = clusters.map { cluster in
-            let own = found.filter { $0.cluster == cluster }.map(\.endpoint.description)
-            return own.joined(separator: ", ") + " to cluster \(cluster)"
-        }
-        throw CommandError(
-            .wrongCluster,
-            "the endpoints belong to different clusters: \(list.joined(separator: "; ")); give those of one cluster")
     }
 
     /// Returns the statuses of the nodes in the cluster of the endpoints that the caller named, and of nodes that belong

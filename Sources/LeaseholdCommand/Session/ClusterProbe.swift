@@ -1,4 +1,5 @@
 internal import CommandLineToolkit
+internal import Leasehold
 package import LeaseholdBase
 internal import LeaseholdClientCore
 package import LeaseholdSystem
@@ -46,7 +47,6 @@ package struct ClusterProbe: ~Copyable {
         let isNamed: Bool
         let connection: ConnectionID
         let dialedAt: MonotonicTime
-        var isConnected = false
         /// When to give up on this node, once another one has answered.
         var answerDeadline: MonotonicTime
         var isDone = false
@@ -63,16 +63,12 @@ package struct ClusterProbe: ~Copyable {
     private(set) var initializeResponders: [InitializeResponder] = []
     /// Nodes that are running but report no status: their cluster is not bootstrapped, or they are stopping.
     private(set) var refusals: [Endpoint] = []
-    /// Nodes that closed the connection: they accept no more clients, or are stopping.
-    private(set) var closed: [Endpoint] = []
     /// The endpoints to which no connection could be opened.
     private(set) var dialFailures: [(endpoint: Endpoint, failure: DialFailure)] = []
-    /// The endpoints that are ports for HTTP or for other nodes.
-    private(set) var wrongPorts: [Endpoint] = []
-    /// Why a node does not accept this identity, or why it is not trusted. Nil if no node had such a reason.
-    private(set) var identityError: CommandError?
-    /// Which limit on clients a node has reached. Nil if no node has refused the connection for that.
-    private(set) var limitError: CommandError?
+    /// Why endpoints have not answered.
+    private(set) var failures: [EndpointFailure] = []
+    /// Why a node has denied the question.
+    private var denial: Refusal?
 
     private let question: Question
     private let deadline: MonotonicTime
@@ -130,17 +126,19 @@ package struct ClusterProbe: ~Copyable {
         return probe
     }
 
-    /// The error if no node was reached, and a name does not resolve.
-    var resolutionError: CommandError? {
-        guard !targets.contains(where: \.isConnected), let error = loop.lastResolutionError else { return nil }
-        return CommandError(.unreachable, "no node answers; \(error.message)")
+    /// Why no endpoint has answered, by the most telling failure.
+    func error(areDefault: Bool = false) -> CommandError {
+        let silent = targets.filter { !$0.isDone }.map { EndpointFailure.silence(at: $0.endpoint.description) }
+        return CommandError(denial ?? Refusal(failures + silent, endpointCount: targets.count, areDefault: areDefault))
     }
 
-    /// The error if waiting cannot help: all ports are wrong, or nothing listens at the default endpoints.
-    func endpointError(areDefault: Bool) -> CommandError? {
-        let absent = areDefault ? dialFailures.count(where: \.failure.isRefused) : 0
-        guard !targets.isEmpty, wrongPorts.count + absent == targets.count else { return nil }
-        return wrongPorts.isEmpty ? .notListening : .wrongPort(wrongPorts)
+    /// The ``error(areDefault:)``, if waiting cannot help: a setting is wrong, or nothing listens at the default
+    /// endpoints.
+    func mistake(areDefault: Bool = false) -> CommandError? {
+        guard nodes.isEmpty, clusters.isEmpty else { return nil }
+        let error = error(areDefault: areDefault)
+        let isAbsent = areDefault && failures.count { $0.cause == .notListening } == targets.count
+        return isAbsent || error.errorClass != .unavailable ? error : nil
     }
 
     /// When to stop waiting; nil if no answer is missing.
@@ -161,19 +159,15 @@ package struct ClusterProbe: ~Copyable {
     }
 
     private mutating func handle(_ event: LoopEvent) {
-        if case .dialFailed(let connection, let failure) = event, let index = index(of: connection) {
-            dialFailures.append((targets[index].endpoint, failure))
-        }
+
         switch event {
         case .connected(let connection):
             guard let index = index(of: connection) else { return }
             guard credential == nil || loop.isPrivate(connection) else {
-                identityError = CommandError(TLSFailure.required, endpoints: [targets[index].endpoint])
-                return finish(index)
+                return fail(index, EndpointFailure(.tls(.required)))
             }
             // The handshake and the request take a round trip each, and connecting took one.
             let now = SystemClocks.monotonic
-            targets[index].isConnected = true
             let answerDeadline = now + (now - targets[index].dialedAt) * 3 + Self.answerTimeout
             // After the first answer, a shorter deadline holds for all endpoints.
             targets[index].answerDeadline =
@@ -184,14 +178,13 @@ package struct ClusterProbe: ~Copyable {
             ClientHello(instance: instance, proof: secret.map { .credential($0) }).encodeFrame(into: &hello)
             loop.send(hello, to: connection)
         case .received(let connection): receive(from: connection)
-        case .dialFailed(let connection, .tls(.wrongPort)):
-            if let index = index(of: connection) { recordWrongPort(index) }
-        case .dialFailed(let connection, .tls(let failure)):
-            if let index = index(of: connection) {
-                identityError = CommandError(failure, endpoints: [targets[index].endpoint])
-            }
-            handleClosed(connection)
-        case .closed(let connection, _), .dialFailed(let connection, _): handleClosed(connection)
+        case .dialFailed(let connection, let failure):
+            guard let index = index(of: connection) else { return }
+            dialFailures.append((targets[index].endpoint, failure))
+            fail(index, EndpointFailure(failure, resolution: loop.lastResolutionError?.message))
+        case .closed(let connection, let reason):
+            guard let index = index(of: connection), !targets[index].isDone else { return }
+            fail(index, EndpointFailure(.closed, "the connection ends without an answer (\(reason))"))
         case .accepted, .unexpectedProtocol, .handshakeFailed, .ready, .readingPaused, .expiring: break
         }
     }
@@ -203,16 +196,8 @@ package struct ClusterProbe: ~Copyable {
         loop.abort(targets[index].connection)
     }
 
-    private mutating func recordWrongPort(_ index: Int) {
-        wrongPorts.append(targets[index].endpoint)
-        // No node has closed this connection.
-        targets[index].isConnected = false
-        finish(index)
-    }
-
-    private mutating func handleClosed(_ connection: ConnectionID) {
-        guard let index = index(of: connection) else { return }
-        if targets[index].isConnected { closed.append(targets[index].endpoint) }
+    private mutating func fail(_ index: Int, _ failure: EndpointFailure) {
+        failures.append(EndpointFailure(failure.cause, at: targets[index].endpoint.description, failure.detail))
         finish(index)
     }
 }
@@ -277,24 +262,12 @@ extension ClusterProbe {
                 initializeResponders.append(responder)
                 finish(index)
             case .refusal(let refusal):
-                if refusal.code == .denied { identityError = CommandError(.denied, refusal.message) }
+                if refusal.code == .denied { denial = refusal }
                 refusals.append(targets[index].endpoint)
-                finish(index)
-            case .http: recordWrongPort(index)
-            case .connectionError(let error) where error.code == .handshakeExpected: recordWrongPort(index)
-            case .connectionError(let error):
-                if let refusal = CommandError(identityRefusal: error, at: [targets[index].endpoint]) {
-                    identityError = refusal
-                    finish(index)
-                } else if error.code == .protocolUnsupported {
-                    let message = "the node at \(targets[index].endpoint) uses an incompatible protocol version"
-                    identityError = CommandError(.notSupported, message)
-                    finish(index)
-                } else {
-                    limitError = CommandError(limitRefusal: error, at: [targets[index].endpoint]) ?? limitError
-                    handleClosed(connection)
-                }
-            case .invalid: finish(index)
+                fail(index, EndpointFailure(refusal.code == .notReady ? .notReady : .unconfirmed, refusal.reason))
+            case .http: fail(index, .wrongPort())
+            case .connectionError(let error): fail(index, EndpointFailure(error))
+            case .invalid: fail(index, EndpointFailure(.closed, "the answer is not that of a node"))
             }
         }
     }

@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
 package import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdSystem
 package import LeaseholdWire
 
@@ -53,22 +54,13 @@ package struct NodeHealth: Sendable {
 
     /// Asks the node. Throws if it does not answer.
     init(at address: Endpoint, isDefault: Bool = false, timeout: Nanoseconds) throws(CommandError) {
-        var refusal: Endpoint?
-        var identityError: CommandError?
-        do throws(SystemError) {
-            status = try ClusterProbe.status(at: address, within: timeout) {
-                refusal = $0
-            } identityError: {
-                identityError = $0
-            }
-        } catch { throw CommandError(error) }
-        if let identityError { throw identityError }
-        guard status != nil || refusal != nil else {
-            throw CommandError(
-                .unreachable,
-                "the node at \(address) does not answer within \(formatDuration(timeout)); is it running, and is this "
-                    + "its --listen-client address?" + (isDefault ? " leasehold dev starts a cluster there" : ""))
+        let probe: ClusterProbe
+        do throws(SystemError) { probe = try ClusterProbe.ask(.status, at: [address], within: timeout) } catch {
+            throw CommandError(error)
         }
+        if let mistake = probe.mistake(areDefault: isDefault) { throw mistake }
+        status = probe.nodes.first?.status
+        guard status != nil || probe.failures.contains(where: { $0.cause > .wrongPort }) else { throw probe.error() }
     }
 
     private static let unknownReason =

@@ -1,5 +1,6 @@
 internal import CommandLineToolkit
 internal import LeaseholdBase
+internal import LeaseholdClientCore
 internal import LeaseholdReports
 internal import LeaseholdServer
 internal import LeaseholdSystem
@@ -47,15 +48,22 @@ extension ClusterStatus {
         // An election takes less than a second, and an answer from a distant node a few round trips.
         let (electionEnd, answerEnd) = (SystemClocks.monotonic + .seconds(1), SystemClocks.monotonic + .seconds(3))
         var refused: [Endpoint] = []
+        var lastError: CommandError?
         var errors = endpoints.map { (address: $0.description, error: LinkError.noAnswer) }
         while true {
             let remaining = (isAccepted == nil ? deadline : min(deadline, answerEnd)) - SystemClocks.monotonic
             guard remaining > .zero else {
-                throw refused.isEmpty ? .noAnswer(errors) : .uninitialized(refused, of: endpoints)
+                guard refused.isEmpty else { throw .uninitialized(refused, of: endpoints) }
+                throw lastError ?? CommandError(.unreachable, "no node answers")
             }
             let probe = try probe(endpoints, within: remaining)
-            if probe.nodes.isEmpty, let error = probe.identityError ?? probe.limitError { throw error }
-            if let error = probe.endpointError(areDefault: arguments.hasDefaultEndpoints) { throw error }
+            if let mistake = probe.mistake(areDefault: arguments.hasDefaultEndpoints) { throw mistake }
+            // A node that refuses the connection has said why.
+            if probe.nodes.isEmpty, probe.refusals.isEmpty, probe.failures.contains(where: { $0.cause > .notReady }) {
+                throw probe.error()
+            }
+            // The last probe may have had no time.
+            if !probe.failures.isEmpty || lastError == nil { lastError = probe.error() }
             for endpoint in probe.refusals where !refused.contains(endpoint) { refused.append(endpoint) }
             for index in endpoints.indices {
                 errors[index].error = probe.error(at: endpoints[index]) ?? errors[index].error
@@ -79,10 +87,8 @@ extension ClusterStatus {
 extension ClusterProbe {
     /// Why an endpoint gave no status. Nil if that is not known.
     fileprivate func error(at endpoint: Endpoint) -> LinkError? {
-        if wrongPorts.contains(endpoint) { return LinkError(.refused, "this is not its client port") }
-        if refusals.contains(endpoint) { return LinkError(.refused, "it refuses the request") }
-        if closed.contains(endpoint) { return LinkError(.refused, "the connection ends without an answer") }
-        return dialFailures.first { $0.endpoint == endpoint }.map { LinkError($0.failure) }
+        dialFailures.first { $0.endpoint == endpoint }.map { LinkError($0.failure) }
+            ?? failures.first { $0.address == endpoint.description }.map { LinkError(.refused, $0.detail) }
     }
 }
 
@@ -92,7 +98,7 @@ extension CommandError {
         func list(_ endpoints: [Endpoint]) -> String { endpoints.map(\.description).joined(separator: ", ") }
         let silent = endpoints.filter { !running.contains($0) }
         return CommandError(
-            .unreachable,
+            .notReady,
             "the cluster is not bootstrapped: empty nodes are running at \(list(running))"
                 + (silent.isEmpty ? "" : ", and none answers at \(list(silent))")
                 + ". A new cluster needs all its nodes, and then leasehold init. The log of each says what it waits for"
@@ -109,8 +115,4 @@ extension CommandError {
         return error
     }
 
-    fileprivate static func noAnswer(_ errors: [(address: String, error: LinkError)]) -> CommandError {
-        let list = errors.map { $0.error == .noAnswer ? $0.address : "\($0.address) (\($0.error.text))" }
-        return CommandError(.unreachable, "no node answers at \(list.joined(separator: ", "))")
-    }
 }

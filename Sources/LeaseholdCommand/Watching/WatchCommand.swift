@@ -91,15 +91,16 @@ extension ClientSession {
             }
             if loop.cores[coreIndex].watchServer != nil {
                 (isServed, failsAt) = (true, .never)
-            } else if let error = loop.cores[coreIndex].connectionError,
-                error.code == .authentication, let refusal = CommandError(identityRefusal: error, at: endpoints)
-            {
+            } else if let failure = loop.cores[coreIndex].identityRefusal {
                 let now = SystemClocks.monotonic
-                guard isServed, now < failsAt else { throw refusal }
+                guard isServed, now < failsAt else {
+                    throw CommandError(Refusal([failure], endpointCount: 1, areDefault: false))
+                }
                 failsAt = min(failsAt, now + Self.credentialReplacementTime)
             }
-            if let portError { throw portError }
-            if !isServed, remaining == .zero { throw unservedWatchError }
+            if !isServed, remaining == .zero || loop.cores[coreIndex].settingsRefusal != nil {
+                throw CommandError(loop.cores[coreIndex].unreachableReason)
+            }
         }
     }
 }

@@ -101,11 +101,13 @@ struct APICall: HTTPCall {
     ) throws(HTTPError) -> HTTPResponse? {
         switch (request, answer) {
         case (.cluster, .status(let status)):
+            let outage = status.leader == nil ? core.outage : nil
             return HTTPResponse(
                 .object([
                     ("cluster", .string(core.clusterID.description)),
                     ("log_time", .decimalString(core.newestLogTime.rawValue)),
                     ("has_leader", .bool(status.leader != nil)),
+                    ("outage", .nullable(outage.map { .string($0.message) })),
                 ]))
         case (.records(let read), .records(let found)): return try response(to: read, found.page)
         case (.writeRecord(let write), .outcome(.recordWritten(let version, _, _))):

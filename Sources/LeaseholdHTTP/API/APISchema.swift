@@ -146,7 +146,11 @@ enum APISchema: String, CaseIterable {
                 "roll_call": .one(.decimal), "version": .one(.decimal), "index": .integer,
             ])
 
-        case .cluster: .object(["cluster": .one(.clusterID), "log_time": .one(.decimal), "has_leader": .boolean])
+        case .cluster:
+            .object([
+                "cluster": .one(.clusterID), "log_time": .one(.decimal), "has_leader": .boolean,
+                "outage": .string.orNull,
+            ])
         case .clusterStatus:
             .object([
                 "cluster": .one(.clusterID), "quorum": .boolean, "leader": .integer.orNull, "voters": .integer,

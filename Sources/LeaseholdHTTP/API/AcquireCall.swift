@@ -48,11 +48,11 @@ struct AcquireCall: HTTPCall {
             }
         case (.leaderLost, _):
             // The result shows whether the request may have taken effect.
-            (hasLostLeader, channel.context.timeout) = (true, HTTPLimits.leaderlessWait)
+            hasLostLeader = true
             for request in channel.pending { core.abandon(request, now: now) }
         case (.result(let result), .acquiring):
             if hasLostLeader, case .unknown = result { throw unknownOutcome }
-            let result = hasLostLeader && result == .notDone(.abandoned) ? .notDone(.unreachable(nil)) : result
+            if hasLostLeader, result == .notDone(.abandoned) { throw HTTPError(.unreachable(core.unreachableReason)) }
             guard case .acquired(let claim) = try channel.answer(result, advice: Self.advice) else {
                 throw .unexpectedAnswer
             }

@@ -70,8 +70,8 @@ extension CallChannel {
     func error(for status: ClaimStatus, of claim: ClaimReference) -> HTTPError {
         if case .ended(_, let note) = status, let refusal = note?.jobRefusal { return httpError(refusal) }
         return HTTPError(
-            ErrorReport(notExtended: status, claim.id, of: claim.name, describe: context.describe)
-                ?? .ended(.expired, describe: context.describe))
+            ErrorReport(notExtended: status, claim.id, of: claim.name)
+                ?? ErrorReport(.ended(.expired)))
     }
 
     mutating func renew(

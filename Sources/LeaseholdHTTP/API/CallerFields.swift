@@ -120,9 +120,7 @@ struct ClusterCheckedCall: HTTPCall {
             isChecked = true
             return try call.handle(.begin, &core, now: now)
         case .result(let result): throw failure(result, core)
-        case .leaderLost:
-            channel.context.timeout = HTTPLimits.leaderlessWait
-            throw failure(.notDone(.unreachable(nil)), core)
+        case .leaderLost: throw HTTPError(.unreachable(core.unreachableReason))
         case .watch, .timer: break
         }
         return .wait

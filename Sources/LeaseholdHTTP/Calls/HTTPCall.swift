@@ -58,12 +58,10 @@ package enum CallStep: Sendable {
 package struct CallContext: Sendable {
     /// When the first byte of the request was read, or later. The caller has sent it before.
     package var receivedAt: MonotonicTime
-    /// The nodes of the cluster, for messages.
-    package var endpoints: String
+
     /// How long the cluster may take to answer.
     package var timeout: Nanoseconds
-    /// The phrases for errors of the cluster.
-    package var describe: ErrorReport.MessageFormatter
+
     /// The wall clock when the call began, for people.
     package var wallTime = WallTime.zero
     /// A random number, for the ID of a session.
@@ -75,13 +73,10 @@ package struct CallContext: Sendable {
     package var callerID: CallerRequestID?
 
     package init(
-        receivedAt: MonotonicTime, endpoints: String, timeout: Nanoseconds,
-        describe: @escaping ErrorReport.MessageFormatter
+        receivedAt: MonotonicTime, timeout: Nanoseconds
     ) {
         self.receivedAt = receivedAt
-        self.endpoints = endpoints
         self.timeout = timeout
-        self.describe = describe
     }
 }
 
@@ -148,7 +143,7 @@ package struct CallChannel: Sendable {
     }
 
     /// The error for a refusal by the cluster.
-    func httpError(_ error: LeaseError) -> HTTPError { HTTPError(ErrorReport(error, describe: context.describe)) }
+    func httpError(_ error: LeaseError) -> HTTPError { HTTPError(ErrorReport(error)) }
 
     /// Returns the answer of the cluster, or throws the reason why there is none.
     /// - Parameter check: The request that shows the effect of a write with an unknown outcome.
@@ -156,11 +151,7 @@ package struct CallChannel: Sendable {
         switch result {
         case .done(.outcome(.refused(let error))): throw httpError(error)
         case .done(let answer): return answer
-        case .notDone(let reason):
-            let report = ErrorReport(
-                reason, asking: context.endpoints, within: context.timeout, describe: context.describe)
-            // The endpoints of this server are wrong, not those of its client, which would stop retrying.
-            throw report.code == .wrongCluster ? HTTPError(.unreachable, report.message) : HTTPError(report)
+        case .notDone(let reason): throw HTTPError(reason)
         case .unknown: throw HTTPError(ErrorReport.unknownOutcome(shownBy: check))
         }
     }

@@ -16,11 +16,9 @@ extension GatewayCore {
         throws(HTTPError)
     {
         var context = CallContext(
-            receivedAt: connections[id.slot].requestBeganAt ?? now, endpoints: settings.endpointList,
-            timeout: settings.requestTimeout, describe: settings.describe)
-        if case .leasehold(_, .renew, _) = request {
-            context.timeout = leaderlessTimeout(for: http, client: connections[id.slot].client, now) ?? context.timeout
-        }
+            receivedAt: connections[id.slot].requestBeganAt ?? now,
+            timeout: settings.requestTimeout)
+
         context.wallTime = driver.wallTime
         if case .kubernetes(.write) = request, isOfOneClient(http) {
             context.holderWrites = connections[id.slot].holderWrites
@@ -31,21 +29,6 @@ extension GatewayCore {
         if connections[id.slot].call?.channel.isBlocking == true { blockingCount += 1 }
         identities.beginUse(of: connections[id.slot].client)
         continueCall(of: id, .begin, now)
-    }
-
-    /// The short timeout for a request of a library while a leader has been missing for longer than an election takes.
-    ///
-    /// A library gives up silent attempts early. Without a response, it would blame the network for a lost lease.
-    func leaderlessTimeout(for request: HTTPRequest, client: Int, _ now: MonotonicTime) -> Nanoseconds? {
-        guard Self.lacksLeader(&driver[client]), readinessError(now: now) != nil,
-            request.count(of: "leasehold-cluster") > 0
-        else { return nil }
-        return .milliseconds(250)
-    }
-
-    /// - Parameter core: It is not changed. A driver would copy it for a borrow.
-    private static func lacksLeader(_ core: inout ClientCore) -> Bool {
-        core.lastFailure?.cause == .noLeader && core.knownLeader == nil
     }
 
     /// Whether the connection of a request belongs to one client. Only the operator knows: many proxies share their

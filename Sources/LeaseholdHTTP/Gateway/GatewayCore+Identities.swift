@@ -1,6 +1,7 @@
 internal import LeaseModel
 internal import LeaseholdBase
 internal import LeaseholdClientCore
+internal import LeaseholdReports
 internal import LeaseholdWire
 
 /// Who sends a request, and which client acts for that caller.
@@ -62,8 +63,7 @@ extension GatewayCore {
         }
         let own = Self.ownClient
         let check = IdentityCheckRequest(caller.identity, needsRights: access == .withRights)
-        let timeout = leaderlessTimeout(for: request.http, client: own, now) ?? Self.identityCheckTimeout
-        guard let handle = try? driver[own].checkIdentity(check, timeout: timeout, now: now) else {
+        guard let handle = try? driver[own].checkIdentity(check, timeout: Self.identityCheckTimeout, now: now) else {
             throw HTTPError(.overloaded, "nothing was done: this server is checking too many identities")
         }
         driver.scheduleTurn(of: own)
@@ -93,13 +93,11 @@ extension GatewayCore {
         }
     }
 
+    /// The error never has the code of this server's own trouble, which a caller would take for its own.
     private var failedCheckError: HTTPError {
-        let cause = driver.dialFailure ?? driver[Self.ownClient].connectionError?.message
-        let advice = cause.map { "the last error of this server's own connections was: \($0)" }
-        return HTTPError(
-            .notReady,
-            "nothing was done: no leader at \(settings.endpointList) could check the identity; "
-                + (advice ?? "leasehold status shows which nodes answer"))
+        if let outage = driver[Self.ownClient].outage { return HTTPError(ErrorReport(outage)) }
+        let cause = driver.dialFailure ?? driver[Self.ownClient].unreachableReason.message
+        return HTTPError(.notReady, "nothing was done: no leader could check the identity: \(cause)")
     }
 
     // MARK: Clients
@@ -142,8 +140,8 @@ extension GatewayCore {
     /// Ends the calls and event streams of callers that were blocked, or whose credential was revoked.
     mutating func removeRefusedClients(among used: [Int], _ now: MonotonicTime) {
         for client in used where identities.contains(client) {
-            guard let error = driver[client].connectionError, error.code == .authentication else { continue }
-            let refusal = HTTPError.unauthenticated(error.message)
+            guard let failure = driver[client].identityRefusal else { continue }
+            let refusal = HTTPError.unauthenticated(failure.detail)
             clients[client].refusal = refusal
             for case let watch? in clients[client].watches {
                 if connections[watch.connection.slot].call == nil {

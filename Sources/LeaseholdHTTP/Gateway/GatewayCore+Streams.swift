@@ -30,7 +30,7 @@ extension GatewayCore {
         } catch {
             release(.streams, of: id)
             if case .invalid(let reason) = error {
-                throw HTTPError(ErrorReport(reason, describe: settings.describe))
+                throw HTTPError(ErrorReport(reason))
             }
             throw Self.tooManyStreams
         }
@@ -80,7 +80,7 @@ extension GatewayCore {
             }
             stream.format.encode(events, into: &output, isChunked: isChunked)
         case .refused(let error):
-            return endStream(of: id, with: ErrorReport(error, describe: settings.describe), now)
+            return endStream(of: id, with: ErrorReport(error), now)
         }
         sendToStream(id, now)
     }

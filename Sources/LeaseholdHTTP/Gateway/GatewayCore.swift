@@ -114,7 +114,7 @@ package struct GatewayCore {
         guard settings.isInNode ? !driver.isNodeReady : !probe.reachesLeader(now: now) else { return nil }
         let message =
             settings.isInNode
-            ? "the node is not a voter that has caught up and reaches a leader; leasehold node health --ready says why"
+            ? "the node is not ready; leasehold node health --ready says why"
             : "this gateway reaches no leader; leasehold status shows which nodes answer"
         return HTTPError(.notReady, message)
     }

@@ -1,6 +1,5 @@
 package import LeaseholdBase
 package import LeaseholdClientCore
-package import LeaseholdReports
 
 package struct GatewaySettings: Sendable {
     /// The client addresses of the nodes.
@@ -9,8 +8,7 @@ package struct GatewaySettings: Sendable {
     package let policy: HTTPOriginPolicy
     /// The version of the program, for metrics.
     package let version: String
-    /// The phrases for errors of the cluster.
-    package let describe: ErrorReport.MessageFormatter
+
     /// Whether the gateway runs in the process of a node.
     package var isInNode = false
     /// Whether no proxy is in front of the gateway, so that each connection belongs to one client.
@@ -21,15 +19,10 @@ package struct GatewaySettings: Sendable {
     /// The limit on identities with channels to the nodes.
     package var maxIdentities = HTTPLimits.callers
 
-    /// The nodes, for messages.
-    let endpointList: String
-
     package init(
-        endpoints: [String], policy: HTTPOriginPolicy, version: String,
-        describe: @escaping ErrorReport.MessageFormatter
+        endpoints: [String], policy: HTTPOriginPolicy, version: String
     ) {
-        (self.endpoints, self.policy, self.version, self.describe) = (endpoints, policy, version, describe)
-        endpointList = endpoints.joined(separator: ",")
+        (self.endpoints, self.policy, self.version) = (endpoints, policy, version)
     }
 
     /// Creates a client of the cluster from two random numbers.
@@ -41,6 +34,7 @@ package struct GatewaySettings: Sendable {
         client.watchedBytesPerTurn = HTTPLimits.workPerTurn / 8
         client.prefersLeader = true
         client.surveysEndpoints = true
+        client.failsDuringOutage = true
         // That is its own node, which announces the successor of a frozen leader.
         client.beginsAtFirstEndpoint = isInNode
         client.callerTTL = HTTPLimits.survivingTTL

@@ -1,4 +1,5 @@
 package import LeaseholdBase
+internal import LeaseholdClientCore
 package import LeaseholdReports
 
 /// Why a request fails, with the status of the response.
@@ -20,6 +21,17 @@ package struct HTTPError: Error, Sendable {
     package init(_ report: ErrorReport) {
         status = report.code.traits.httpStatus.flatMap { HTTPStatus(rawValue: $0) } ?? .internalError
         self.report = report
+    }
+
+    /// The request was not done.
+    init(_ reason: NotDone) {
+        let report = ErrorReport(reason)
+        // The endpoints of this server are wrong, not those of its client, which would stop retrying.
+        if case .unreachable = reason, report.code == .wrongCluster || report.code == .usage {
+            self.init(.unreachable, report.message)
+        } else {
+            self.init(report)
+        }
     }
 
     /// The bytes are not a valid request.

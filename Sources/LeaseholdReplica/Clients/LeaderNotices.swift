@@ -13,15 +13,15 @@ struct LeaderNotices: Sendable {
     /// When the next slice is due.
     var deadline: MonotonicTime { nextSlot == nil ? .never : pacer.deadline }
 
-    /// Begins again with the first client, because another node leads.
+    /// Begins again with the first client, because another node leads, or an outage has begun.
     mutating func restart() { nextSlot = 0 }
 
-    /// Notifies the next clients, if that is due. Stops if the leader was lost in the meantime.
+    /// Notifies the next clients, if that is due. Stops if an election has begun in the meantime.
     mutating func sendSlice(
         of count: Int, naming leader: LeaderHint, to sessions: borrowing SessionTable, now: MonotonicTime,
         _ output: inout TurnOutput
     ) {
-        if leader.node == nil { nextSlot = nil }
+        if leader.node == nil, leader.outage == nil { nextSlot = nil }
         guard let first = nextSlot, pacer.admitSlice(now: now) else { return }
         #if PLANTED_BUGS
         let count = planted(.noticesInOneTurn) ? sessions.slotCount : count

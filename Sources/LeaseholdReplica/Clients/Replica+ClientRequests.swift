@@ -76,8 +76,10 @@ extension Replica {
     ) throws(ByteDecodingError) {
         let request = try ClientRequestView(decoding: body)
         let requester = Requester(connection: session.connection, correlation: request.correlation)
-        guard isInitialized || request.operation == .initialize, stopState != .stopped else {
-            return refuseRequest(requester, with: Refusal(.notReady, retryAfter: retryDelay))
+        guard stopState != .stopped else { return refuseRequest(requester, with: .stopping) }
+        guard isInitialized || request.operation == .initialize else {
+            let refusal = Refusal(.notReady, retryAfter: retryDelay, message: "\(LeaderHint.Outage.noCluster)")
+            return refuseRequest(requester, with: refusal)
         }
         if peers.isWithdrawn, automation.value.fault == .stateDiverged, request.operation != .status {
             let refusal = Refusal(.notReady, retryAfter: retryDelay, message: "the state of this node has diverged")
@@ -194,6 +196,9 @@ extension Replica {
 }
 
 extension Refusal {
+    static var stopping: Refusal {
+        Refusal(.notReady, retryAfter: ReplicaLimits.retryDelay, message: "the node is stopping")
+    }
     static var unreadable: Refusal { Refusal(.malformed, message: "the request cannot be read") }
 }
 

@@ -22,29 +22,29 @@ extension Refusal {
         case .notLeader, .transferring, .nothingCommittedInTerm: self.init(.notReady, retryAfter: retryAfter)
         case .changeInProgress(let index):
             self.init(
-                .changeInProgress, retryAfter: retryAfter, message: "the change of entry \(index) is not over yet")
-        case .unchanged: self.init(.memberRefused, message: "that changes nothing")
-        case .alreadyMember(let node): self.init(.memberRefused, message: "there is a node \(node) already")
-        case .unknownMember(let node): self.init(.memberUnknown, message: "there is no node \(node)")
-        case .alreadyVoter(let node): self.init(.memberRefused, message: "node \(node) votes already")
+                .inProgress, retryAfter: retryAfter, message: "the change of entry \(index) is not over yet")
+        case .unchanged: self.init(.usage, message: "that changes nothing")
+        case .alreadyMember(let node): self.init(.usage, message: "there is a node \(node) already")
+        case .unknownMember(let node): self.init(.notFound, message: "there is no node \(node)")
+        case .alreadyVoter(let node): self.init(.usage, message: "node \(node) votes already")
         case .namedTwice(let node): self.init(.malformed, message: "node \(node) is named twice")
         case .invalidMember(let node):
-            self.init(.memberRefused, message: "node \(node) has no id or no directory of its own")
+            self.init(.usage, message: "node \(node) has no id or no directory of its own")
         case .idUsed(let highest):
             self.init(
-                .memberRefused,
+                .usage,
                 message: "an id is used once only: that of a new node is greater than \(highest), say "
                     + "\(highest.rawValue + 1)")
-        case .invalidAddress: self.init(.memberRefused, message: "an address is empty or too long")
-        case .addressTaken(let node): self.init(.memberRefused, message: "node \(node) has that address")
-        case .tooManyMembers: self.init(.memberRefused, message: "there are as many nodes as there can be")
-        case .noVoters: self.init(.losesQuorum, message: "no voter would be left")
+        case .invalidAddress: self.init(.usage, message: "an address is empty or too long")
+        case .addressTaken(let node): self.init(.usage, message: "node \(node) has that address")
+        case .tooManyMembers: self.init(.usage, message: "there are as many nodes as there can be")
+        case .noVoters: self.init(.forceRequired, message: "no voter would be left")
         case .notCaughtUp(let node, let behind):
             self.init(
-                .notCaughtUp, retryAfter: retryAfter,
+                .inProgress, retryAfter: retryAfter,
                 message: "node \(node) does not keep up yet: it is \(behind) entries behind")
         case .unresponsive(let node):
-            self.init(.notCaughtUp, retryAfter: retryAfter, message: "node \(node) does not answer")
+            self.init(.inProgress, retryAfter: retryAfter, message: "node \(node) does not answer")
         }
     }
 }

@@ -27,7 +27,7 @@ extension MembershipOperations {
             return .refused(refusal)
         }
         if let pending = change {
-            return .retryLater(.changeInProgress, "another change is under way: \(pending.change.summary)")
+            return .retryLater(.inProgress, "another change is under way: \(pending.change.summary)")
         }
         begin(request.change, isForced: request.isForced, requester, as: identity, now: now)
         return nil
@@ -39,7 +39,7 @@ extension MembershipOperations {
         let reasons = request.promoted.compactMap { node in
             peers[node]?.knownLevel.flatMap { levels.conflict(with: $0, of: node) }
         }
-        return reasons.first.map { Refusal(.levelUnsupported, message: $0) }
+        return reasons.first.map { Refusal(.notSupported, message: $0) }
     }
 
     /// The change that is not in the log yet, once the rights of its identity are known.
@@ -65,7 +65,7 @@ extension MembershipOperations {
         case .pending:
             output.hit(.membershipChangeAwaitsVoters)
             return nil
-        case .failed(let reason): return .refused(Refusal(.losesQuorum, message: reason))
+        case .failed(let reason): return .refused(Refusal(.forceRequired, message: reason))
         }
         switch raft.proposeMembershipChange(pending.change, requestedBy: pending.identity.description, now: now) {
         case .appended:
@@ -103,7 +103,7 @@ extension MembershipOperations {
 }
 
 extension OperationResult {
-    static func retryLater(_ code: RefusalCode, _ message: String) -> OperationResult {
+    static func retryLater(_ code: ErrorCode, _ message: String) -> OperationResult {
         .refused(Refusal(code, retryAfter: ReplicaLimits.retryDelay, message: message))
     }
 }

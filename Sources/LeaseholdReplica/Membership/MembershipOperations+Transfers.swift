@@ -16,7 +16,7 @@ extension MembershipOperations {
         if request.target == own || request.target == nil && request.source ?? own != own { return .transferred }
         guard request.target.map(voters.contains) ?? (voters != [own]) else {
             let message = request.target.map { "node \($0) is no voter of this cluster" } ?? "there is no other voter"
-            return .refused(Refusal(.memberUnknown, message: message))
+            return .refused(Refusal(.notFound, message: message))
         }
         guard transfer == nil, !raft.isTransferring else { return .retryLater(.overloaded, "a hand-over is under way") }
         transfer = PendingTransfer(requester: requester, target: request.target)
@@ -44,7 +44,7 @@ extension MembershipOperations {
             }
             return causes.joined(separator: "; ")
         }
-        if case .failed(let reason) = result { return .refused(Refusal(.memberRefused, message: reason)) }
+        if case .failed(let reason) = result { return .refused(Refusal(.usage, message: reason)) }
         guard result == .passed else { return nil }
         raft.step(.transferLeadership(to: target), now: now, into: &effects)
         // The election may take one timeout, and the new leader's first message another.
@@ -58,7 +58,7 @@ extension MembershipOperations {
         if raft.isLeader {
             guard !raft.isTransferring else { return nil }
             output.hit(.leadershipTransferFailed)
-            return .refused(Refusal(.transferFailed, message: "the other node has not taken over in time"))
+            return .refused(Refusal(.outcomeUnknown, message: "the other node has not taken over in time"))
         }
         guard announcedLeader != nil else { return now >= expiresAt ? .outcomeUnknown : nil }
         output.hit(.leadershipTransferred)

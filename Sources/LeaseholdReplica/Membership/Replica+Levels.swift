@@ -32,18 +32,18 @@ extension Replica {
     func refusal(ofRaiseTo level: UInt64) -> Refusal? {
         guard raft.hasCommittedInTerm else { return Refusal(.notReady, retryAfter: retryDelay) }
         guard raft.membershipChangeInProgress == nil, operations.change == nil else {
-            return Refusal(.changeInProgress, retryAfter: retryDelay, message: "the nodes are being changed")
+            return Refusal(.inProgress, retryAfter: retryDelay, message: "the nodes are being changed")
         }
         for member in raft.membership.members {
             guard let supported = peers.currentLevel(of: member.id, ownLevel: configuration.knownLevel) else {
                 let message =
                     "node \(member.id) is not connected to the leader, and may return with a version that does not "
                     + "support level \(level): start it, or remove it"
-                return Refusal(.levelUnsupported, message: message)
+                return Refusal(.notSupported, message: message)
             }
             guard supported >= level else {
                 let message = "node \(member.id) supports levels up to \(supported), not \(level): upgrade it first"
-                return Refusal(.levelUnsupported, message: message)
+                return Refusal(.notSupported, message: message)
             }
         }
         return nil

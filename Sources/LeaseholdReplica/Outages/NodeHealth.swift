@@ -2,6 +2,7 @@ internal import LeaseholdBase
 
 /// What this node observes about its own condition, for clients and for the operator's log.
 struct NodeHealth: Sendable {
+    let startedAt: MonotonicTime
     /// How old this node's state may be.
     var staleness: StalenessTracker
     /// Until when this node is ready.
@@ -21,6 +22,7 @@ struct NodeHealth: Sendable {
 
     /// - Parameter level: The current command level, which needs no log line.
     init(electionTimeout: Nanoseconds, level: UInt64, startedAt now: MonotonicTime) {
+        startedAt = now
         staleness = StalenessTracker(startedAt: now)
         outages = OutageMonitor(electionTimeout: electionTimeout)
         loggedLevel = level

@@ -9,6 +9,8 @@ struct OutageMonitor: Sendable {
     /// A follower may have to receive a long log, or wait for a slow disk.
     static let stallReportAfter: Nanoseconds = .seconds(10)
 
+    /// Whether the clients were told that this node lacks a leader.
+    var isAnnounced = false
     var leader: Outage
     var quorum = Outage(reportAfter: reportAfter)
     /// One for each link.

@@ -10,6 +10,8 @@ extension Replica {
         guard isInitialized, stopState == .running, !peers.isWithdrawn, raft.membershipRole != .nonMember else {
             return
         }
+        let isInOutage = outage != nil
+        if !exchange(&health.outages.isAnnounced, with: isInOutage), isInOutage { leaderNotices.restart() }
         reportPeers(now: now)
         reportQuorum(now: now)
         reportLeader(now: now)

@@ -15,6 +15,18 @@ extension Replica {
             ? health.readiness.readyUntil(applied: appliedIndex) : .zero
     }
 
+    /// Why this node cannot serve, if an election does not explain it.
+    var outage: LeaderHint.Outage? {
+        guard isInitialized else { return .noCluster }
+        // An election may need several timeouts.
+        let patience = max(.zero, configuration.electionTimeout * 4 - NodeReadiness.timeout)
+        let since = max(health.readiness.reachableUntil, health.startedAt + NodeReadiness.timeout)
+        guard raft.leader == nil, turn.endedAt >= since + patience else { return nil }
+        let voters = raft.membership.voters
+        let reached = voters.count { $0 == configuration.id || peers.connection(to: $0) != nil }
+        return .noQuorum(reached: UInt8(clamping: reached), voters: UInt8(clamping: voters.count))
+    }
+
     /// Which voters count. Nil unless this node leads.
     var verdict: VoterHealth? { raft.isLeader ? VoterHealth(raft, peers, isDiskLow: journal.isDiskLow) : nil }
 

@@ -29,7 +29,7 @@ extension Replica {
             }
             propose(view, bytes, requester, as: identity, now: now)
         } catch {
-            let code: RefusalCode = error == .unsupported ? .notSupported : .malformed
+            let code: ErrorCode = error == .unsupported ? .notSupported : .malformed
             refuseRequest(requester, with: Refusal(code, message: "the command cannot be read"))
         }
     }

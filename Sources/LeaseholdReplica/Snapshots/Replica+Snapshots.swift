@@ -25,11 +25,11 @@ extension Replica {
     mutating func handleSnapshotRequest(_ body: RawSpan, _ requester: Requester, now: TimeReading) {
         let request: SnapshotRequest
         do throws(ByteDecodingError) { request = try SnapshotRequest(decoding: body) } catch {
-            let code: RefusalCode = error == .unsupported ? .notSupported : .malformed
+            let code: ErrorCode = error == .unsupported ? .notSupported : .malformed
             return refuseRequest(requester, with: Refusal(code, message: "the request cannot be read"))
         }
         guard stopState == .running else {
-            return refuseRequest(requester, with: Refusal(.shuttingDown, retryAfter: retryDelay))
+            return refuseRequest(requester, with: .stopping)
         }
         let context = context(at: now.monotonic)
         switch request {

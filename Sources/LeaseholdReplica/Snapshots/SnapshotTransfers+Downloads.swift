@@ -58,7 +58,7 @@ extension SnapshotTransfers {
         creation.request(index, now: context.now)
         guard creation.timeWithoutProgress(at: context.now) < timeout else {
             let message = "its snapshot has made no progress for \(timeout); check its disk"
-            output.refuse(requester, with: Refusal(.snapshotGone, message: message), context)
+            output.refuse(requester, with: Refusal(.backupInterrupted, message: message), context)
             return false
         }
         // The previous snapshot must be installed first, which needs another batch in the journal. And a damaged
@@ -67,7 +67,7 @@ extension SnapshotTransfers {
         let current = journal.snapshot?.id
         let needsEntry =
             journal.hasPendingInstall || isDamaged(current) && context.applied.index <= current?.lastIndex ?? .zero
-        let code: RefusalCode = needsEntry && !context.isLeader ? .notReady : .snapshotInProgress
+        let code: ErrorCode = needsEntry && !context.isLeader ? .notReady : .inProgress
         let message = "a snapshot of entry \(index) is being taken"
         output.refuse(
             requester, with: Refusal(code, retryAfter: SnapshotCreation.retryDelay, message: message), context)
@@ -100,7 +100,7 @@ extension SnapshotTransfers {
         _ requester: Requester, _ message: String, _ context: NodeContext, _ output: inout TurnOutput
     ) {
         output.hit(.downloadOutdated)
-        output.refuse(requester, with: Refusal(.snapshotGone, message: message), context)
+        output.refuse(requester, with: Refusal(.backupInterrupted, message: message), context)
     }
 
     /// Reads the next chunk for a client, if it is due.

@@ -15,11 +15,11 @@ extension Replica {
             ? request.text.namePrefixError : request.text.leaseNameError
         if let nameError { return refuseInvalidRequest(requester, with: nameError) }
         guard stopState == .running else {
-            return refuseRequest(requester, with: Refusal(.shuttingDown, retryAfter: retryDelay))
+            return refuseRequest(requester, with: .stopping)
         }
         if watches.count(of: requester.connection) >= ReplicaLimits.watchesPerConnection {
             let message = "one connection has no more than \(ReplicaLimits.watchesPerConnection) watches"
-            return refuseRequest(requester, with: Refusal(.tooManyWatches, message: message))
+            return refuseRequest(requester, with: Refusal(.overloaded, message: message))
         }
         guard watches.count < configuration.admissionLimits.watches else {
             output.hit(.watchRefused)
@@ -30,7 +30,7 @@ extension Replica {
         let owner = Identity.Kind(of: identity) == .administrator ? RawSpan() : identity
         guard watches.watchers.count(ownedBy: owner) < ReplicaLimits.watchesPerIdentity else {
             let message = "one identity has no more than \(ReplicaLimits.watchesPerIdentity) watches at a node"
-            return refuseRequest(requester, with: Refusal(.tooManyWatches, message: message))
+            return refuseRequest(requester, with: Refusal(.overloaded, message: message))
         }
         startWatch(request, requester, ownedBy: owner, now: now)
     }

@@ -5,7 +5,7 @@ package struct ErrorReport: Error, Sendable {
     /// The stable code for scripts.
     package let code: ErrorCode
     /// The class of the code, or the one that a newer node has sent.
-    package private(set) var errorClass: ErrorClass
+    package internal(set) var errorClass: ErrorClass
     /// The message for people: a sentence without a full stop.
     package let message: String
     /// Further keys of the JSON form.
@@ -16,12 +16,6 @@ package struct ErrorReport: Error, Sendable {
         errorClass = code.errorClass
         self.message = message
         self.details = details
-    }
-
-    /// An error of a newer node.
-    init(unrecognized errorClass: ErrorClass, _ message: String) {
-        self.init(.unrecognized, message)
-        self.errorClass = errorClass
     }
 
     package var json: JSON {

@@ -68,7 +68,7 @@ extension Server {
         replica.closed(connection, now: now)
         switch found {
         case .plaintext:
-            refuse(connection, .tlsRequired, "this node accepts only TLS: use --tls DIR or LEASEHOLD_TLS", now)
+            refuse(connection, .tlsRequired, "this node accepts only TLS", now)
         case .tls:
             loop.send(UnexpectedProtocol.tlsNotSpokenAlert, to: connection)
             loop.close(connection)

@@ -2,12 +2,38 @@ package import LeaseholdBase
 
 /// The current leader, as far as one node knows.
 package struct LeaderHint: Hashable, Sendable {
+    /// Why a node knows no leader, if that is more than an election.
+    package enum Outage: Hashable, Sendable, CustomStringConvertible {
+        /// Its data directory is empty.
+        case noCluster
+        /// It has lacked a leader for longer than an election takes, and is connected to this many voters, including
+        /// itself.
+        case noQuorum(reached: UInt8, voters: UInt8)
+
+        /// The cause, and what to do next.
+        package var description: String {
+            switch self {
+            case .noCluster:
+                "the node belongs to no cluster yet: for a new cluster, start all nodes and run leasehold init; "
+                    + "otherwise it waits to join"
+            case .noQuorum(let reached, let voters) where reached > voters / 2:
+                "no majority elects a leader, although the node reaches \(reached) of \(voters) voters; see "
+                    + "leasehold status"
+            case .noQuorum(let reached, let voters):
+                "no majority: the node reaches \(reached) of \(voters) voters, including itself; start or connect the "
+                    + "others, and see leasehold status"
+            }
+        }
+    }
+
     /// The leader's ID. Nil if no leader is known.
     package var node: NodeID?
     /// Where clients reach the leader. Empty if no leader is known.
     package var clientAddress: String
     /// The leader's term. Of two hints, the one with the greater term is newer.
     package var term: Term
+    /// Only without a leader.
+    package private(set) var outage: Outage?
 
     package init(node: NodeID?, clientAddress: String, term: Term = .zero) {
         self.node = node
@@ -15,13 +41,26 @@ package struct LeaderHint: Hashable, Sendable {
         self.term = term
     }
 
+    package init(_ outage: Outage) {
+        self = .none
+        self.outage = outage
+    }
+
     /// No leader is known.
     package static let none = LeaderHint(node: nil, clientAddress: "")
 
+    /// Layout: node 8, term 8, address. Without a node, the kind of the outage, the reached voters and all voters follow,
+    /// one byte each.
     func encode(into bytes: inout [UInt8]) {
         bytes.append(uint64: node?.rawValue ?? 0)
         bytes.append(uint64: term.rawValue)
         bytes.append(shortText: clientAddress)
+        guard node == nil else { return }
+        switch outage {
+        case nil: bytes += [0, 0, 0]
+        case .noCluster: bytes += [1, 0, 0]
+        case .noQuorum(let reached, let voters): bytes += [2, reached, voters]
+        }
     }
 
     init(decoding reader: inout ByteReader) throws(ByteDecodingError) {
@@ -29,6 +68,9 @@ package struct LeaderHint: Hashable, Sendable {
         node = id == 0 ? nil : NodeID(id)
         term = Term(try reader.uint64())
         clientAddress = try reader.shortText(upTo: WireLimits.addressBytes)
+        guard node == nil else { return }
+        let (kind, reached, voters) = (try reader.byte(), try reader.byte(), try reader.byte())
+        outage = kind == 1 ? .noCluster : kind == 2 ? .noQuorum(reached: reached, voters: voters) : nil
     }
 }
 

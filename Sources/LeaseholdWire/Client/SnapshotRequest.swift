@@ -24,11 +24,11 @@ package struct SnapshotReference: Hashable, Sendable {
 ///     begin   | 1 u8 | at least u64 | timeout u64 |
 ///     chunk   | 2 u8 | index u64 | term u64 | bytes u64 | checksum u32 | offset u64 | count u32 |
 ///
-/// The response is a ``SnapshotResponse``, or a refusal with ``RefusalCode/snapshotInProgress`` or
-/// ``RefusalCode/snapshotGone``.
+/// The response is a ``SnapshotResponse``, or a refusal with `inProgress` or
+/// `backupInterrupted`.
 package enum SnapshotRequest: Hashable, Sendable {
     /// Requests the newest snapshot. If its index is too low, the node creates a new one. Retries are safe.
-    /// If that makes no progress for `timeout`, it refuses with ``RefusalCode/snapshotGone``.
+    /// If that makes no progress for `timeout`, it refuses with `backupInterrupted`.
     case begin(atLeast: LogIndex, timeout: Nanoseconds = .seconds(10))
     /// Requests up to `count` bytes of the snapshot from an offset on.
     case chunk(SnapshotReference, offset: Int, count: Int)

@@ -16,7 +16,7 @@ struct SnapshotDownloadHarness {
         /// How many requests arrive before the node has created a snapshot.
         var requestsUntilSnapshot = 2
         /// The node refuses all requests with this code.
-        var refusal: RefusalCode?
+        var refusal: ErrorCode?
         /// The node answers no request, but keeps its connections.
         var isSilent = false
         /// How many requests for a snapshot the node got.
@@ -157,7 +157,7 @@ struct SnapshotDownloadHarness {
     private mutating func answer(
         _ requestCount: SnapshotRequest, _ request: SentRequest, by node: Int, into frame: inout [UInt8]
     ) {
-        func refuse(_ code: RefusalCode) {
+        func refuse(_ code: ErrorCode) {
             Refusal(code, retryAfter: .milliseconds(100)).encodeFrame(
                 client.makeHeader(request, .refused), into: &frame)
         }
@@ -171,10 +171,10 @@ struct SnapshotDownloadHarness {
             }
             nodes[node].requestsUntilSnapshot -= 1
             if nodes[node].requestsUntilSnapshot == 0 { nodes[node].snapshot = Self.snapshot(nodes[node].applied) }
-            refuse(.snapshotInProgress)
+            refuse(.inProgress)
         case .chunk(let reference, let offset, let count):
             guard let snapshot = nodes[node].snapshot, snapshot.reference == reference else {
-                return refuse(.snapshotGone)
+                return refuse(.backupInterrupted)
             }
             let chunk = Array(snapshot.bytes[offset..<min(offset + count, snapshot.bytes.count)])
             SnapshotResponse.encodeFrame(chunk: chunk.span.bytes, at: offset, of: reference, header, into: &frame)

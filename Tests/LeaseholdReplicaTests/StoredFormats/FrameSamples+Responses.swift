@@ -205,7 +205,7 @@ extension FrameSamples {
         for kind in [ResponseKind.notLeader, .transferred, .attemptOutcomeUnknown] {
             response(kind, [leader], frame: { $0.encodeFrame($1, as: kind, into: &$2) }, { try .init(decoding: $0) })
         }
-        let refusals = RefusalCode.allCases.enumerated().map {
+        let refusals = ErrorCode.allCases.enumerated().map {
             Refusal($1, scope: Refusal.Scope.allCases[$0 % 3], retryAfter: .seconds(1), message: "é")
         }
         response(.refused, refusals, frame: { $0.encodeFrame($1, into: &$2) }, { try .init(decoding: $0) })

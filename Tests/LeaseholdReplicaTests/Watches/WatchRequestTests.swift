@@ -111,7 +111,7 @@ struct WatchRequestTests {
         for _ in 0..<ReplicaLimits.watchesPerConnection { _ = try node.request(.watch, body(.prefix("a"))) }
         let response = try node.request(.watch, body(.prefix("a")))
         let refused = try #require(response)
-        #expect(try Refusal(decoding: refused.body.span.bytes).code == .tooManyWatches)
+        #expect(try Refusal(decoding: refused.body.span.bytes).code == .overloaded)
         node.replica.closed(node.client, now: node.now)
         #expect(node.replica.watchCount == 0 && node.replica.watches.watchers.topics.allSatisfy(\.watches.isEmpty))
     }

@@ -1,0 +1,81 @@
+internal import LeaseholdBase
+package import LeaseholdWire
+
+/// What has kept the client from the leader since the last outcome of a command.
+extension ClientCore {
+    /// The most telling failure. Of equal ones, the newest.
+    package var lastFailure: EndpointFailure? { failures.reversed().max { $0.cause < $1.cause } }
+
+    /// Why no node serves the client.
+    package var unreachableReason: Refusal {
+        // A short timeout can end before that of the dial.
+        let dialed = connections.endpoints.filter { endpoint in
+            endpoint.connectingSince != nil && !failures.contains { $0.address == endpoint.address }
+        }
+        return Refusal(
+            failures + dialed.map { .silence(at: $0.address) }, endpointCount: connections.endpoints.count,
+            areDefault: configuration.hasDefaultEndpoints && !refusals.wasAccepted)
+    }
+
+    /// Why all endpoints keep refusing the client. Nil if one may accept it.
+    package var settingsRefusal: Refusal? { refusals.isUnanimous ? unreachableReason : nil }
+
+    /// The failure at a node that refuses the client's identity.
+    package var identityRefusal: EndpointFailure? { failures.first { $0.cause == .unauthenticated } }
+
+    /// Why the cluster cannot serve, if a node has said that, and no other one leads to a leader.
+    package var outage: Refusal? {
+        guard connections.leader == nil, failures.count >= connections.endpoints.count else { return nil }
+        return failures.contains { $0.cause == .noQuorum } || lastFailure?.cause == .notReady ? unreachableReason : nil
+    }
+
+    /// Replaces the failure of an endpoint. The answer of a node counts until that node becomes unreachable.
+    mutating func record(_ failure: EndpointFailure, at endpoint: Int) {
+        var failure = failure
+        failure.address = connections.endpoints[endpoint].address
+        let earlier = self.failure(at: endpoint)
+        if let earlier, failure.cause == .unconfirmed, earlier.cause > .unconfirmed { return }
+        // A discovered endpoint may have been replaced.
+        let endpoints = connections.endpoints
+        failures.removeAll { old in old.address == failure.address || !endpoints.contains { $0.address == old.address }
+        }
+        failures.append(failure)
+    }
+
+    /// Updates the failure of an endpoint after its node has said whether it knows a leader.
+    mutating func recordFailure(in hint: LeaderHint, at endpoint: Int) {
+        if let outage = hint.outage {
+            hasOutageReport = configuration.failsDuringOutage
+            return record(EndpointFailure(outage == .noCluster ? .notReady : .noQuorum, "\(outage)"), at: endpoint)
+        }
+        guard hint.node != nil else {
+            return record(EndpointFailure(.noLeader, "the node knows no leader"), at: endpoint)
+        }
+        guard let earlier = failure(at: endpoint), earlier.cause != .unconfirmed else { return }
+        failures.removeAll { $0.address == earlier.address }
+        // A leader that commits nothing still answers pings.
+        if earlier.detail == EndpointFailure.timeout {
+            record(EndpointFailure(.unconfirmed, earlier.detail), at: endpoint)
+        }
+    }
+
+    func failure(at endpoint: Int) -> EndpointFailure? {
+        failures.first { $0.address == connections.endpoints[endpoint].address }
+    }
+
+    /// Completes the requests that only wait for a leader, if a node has just reported an ``outage``.
+    /// - Complexity: O(requests)
+    mutating func failRequestsInOutage() {
+        hasOutageReport = false
+        guard let outage else { return }
+        for index in requests.indices where requests[index].phase == .ready || requests[index].phase == .backingOff {
+            let request = requests[index]
+            // A caller that cannot follow its claims renews them instead, so it must not get the result at once.
+            guard !request.isQueued, !request.kind.isInternal, request.kind != .followClaims,
+                request.pinnedEndpoint < 0,
+                !request.allowsStale || request.failures > 0
+            else { continue }
+            completeUnanswered(index, .unreachable(outage))
+        }
+    }
+}

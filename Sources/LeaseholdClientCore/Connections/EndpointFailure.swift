@@ -1,0 +1,171 @@
+package import LeaseholdBase
+package import LeaseholdWire
+
+/// Why an endpoint has not served a client.
+package struct EndpointFailure: Hashable, Sendable, CustomStringConvertible {
+    /// A later case explains more: if two of three nodes are down, the answer of the third one is the cause.
+    package enum Cause: Hashable, Comparable, Sendable {
+        /// The connection has ended or failed, for a reason without a case of its own.
+        case closed
+        case silent
+        case unresolved
+        case notListening
+        /// The port is for HTTP or for other nodes.
+        case wrongPort
+        /// The node belongs to no cluster, or cannot check the identity.
+        case notReady
+        /// The node answers, but it has refused the attempt or was too slow.
+        case unconfirmed
+        case noLeader
+        case otherCluster
+        /// The node has no protocol version in common with the client.
+        case incompatible
+        case tlsNotSpoken
+        /// The node accepts only TLS, or a credential would be sent without it.
+        case tlsRequired
+        /// The client does not accept the node's certificate.
+        case untrusted
+        /// The node does not accept the client's identity.
+        case unauthenticated
+        case noQuorum
+
+        /// Whether the endpoint will refuse the client until a setting is changed.
+        var isAboutSettings: Bool { self == .wrongPort || (.incompatible ... .unauthenticated).contains(self) }
+
+        /// Whether a node has answered on an established connection.
+        var isAnswer: Bool { self > .wrongPort && self != .tlsNotSpoken && self != .untrusted }
+
+        /// The only classification of failed connections.
+        var errorCode: ErrorCode {
+            switch self {
+            case .closed, .silent, .unresolved, .notListening, .unconfirmed, .noLeader: .unreachable
+            case .wrongPort: .usage
+            case .notReady: .notReady
+            case .otherCluster: .wrongCluster
+            case .incompatible: .notSupported
+            case .tlsNotSpoken: .tlsNotSpoken
+            case .tlsRequired: .tlsRequired
+            case .untrusted: .untrustedNode
+            case .unauthenticated: .unauthenticated
+            case .noQuorum: .noQuorum
+            }
+        }
+
+        /// What to do next. Empty if the node says that itself.
+        package var advice: String {
+            switch self {
+            case .closed, .notListening: "check the addresses, and that the nodes are running"
+            case .silent: "check the addresses, the network and firewalls"
+            case .unresolved: "correct the name or its DNS record"
+            case .wrongPort:
+                "give the client port, 7401 by default, and not the HTTP or peer port: an endpoint is HOST[:PORT[:HTTP_PORT]]"
+            case .unconfirmed, .noLeader: "leasehold status shows which nodes answer"
+            case .otherCluster: "give the endpoints of one cluster, and see leasehold status"
+            case .incompatible: "upgrade the older side"
+            case .tlsNotSpoken: "remove LEASEHOLD_TLS, --tls or the setting tls, or start the nodes with --tls DIR"
+            case .tlsRequired: "name a certificate folder in LEASEHOLD_TLS, --tls DIR or the setting tls"
+            case .untrusted: "check the endpoints and ca.crt"
+            case .notReady, .unauthenticated, .noQuorum: ""
+            }
+        }
+    }
+
+    /// The detail of a request that has timed out on an open connection.
+    static var timeout: String { "no answer in time" }
+
+    package let cause: Cause
+    package internal(set) var address: String
+    /// What the node or the system has said, for people.
+    package let detail: String
+
+    /// - Parameter address: A client core fills it in.
+    package init(_ cause: Cause, at address: String = "", _ detail: String) {
+        (self.cause, self.address, self.detail) = (cause, address, detail)
+    }
+
+    package static func silence(at address: String = "") -> Self { Self(.silent, at: address, "no answer") }
+    package static func wrongPort(at address: String = "") -> Self { Self(.wrongPort, at: address, "wrong port") }
+
+    /// Classifies the reason with which a node has closed a connection.
+    package init(_ error: ConnectionErrorMessage, at address: String = "") {
+        let (cause, detail): (Cause, String) =
+            switch error.code {
+            // A client always begins with its hello. Only the peer port expects another one.
+            case .handshakeExpected?: (.wrongPort, "wrong port")
+            case .notReady?: (.notReady, error.message)
+            case .wrongCluster?: (.otherCluster, error.message)
+            case .protocolUnsupported?: (.incompatible, "incompatible protocol version: \(error.message)")
+            case .tlsRequired?: (.tlsRequired, error.message)
+            case .authentication?: (.unauthenticated, "this identity is refused: \(error.message)")
+            default: (.unconfirmed, "\(error.code?.name ?? "closed"): \(error.message)")
+            }
+        self.init(cause, at: address, detail)
+    }
+
+    /// The stable code of the cause of a lost lease.
+    package var lossCode: String { lossCause.code }
+
+    /// Explains why a lease was not renewed.
+    package var description: String {
+        "\(lossCause.summary) (last attempt at \(printable(address)): \(printable(detail)))"
+    }
+
+    private var lossCause: (code: String, summary: String) {
+        switch cause {
+        case .noLeader, .noQuorum: ("no_leader", "the cluster had no leader")
+        case _ where cause.isAnswer: ("unconfirmed", "the cluster was reachable, but confirmed nothing")
+        default: ("unreachable", "no node answered")
+        }
+    }
+}
+
+extension Refusal {
+    /// Explains why no endpoint has served a request, by the most telling failure.
+    ///
+    /// One good endpoint is enough. So a mistake in the settings gives its code only if all endpoints show one. Otherwise
+    /// a retry may help. An identity is refused by all nodes alike.
+    /// - Parameters:
+    ///   - failures: The newest one of each endpoint that has failed.
+    ///   - endpointCount: How many endpoints there are.
+    ///   - areDefault: Whether they are those of `leasehold dev`, and have never led to a node.
+    package init(_ failures: [EndpointFailure], endpointCount: Int, areDefault: Bool) {
+        guard let telling = failures.max(by: { $0.cause < $1.cause }) else {
+            self.init(.unreachable, message: "no leader was reached; \(EndpointFailure.Cause.noLeader.advice)")
+            return
+        }
+        let mistakes = failures.count { $0.cause.isAboutSettings || areDefault && $0.cause == .notListening }
+        let isCertain = !telling.cause.isAboutSettings || telling.cause == .unauthenticated || mistakes >= endpointCount
+        let alike = failures.filter { $0.detail == telling.detail }.map(\.address).joined(separator: ", ")
+        var parts = ["\(alike): \(telling.detail)"]
+        // Without any answer, each endpoint may have its own trouble.
+        for other in failures where telling.cause < .wrongPort && other.detail != telling.detail {
+            parts.append("\(other.address): \(other.detail)")
+        }
+        if areDefault, telling.cause == .notListening {
+            parts.append(
+                "these are the default endpoints: start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS"
+            )
+        } else if !telling.cause.advice.isEmpty {
+            parts.append(telling.cause.advice)
+        }
+        self.init(isCertain ? telling.cause.errorCode : .unreachable, message: parts.joined(separator: "; "))
+    }
+
+    /// Explains that endpoints belong to different clusters. Nodes that belong to none yet are ignored.
+    /// - Returns: Nil if there is at most one cluster.
+    package init?(mixing found: [(address: String, cluster: ClusterID)]) {
+        var clusters: [ClusterID] = []
+        for item in found where item.cluster != .uninitialized && !clusters.contains(item.cluster) {
+            clusters.append(item.cluster)
+        }
+        guard clusters.count > 1 else { return nil }
+        let list = clusters.map { cluster in
+            found.filter { $0.cluster == cluster }.map(\.address).joined(separator: ", ") + " to cluster \(cluster)"
+        }
+        self.init(
+            .wrongCluster,
+            message:
+                "the endpoints belong to different clusters: \(list.joined(separator: "; ")); give those of one cluster"
+        )
+    }
+}

@@ -29,9 +29,9 @@ extension Subcommand {
 
     /// Events of the log that a reader does not need.
     private static let noise = [
-        "automation ", "peer_un", "peer_reachable", "refused_by_peer", "snapshot_", "directory_adopted",
-        "nodes_declared",
-        "leader_lost", "leader_restored", "quorum_", "bootstrapped", "leader node ", "quarantine this",
+        "automation ", "peer_un", "refused_by_peer", "snapshot_", "directory_adopted", "nodes_declared", "no_quorum",
+        "node_unreachable", "node_cut_off", "node_behind", "link_down", "problem_ended", "bootstrapped", "leader node ",
+        "quarantine node",
     ]
 
     /// What operators and clients do, and what nodes log. A line names the machine, whose node ID may change.

@@ -50,10 +50,7 @@ extension Automation {
             return
         }
         quarantineHold = .holdQuarantine(restarts: rival == .mayHaveGranted)
-        guard let problem = rivalProblem(in: context.cluster, givesWay: true), rivalLog.allow(now: context.now) else {
-            return
-        }
-        output.log(.error, "restore_conflict", "\(problem.cause); \(problem.nextStep)")
+
     }
 
     /// - Parameter givesWay: Whether this cluster holds its quarantine.

@@ -32,7 +32,7 @@ struct Automation: Sendable {
     var quarantineHold: Command.Operation?
     /// Set while this node remembers a rival that may have granted leases.
     var rivalRememberedUntil: MonotonicTime?
-    var rivalLog = Throttle(interval: AutomationTimes.logInterval)
+
     /// The members whose state differs from this node's.
     var differingStates: [NodeID] = []
     /// Whether states differ, and no majority confirms this node's. A node that got its snapshot would tip the balance.

@@ -7,8 +7,8 @@ struct NodeHealth: Sendable {
     var staleness: StalenessTracker
     /// Until when this node is ready.
     var readiness = ReadinessTracker()
-    /// Which outages there are, and which were logged.
-    var outages: OutageMonitor
+    var outages = OutageMonitor()
+    var problemLog = ProblemLog()
     var diskSpace = DiskSpaceState()
     var integrity = StateIntegrity()
     var date = DateStatus()
@@ -21,10 +21,9 @@ struct NodeHealth: Sendable {
     var directoryCheck = Throttle(interval: ReplicaLimits.directoryCheckInterval)
 
     /// - Parameter level: The current command level, which needs no log line.
-    init(electionTimeout: Nanoseconds, level: UInt64, startedAt now: MonotonicTime) {
+    init(level: UInt64, startedAt now: MonotonicTime) {
         startedAt = now
         staleness = StalenessTracker(startedAt: now)
-        outages = OutageMonitor(electionTimeout: electionTimeout)
         loggedLevel = level
     }
 

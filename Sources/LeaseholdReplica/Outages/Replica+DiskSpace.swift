@@ -41,13 +41,9 @@ extension Replica {
         health.diskSpace.leasesRefused(now: turn.endedAt)
     }
 
-    /// Logs changes of the disk's state, and transfers leadership to a voter with free space.
+    /// Reports a low disk to the peers, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
-        if isDiskBehind, health.diskSpace.stallLog.allow(now: now.monotonic) {
-            log(
-                .warning, "disk_slow",
-                "this node's disk hangs, or is far behind the others; it cannot lead, or stand in for another voter")
-        }
+
         if raft.isYieldingForStall, health.commitStallLog.allow(now: now.monotonic) {
             log(
                 .warning, "leader_stalled",
@@ -55,7 +51,7 @@ extension Replica {
         }
         let isLow = journal.isDiskLow
         if health.diskSpace.hasBecomeLow(isLow) { reportLowDisk(now: now) }
-        if health.diskSpace.shouldLog(isLow: isLow, now: now.monotonic) { logDiskSpace(isLow: isLow) }
+
         guard raft.isLeader, health.diskSpace.transferCheck.allow(now: now.monotonic) else { return }
         let isRefusing = !hasSpaceForLeases()
         guard health.diskSpace.mayTransfer(in: raft.term, isRefusing: isRefusing, now: now.monotonic),
@@ -90,14 +86,4 @@ extension Replica {
         }
     }
 
-    private mutating func logDiskSpace(isLow: Bool) {
-        if isLow {
-            let reason =
-                journal.isOutOfSpace
-                ? "the disk is full" : "the journal has almost reached its limit with \(journal.usedBytes) bytes"
-            log(.warning, "disk_low", "\(reason); new leases are refused if a majority of the nodes is low on disk")
-        } else {
-            log(.info, "disk_ok", "the disk has free space again")
-        }
-    }
 }

@@ -14,6 +14,7 @@ package struct HangDetector: Sendable {
         case certificates = "the certificates"
         case log = "standard error"
 
+        fileprivate var code: ProblemCode { self == .data ? .diskHung : .fileHung }
         fileprivate var subject: String { "the disk \(self == .log ? "or reader " : "")of \(rawValue)" }
         fileprivate var advice: String { self == .log ? "check where the log goes" : "check that volume" }
     }
@@ -52,14 +53,14 @@ package struct HangDetector: Sendable {
         let hung = hung
         let before = exchange(&logged, with: hung.map(\.purpose))
         let due = hung.filter { !before.contains($0.purpose) || $0.ticks % Self.ticksPerLine == 0 }
-        return due.map { LogLine(.warning, "disk_hung", "\($0.cause); \($0.purpose.advice)") }
+        return due.map { LogLine(.warning, $0.purpose.code.rawValue, "\($0.cause); \($0.purpose.advice)") }
             + before.filter { !logged.contains($0) }.map {
-                LogLine(.info, "disk_resumed", "\($0.subject) responds again")
+                LogLine(.info, "problem_ended", "\($0.code.rawValue) has ended: \($0.subject) responds again")
             }
     }
 
     package var problems: [Problem] {
-        hung.map { Problem($0.purpose == .data ? .diskHung : .fileHung, $0.cause, next: $0.purpose.advice) }
+        hung.map { Problem($0.purpose.code, $0.cause, next: $0.purpose.advice) }
     }
 
     private var hung: [Operation] {

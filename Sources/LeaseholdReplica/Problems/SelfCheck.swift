@@ -22,7 +22,7 @@ package enum SelfCheck {
                 member.peerAddress == report.peerAddress
             else { continue }
             // The last report of a process outlives it.
-            let downSince = replica.health.outages.peer(node)?.outage.startedAt ?? .never
+            let downSince = replica.health.outages.peer(node)?.downSince ?? .never
             if replica.peers.connection(to: node) != nil || contact.receivedAt > downSince {
                 conditions.append(condition)
             }
@@ -46,7 +46,7 @@ package enum SelfCheck {
                 link.error =
                     replica.automation.value.otherDirectory(at: member, of: replica.cluster) ?? peer?.lastError
                     ?? .noAnswer
-                link.isOutage = peer?.outage.isLasting(at: now.monotonic) ?? false
+                link.isOutage = peer.map { $0.downSince + ProblemLog.delay <= now.monotonic } ?? false
             }
             condition.links.append(link)
         }

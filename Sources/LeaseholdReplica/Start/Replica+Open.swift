@@ -112,7 +112,7 @@ extension Replica {
         peers = Peers(configuration: configuration, incarnation: incarnation)
         snapshots = SnapshotTransfers(configuration: configuration, startedAt: now.monotonic)
         health = NodeHealth(
-            electionTimeout: configuration.electionTimeout, level: recovered.machine.value.settings.level,
+            level: recovered.machine.value.settings.level,
             startedAt: now.monotonic)
         turn = TurnState(endedAt: now.monotonic)
         audit = recovered.audit

@@ -50,15 +50,6 @@ struct AuditWriter {
     }
 
     private mutating func recordResult(of returned: AuditFile, now: MonotonicTime) {
-        (file, nextRetry) = (returned, now + Self.retryInterval)
-        switch (exchange(&failure, with: returned.failure), returned.failure) {
-        case (nil, let error?):
-            let message =
-                "\(worker.path) cannot be written: \(error); the node keeps the lines in memory and tries again"
-            EventLogWriter().write(LogLine(.warning, "audit_failed", message))
-        case (.some, nil):
-            EventLogWriter().write(LogLine(.info, "audit_resumed", "\(worker.path) can be written again"))
-        default: break
-        }
+        (file, failure, nextRetry) = (returned, returned.failure, now + Self.retryInterval)
     }
 }

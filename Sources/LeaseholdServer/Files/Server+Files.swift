@@ -13,7 +13,6 @@ struct WatchedFiles {
     /// Set by SIGHUP. A check that is in progress may have missed the change.
     var needsCertificateCheck = false
     var directory: DirectoryWatch
-    var hasLoggedShortage = false
     var list = NodeListWatch()
     var nextCheck = MonotonicTime.zero
 
@@ -50,13 +49,7 @@ extension Server {
 
     mutating func handleFileResults(_ now: TimeReading) {
         files.wakeUp.clear()
-        if let directory = files.directoryWorker.takeOutput() {
-            files.directory = directory
-            let cause = directory.shortage(for: replica.configuration)
-            if !exchange(&files.hasLoggedShortage, with: cause != nil), let cause {
-                log.write(LogLine(.warning, "disk_low", "\(cause); free some space"))
-            }
-        }
+        if let directory = files.directoryWorker.takeOutput() { files.directory = directory }
         finishCertificateCheck(now)
         guard let reading = files.listReader?.worker.takeOutput() else { return }
         switch files.list.record(reading) {

@@ -63,9 +63,12 @@ package struct Problem: Hashable, Sendable, CustomStringConvertible {
         return problem
     }
 
-    package var description: String {
-        "\(node.map { "node \($0)" } ?? "cluster"): \(cause); \(nextStep) (\(code.rawValue))"
-    }
+    package var description: String { "\(sentence) (\(code.rawValue))" }
+
+    /// The description without the code.
+    package var sentence: String { "\(Self.subject(node)): \(cause); \(nextStep)" }
+
+    package static func subject(_ node: NodeID?) -> String { node.map { "node \($0)" } ?? "cluster" }
 
     func encode(into bytes: inout [UInt8]) {
         bytes.append(shortText: code.rawValue)

@@ -272,12 +272,21 @@ int32_t leasehold_tls_failure(const leasehold_tls_session *session, int32_t *ale
 
 // MARK: The other side
 
-leasehold_certificate *leasehold_tls_verified_certificate(const leasehold_tls_session *session, int32_t index) {
+static leasehold_certificate *chain_certificate(const leasehold_tls_session *session, int32_t index, long result) {
     const OPENSSL_STACK *chain = (const OPENSSL_STACK *)(const void *)openssl.SSL_get0_verified_chain(session->raw);
-    if (chain == NULL || openssl.SSL_get_verify_result(session->raw) != 0) return NULL;
+    if (chain == NULL || openssl.SSL_get_verify_result(session->raw) != result) return NULL;
     if (index < 0 || index >= openssl.OPENSSL_sk_num(chain)) return NULL;
     X509 *found = openssl.OPENSSL_sk_value(chain, index);
     return found != NULL && openssl.X509_up_ref(found) == 1 ? owned_certificate(found) : NULL;
+}
+
+leasehold_certificate *leasehold_tls_verified_certificate(const leasehold_tls_session *session, int32_t index) {
+    return chain_certificate(session, index, 0);
+}
+
+leasehold_certificate *leasehold_tls_expired_certificate(const leasehold_tls_session *session, int32_t index) {
+    // X509_V_ERR_CERT_HAS_EXPIRED. OpenSSL checks the time of a certificate after its issuer and its signature.
+    return chain_certificate(session, index, 10);
 }
 
 leasehold_certificate *leasehold_tls_shown_certificate(const leasehold_tls_session *session) {

@@ -2,6 +2,7 @@ internal import Leasehold
 package import LeaseholdBase
 internal import LeaseholdHTTP
 package import LeaseholdSystem
+package import LeaseholdWire
 
 package struct GatewayConfiguration: Sendable {
     /// The node in the same process. The thread of the gateway calls its functions.
@@ -37,6 +38,8 @@ package struct GatewayConfiguration: Sendable {
     /// Receives the address of each caller without a valid identity or without any right, and the reason. It must not
     /// block.
     package var reportRefusal: @Sendable (_ address: String, _ reason: String) -> Void = { _, _ in }
+    /// Receives what a caller with an identity suffers, for the status of the node. It must not block.
+    package var reportTrouble: @Sendable (ClientTrouble) -> Void = { _ in }
     /// Receives a message that names a source or identity whose connections are throttled, at most every ten seconds.
     package var reportThrottled: @Sendable (_ notice: String) -> Void = { _ in }
     /// How long the cluster may take to answer a request.

@@ -88,6 +88,10 @@ final class SocketDriver: GatewayDriver {
         }
     }
 
+    func validity(of id: ConnectionID) -> CertificateValidity? { loop.validity(of: id) }
+
+    func expiredIdentity(of id: ConnectionID) -> Identity? { loop.expiredIdentity(of: id) }
+
     // MARK: The process
 
     var wallTime: WallTime { SystemClocks.wall }
@@ -122,4 +126,6 @@ final class SocketDriver: GatewayDriver {
     }
 
     func reportRefusal(of address: String, _ reason: String) { configuration.reportRefusal(address, reason) }
+
+    func report(_ trouble: ClientTrouble) { configuration.reportTrouble(trouble) }
 }

@@ -19,14 +19,15 @@ extension Replica {
     /// - Parameter sourceHost: The IP address of another node, IPv6 in brackets.
     package mutating func accepted(
         _ connection: ConnectionID, on listener: ListenerKind, as identity: Identity, from sourceHost: String? = nil,
-        now: TimeReading
+        validity: CertificateValidity? = nil, now: TimeReading
     ) {
         let role: Session.Role = listener == .client ? .newClient : .newPeer
         sessions.insert(
             Session(
-                connection: connection, role: role, identity: identity, sourceHost: sourceHost,
+                connection: connection, role: role, identity: identity, validity: validity, sourceHost: sourceHost,
                 openedAt: now.monotonic))
         if listener == .client, let reason = connectionLimitReason(for: identity) {
+            record(.refused(identity, reason))
             refuseIdentity(connection, .tooManyConnections, reason)
         }
         if isBlocked(identity) { return refuseBlocked(connection, identity) }
@@ -39,10 +40,12 @@ extension Replica {
     /// it.
     /// - Parameter problem: Why its certificate does not identify it, or that there is none.
     package mutating func acceptedClient(
-        _ connection: ConnectionID, withoutIdentity problem: String, now: TimeReading
+        _ connection: ConnectionID, withoutIdentity problem: String, expired: Identity? = nil, now: TimeReading
     ) {
         sessions.insert(
-            Session(connection: connection, role: .newClient, identityProblem: problem, openedAt: now.monotonic))
+            Session(
+                connection: connection, role: .newClient, identityProblem: problem, expiredIdentity: expired,
+                openedAt: now.monotonic))
         if let reason = connectionLimitReason(for: nil) {
             refuseIdentity(connection, .tooManyConnections, reason)
         }
@@ -52,17 +55,20 @@ extension Replica {
     /// - Parameter identity: Nil while it is unknown.
     func connectionLimitReason(for identity: Identity?) -> String? {
         let (count, limit) = (sessions.clientCount, configuration.maxClientConnections)
-        if count > limit { return "this node has \(limit) clients, as many as --max-clients allows" }
+        if count > limit {
+            return "this node has \(limit) clients, as many as \(configuration.clientLimitSource) allows"
+        }
         switch identity?.kind {
         // Without identities, all clients are one.
         case .anonymous, .administrator, .node, .namedNode, .anyNode: return nil
         case .client, .other, nil: break
         }
-        let reserved = min(ReplicaLimits.reservedConnections, limit / 2)
+        let reserved = ReplicaLimits.reservedConnections(of: limit)
         if count > limit - reserved {
-            return "the last \(reserved) of the \(limit) connections that --max-clients allows are for administrators"
+            return
+                "the last \(reserved) of the \(limit) connections that \(configuration.clientLimitSource) allows are for administrators"
         }
-        let share = configuration.maxConnectionsPerIdentity ?? max(limit * 3 / 4, 1)
+        let share = configuration.maxConnectionsPerIdentity ?? ReplicaLimits.defaultShare(of: limit)
         guard let identity, sessions.connectionCount(of: identity) > share else { return nil }
         return "\(identity) has \(share) connections to this node, as many as --max-clients-per-identity allows"
     }

@@ -37,6 +37,8 @@ package struct ReplicaConfiguration: Sendable {
     /// Client connections, at most ``ReplicaLimits/clientConnections``. Further ones are closed with
     /// `too_many_connections`.
     package var maxClientConnections = ReplicaLimits.clientConnections
+    /// What has set that limit, for messages.
+    package var clientLimitSource = "--max-clients"
     /// Client connections of one identity that is no administrator. Nil: three quarters of all.
     package var maxConnectionsPerIdentity: Int?
     /// The connections that a turn tells about a new leader, and the interrupted requests that it answers.

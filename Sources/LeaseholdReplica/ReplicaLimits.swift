@@ -11,7 +11,9 @@ package enum ReplicaLimits {
     /// The memory of one client connection with TLS and its buffers, in bytes.
     package static let connectionBytes = 48 << 10
     /// The last client connections are reserved for administrators and nodes, but at most half of all.
-    package static let reservedConnections = 64
+    package static func reservedConnections(of limit: Int) -> Int { min(64, limit / 2) }
+    /// The connections of one identity: three quarters of those that are not reserved.
+    package static func defaultShare(of limit: Int) -> Int { max((limit - reservedConnections(of: limit)) * 3 / 4, 1) }
     /// Connections to and from other nodes. Further ones are closed.
     package static let peerConnections = 128
     /// Handshakes with an unknown credential or a blocked identity that are being checked, and as many denied
@@ -194,6 +196,4 @@ package enum ReplicaLimits {
     /// How long a leader keeps its leadership although its disk is low, and the time between two transfers for that
     /// reason. New leases are granted meanwhile.
     static let diskTransferInterval: Nanoseconds = .seconds(10)
-    /// The shortest time between two log lines about disk space.
-    static let diskLowLogInterval: Nanoseconds = .seconds(60)
 }

@@ -118,6 +118,12 @@ final class GatewayHarness: GatewayDriver {
         return identity
     }
 
+    func validity(of id: ConnectionID) -> CertificateValidity? { nil }
+
+    func expiredIdentity(of id: ConnectionID) -> Identity? { nil }
+
+    func report(_ trouble: ClientTrouble) {}
+
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         let bytes = Array((secret + repeatElement(0, count: 32)).prefix(32))
         guard let hash = CredentialHash(bytes.span.bytes) else { throw .unauthenticated("no hash") }

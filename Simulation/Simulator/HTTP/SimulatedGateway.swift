@@ -216,6 +216,12 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         position(of: id).map { connections[$0].identity } ?? .anonymous
     }
     func drawBits() -> UInt64 { randomSource.next() }
+    func validity(of id: ConnectionID) -> CertificateValidity? { nil }
+
+    func expiredIdentity(of id: ConnectionID) -> Identity? { nil }
+
+    func report(_ trouble: ClientTrouble) {}
+
     func hash(credential secret: [UInt8]) throws(HTTPError) -> CredentialHash {
         throw .unauthenticated("not simulated")
     }

@@ -30,6 +30,7 @@ enum PacketDescription {
         case .events(let events): "events of \(events.topic) after \(events.from) to \(events.through)"
         case .progress(let mark): "mark \(mark.through)"
         case .compacted(_, let floor): "compacted to \(floor)"
+        case .warning(let text): "warning: \(text)"
         case .granted(let claim): "granted \(claim)"
         }
     }

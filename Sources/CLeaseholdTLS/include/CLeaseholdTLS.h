@@ -136,6 +136,8 @@ int32_t leasehold_tls_failure(const leasehold_tls_session *session, int32_t *ale
 
 // Returns a certificate of the verified chain, beginning with that of the other side. NULL if there is none.
 leasehold_certificate *leasehold_tls_verified_certificate(const leasehold_tls_session *session, int32_t index);
+/// The same for a chain in which a certificate has expired. It proves nothing.
+leasehold_certificate *leasehold_tls_expired_certificate(const leasehold_tls_session *session, int32_t index);
 // Returns the certificate that the other side has shown, even if it is not valid. NULL if it has shown none.
 leasehold_certificate *leasehold_tls_shown_certificate(const leasehold_tls_session *session);
 // Returns 0 if the shown certificate is valid, else an error number, whose description is written.

@@ -10,7 +10,7 @@ package struct ApplyOutput: Sendable {
     /// The claim of each status. Empty while there are no records, which are its only use.
     package internal(set) var renewedClaims: [ClaimID] = []
     /// A renewed claim whose ID is beyond this entry. Only a cluster that has lost entries can have issued it.
-    package internal(set) var futureClaim: ClaimID?
+    package internal(set) var futureClaim: (id: ClaimID, identity: String)?
     /// The time that each extended claim had left before the renewal.
     package internal(set) var renewalMargins: [Nanoseconds] = []
     /// The events of the entry in order: first those of the command, then expirations.

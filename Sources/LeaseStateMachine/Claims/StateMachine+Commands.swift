@@ -24,9 +24,14 @@ extension StateMachine {
                     slots[position] = .none
                 }
                 for position in 0..<groupCount {
-                    output.statuses.append(renew(try RenewalView(&reader), at: slots[position], into: &output))
+                    let item = try RenewalView(&reader)
+                    output.statuses.append(renew(item, at: slots[position], into: &output))
                     if !recordStore.isEmpty { output.renewedClaims.append(ids[position]) }
-                    if ids[position].rawValue >= appliedIndex.rawValue { output.futureClaim = ids[position] }
+                    if ids[position].rawValue >= appliedIndex.rawValue, output.futureClaim == nil,
+                        rights.allowsAnyLease(item.identity, .hold)
+                    {
+                        output.futureClaim = (ids[position], Text.string(item.identity))
+                    }
                 }
                 remaining -= groupCount
             }

@@ -65,6 +65,8 @@ extension LeaseClient {
         /// The cluster was replaced, usually by one that was restored from a backup, and the client has moved there.
         /// All leases were lost before. The IDs are those that `leasehold status` shows.
         case clusterChanged(from: String, to: String)
+        /// The certificate or credential of this client will soon end. Contains the warning of a node. At most once an hour.
+        case identityExpires(String)
         /// This number of events was dropped before the next one.
         case eventsDropped(Int)
 

@@ -83,6 +83,7 @@ extension ClientCore {
         }
         connections.open(index, connection, welcome, now: context.now)
         refusals.recordAcceptance(by: index)
+        warning = nil
         cluster.apply(welcome)
         handleLeaderReport(welcome.leader, from: index)
     }
@@ -104,6 +105,7 @@ extension ClientCore {
             throw error
         }
         switch push {
+        case .warning(let text): warning = text
         case .granted(let notice): handleGrantNotice(notice, now: context.now)
         case .events, .progress, .compacted: try receiveWatchFrame(.push, body, from: index, over: connection)
         }

@@ -29,6 +29,8 @@ package struct ClientCore: Sendable {
     /// Whether an acquire was submitted since the last ``setNonce(_:)``.
     package internal(set) var needsNonce = false
     var nonce: UInt64 = 0
+    /// That the certificate or credential of the newest connection will soon end, if a node has said so.
+    package internal(set) var warning: String?
     /// The newest failure of each endpoint since the last outcome of a command, oldest first.
     var failures: [EndpointFailure] = []
     /// Whether a node has reported an outage in this turn, and requests should fail because of it.

@@ -85,7 +85,7 @@ extension ClientCore {
         case .compacted(let watch, let floor):
             connections.recordWatchBytes(byteCount, from: index)
             watches.handleCompaction(of: watch, through: floor, from: index, &context.marks)
-        case .granted: break
+        case .warning, .granted: break
         }
         return true
     }

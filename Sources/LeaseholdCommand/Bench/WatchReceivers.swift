@@ -173,7 +173,7 @@ struct WatchReceivers: ~Copyable {
                         receiver.position = nil
                         return nil
                     case .progress(let mark): receiver.position = receiver.position.map { max($0, mark.through) }
-                    case .granted: break
+                    case .granted, .warning: break
                     }
                 case .connectionError: return nil
                 default: break

@@ -30,6 +30,7 @@ struct HTTPThread {
         http.reportRefusal = { address, reason in
             refused.withLock { $0.add(RefusedClient(address: address, reason: reason)) }
         }
+        http.reportTrouble = { trouble in refused.withLock { $0.add(trouble) } }
         http.reportThrottled = { EventLogWriter().write(.connectionsThrottled($0)) }
         configuration.takeRefusedClients = { refused.withLock { exchange(&$0, with: RefusedClients()) } }
         // The thread creates the gateway, which cannot move to another thread, and reports whether the port is open.

@@ -207,7 +207,7 @@ extension ClusterProbe {
     private enum Message {
         case incomplete
         case hello(ServerHello, byteCount: Int)
-        case leaderNotice(byteCount: Int)
+        case notice(byteCount: Int)
         case status(NodeStatus)
         case initialization(InitializeResponder, InitializeResponse)
         case refusal(Refusal)
@@ -229,7 +229,7 @@ extension ClusterProbe {
         private init(_ kind: FrameKind, _ body: RawSpan, _ byteCount: Int) throws(ByteDecodingError) {
             switch kind {
             case .serverHello: self = .hello(try ServerHello(decoding: body), byteCount: byteCount)
-            case .leaderNotice: self = .leaderNotice(byteCount: byteCount)
+            case .leaderNotice, .push: self = .notice(byteCount: byteCount)
             case .response:
                 let response = try ClientResponseView(decoding: body)
                 switch response.header.kind {
@@ -253,7 +253,7 @@ extension ClusterProbe {
             case .hello(let hello, let byteCount):
                 loop.consume(byteCount, of: connection)
                 if question == .cluster { recordCluster(hello, index) } else { sendRequest(connection) }
-            case .leaderNotice(let byteCount): loop.consume(byteCount, of: connection)
+            case .notice(let byteCount): loop.consume(byteCount, of: connection)
             case .status(let status):
                 finish(index)
                 record(status, from: targets[index])

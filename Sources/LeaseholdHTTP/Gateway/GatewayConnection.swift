@@ -24,6 +24,10 @@ struct GatewayConnection {
     var address = ""
     /// What the certificate of the client proves, or why it proves nothing. Nil without TLS.
     var certificate: Result<Identity, HTTPError>?
+    var validity: CertificateValidity?
+    /// That the certificate will soon end.
+    var warning: String?
+    var openedAt = MonotonicTime.zero
     /// The verified identity that ``owner`` stands for.
     var caller: PresentedIdentity?
     var owner = ConnectionOwner.anonymous

@@ -112,7 +112,14 @@ extension GatewayCore {
     /// Adds the fields that every call of the JSON API responds with.
     func completing(_ response: HTTPResponse, for id: ConnectionID) -> HTTPResponse {
         var response = response
-        if connections[id.slot].mayKnowCluster { response.addClusterFields(of: &driver[connections[id.slot].client]) }
+        guard connections[id.slot].mayKnowCluster else { return response }
+        let client = connections[id.slot].client
+        response.addClusterFields(of: &driver[client])
+        // The warning for the gateway's own client is about its own proof.
+        if let warning = connections[id.slot].warning ?? (client == Self.ownClient ? nil : driver[client].warning) {
+            let ascii = warning.utf8.map { (0x20..<0x7F).contains($0) ? $0 : UInt8(ascii: "?") }
+            response.fields.append(("Leasehold-Warning", String(decoding: ascii, as: UTF8.self)))
+        }
         return response
     }
 

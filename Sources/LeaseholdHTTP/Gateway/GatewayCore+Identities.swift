@@ -28,12 +28,25 @@ extension GatewayCore {
             }
             return (.credential(try driver.hash(credential: secret)), .credential(secret))
         }
+        if case .failure(let error)? = connections[id.slot].certificate, let owner = driver.expiredIdentity(of: id) {
+            driver.report(.refused(owner, error.report.message))
+        }
         guard let identity = try connections[id.slot].certificate?.get() else { return nil }
         guard settings.isInNode else {
             throw .unauthenticated(
                 "a separate gateway cannot act for a certificate: send a credential, or ask a node")
         }
         return (.certificate(identity), .verifiedByMember(identity))
+    }
+
+    /// Reports the certificate of a connection if it will soon end, and prepares the warning for its responses.
+    mutating func checkCertificate(of id: ConnectionID, at time: WallTime) {
+        guard case .success(let identity)? = connections[id.slot].certificate,
+            let warning = connections[id.slot].validity?.warning(about: "certificate", of: identity, at: time)
+        else { return }
+        let trouble = ClientTrouble.expires(identity, warning)
+        connections[id.slot].warning = trouble.warning
+        driver.report(trouble)
     }
 
     /// Records who uses a connection.

@@ -1,6 +1,7 @@
 package import LeaseholdBase
 internal import LeaseholdClientCore
 internal import LeaseholdReports
+internal import LeaseholdWire
 
 /// Requests and responses.
 extension GatewayCore {
@@ -20,13 +21,14 @@ extension GatewayCore {
         connections[id.slot].lastReadAt = now
         if settings.policy.isEncrypted {
             connections[id.slot].certificate = Result { () throws(HTTPError) in try driver.identity(of: id) }
+            (connections[id.slot].validity, connections[id.slot].openedAt) = (driver.validity(of: id), now)
+            checkCertificate(of: id, at: driver.wallTime)
         }
         setCaller(nil, of: id)
         guard connectionCount > settings.maxConnections, !makeRoom(for: id, now) else { return }
-        refuse(
-            id,
-            HTTPError(.overloaded, "this server has \(settings.maxConnections) connections", status: .unavailable),
-            now)
+        let reason = "this server has \(settings.maxConnections) connections"
+        driver.report(.refused((try? connections[id.slot].certificate?.get()) ?? .anonymous, "\(reason) over HTTP"))
+        refuse(id, HTTPError(.overloaded, reason, status: .unavailable), now)
     }
 
     func isCurrent(_ id: ConnectionID) -> Bool {

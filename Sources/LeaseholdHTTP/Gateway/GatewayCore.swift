@@ -1,5 +1,6 @@
 package import LeaseholdBase
 package import LeaseholdClientCore
+internal import LeaseholdWire
 
 /// An HTTP server without its I/O: it reads requests, performs them through clients of the cluster, and responds.
 ///
@@ -176,8 +177,16 @@ package struct GatewayCore {
         removeIdleClients(now)
         measureOutput()
         findFlood(now)
+        let wallTime = driver.wallTime
         for slot in connections.indices {
             guard let id = connections[slot].id else { continue }
+            if connections[slot].warning == nil || (checkCount + slot) % Self.checksPerHeartbeat == 0 {
+                checkCertificate(of: id, at: wallTime)
+            }
+            if connections[slot].warning != nil, now - connections[slot].openedAt >= ClientTrouble.connectionLifetime {
+                retire(id, now)
+                guard isCurrent(id) else { continue }
+            }
             let unreadBytes = driver.queuedBytes(for: id)
             if unreadBytes == 0 || unreadBytes < connections[slot].unreadBytes { connections[slot].lastReadAt = now }
             connections[slot].unreadBytes = unreadBytes

@@ -38,6 +38,11 @@ package protocol GatewayDriver: AnyObject {
     /// - Throws: 401 if the client has shown no valid certificate.
     func identity(of id: ConnectionID) throws(HTTPError) -> Identity
 
+    /// When that certificate is valid.
+    func validity(of id: ConnectionID) -> CertificateValidity?
+    /// The owner of the certificate of a connection, if that has expired. It proves nothing.
+    func expiredIdentity(of id: ConnectionID) -> Identity?
+
     // MARK: The process
 
     /// The wall clock, for people.
@@ -52,4 +57,7 @@ package protocol GatewayDriver: AnyObject {
     func processMetrics() -> MetricsPage
     /// Records a caller without a valid identity or without any right. It must not block.
     func reportRefusal(of address: String, _ reason: String)
+
+    /// Records what a caller with an identity suffers. It must not block.
+    func report(_ trouble: ClientTrouble)
 }

@@ -102,7 +102,8 @@ package struct HTTPResponse: Sendable {
                 If-None-Match, Leasehold-Claim, Leasehold-Request, Leasehold-Lowest-Unanswered, Leasehold-Cluster, \
                 Leasehold-Log-Time\r
                 Access-Control-Allow-Methods: GET, POST, PUT, DELETE\r
-                Access-Control-Expose-Headers: Retry-After, ETag, Leasehold-API, Leasehold-Cluster, Leasehold-Log-Time\r
+                Access-Control-Expose-Headers: Retry-After, ETag, Leasehold-API, Leasehold-Cluster, Leasehold-Log-Time, \
+                Leasehold-Warning\r
 
                 """)
     }

@@ -4,7 +4,7 @@ internal import LeaseholdBase
 /// Decides which credentials have expired at this node, and when its connections must be checked for them.
 struct CredentialClock: Sendable {
     /// The wall clock at the end of the last turn. If a majority has another date, it is theirs.
-    private var now = WallTime.zero
+    private(set) var now = WallTime.zero
     /// No credential of a connection expires before this.
     private var nextExpiration = WallTime.never
 

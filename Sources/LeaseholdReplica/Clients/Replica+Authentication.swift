@@ -21,6 +21,7 @@ extension Replica {
         switch method {
         case .none:
             if let problem = session.identityProblem {
+                if let owner = session.expiredIdentity { record(.refused(owner, problem)) }
                 return refuseIdentity(session.connection, .authentication, problem)
             }
             completeHandshake(session.connection)
@@ -73,9 +74,10 @@ extension Replica {
             return refuseIdentity(connection, .tooManyConnections, "the credential has too many channels")
         }
         sessions.update(connection) {
-            ($0.identity, $0.proof, $0.identityProblem) = (identity, proof, nil)
+            ($0.identity, $0.proof, $0.identityProblem, $0.validity) = (identity, proof, nil, nil)
         }
         if !connection.isChannel, let reason = connectionLimitReason(for: identity) {
+            record(.refused(identity, reason))
             return refuseIdentity(connection, .tooManyConnections, reason)
         }
         completeHandshake(connection)
@@ -116,6 +118,7 @@ extension Replica {
             return false
         }
         if let reason = sessions.credentialClock.admit(credential) {
+            record(.refused(identity, reason))
             refuseIdentity(connection, .authentication, reason)
         } else {
             identify(connection, as: identity, by: .credential(credential.id))
@@ -133,6 +136,12 @@ extension Replica {
             return refuseRequest(requester, with: .unreadable)
         }
         let status = status(of: request.caller)
+        if status == .refused, case .credential(let hash) = request.caller,
+            let credential = machine.credentials.credential(withHash: hash), let owner = Identity(credential.identity),
+            let reason = sessions.credentialClock.admit(credential)
+        {
+            record(.refused(owner, reason))
+        }
         if status == .refused || status != .accepted && request.needsRights {
             return addRead(.caller(request.caller), from: requester, as: identity, now: now)
         }

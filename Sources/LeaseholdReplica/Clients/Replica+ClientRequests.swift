@@ -53,6 +53,7 @@ extension Replica {
             logTime: appliedLogTime, leader: leaderHint, identity: session.identity.description)
         serverHello.predecessor = raft.membership.predecessor ?? .uninitialized
         output.send(to: connection) { serverHello.encodeFrame(into: &$0) }
+        warnIfProofEnds(session)
     }
 
     /// Closes the connections of clients that connected before this node knew its cluster ID. They connect again and

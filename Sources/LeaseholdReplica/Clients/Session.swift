@@ -49,8 +49,14 @@ struct Session: Sendable {
     /// Why the other end has not proved who it is, although the connection uses TLS. Only a credential can still
     /// identify it.
     var identityProblem: String?
+    /// The owner of that certificate, if it has only expired. It proves nothing.
+    var expiredIdentity: Identity?
     /// The handshake, while the client's proof is being checked.
     var pendingHandshake: PendingHandshake?
+    /// When the certificate that identifies the client is valid.
+    var validity: CertificateValidity?
+    /// Whether the client was told that its proof will soon end.
+    var isWarned = false
     /// The IP address from which another node has connected, IPv6 in brackets.
     var sourceHost: String?
     /// When the connection was accepted or dialed.
@@ -259,6 +265,13 @@ struct SessionTable: Sendable {
 
     /// The number of slots that ``connections`` visits: also those of channels.
     var allSlotCount: Int { slots.count + channels.count }
+
+    /// The client at a position below ``allSlotCount``, if its handshake is complete.
+    func client(atAnySlot slot: Int) -> Session? {
+        let session = slot < slots.count ? slots[slot] : channels[slot - slots.count]
+        if case .client = session?.role { return session }
+        return nil
+    }
 
     /// The connection in a slot, if it is that of a client whose handshake is complete.
     func clientConnection(at slot: Int) -> ConnectionID? {

@@ -12,11 +12,8 @@ struct DiskSpaceState: Sendable {
     private var transferCount: Int64 = 0
     /// The search for a successor allocates, so it is not done in each turn.
     var transferCheck = Throttle(interval: .milliseconds(100))
-    /// Whether the last log line said that the disk is low.
-    private var isLowLogged = false
-    private var lowLog = Throttle(interval: ReplicaLimits.diskLowLogInterval)
+
     private var wasLow = false
-    var stallLog = Throttle(interval: .seconds(10))
 
     /// Whether the disk is low, and was not at the last call.
     mutating func hasBecomeLow(_ isLow: Bool) -> Bool { !exchange(&wasLow, with: isLow) && isLow }
@@ -38,10 +35,4 @@ struct DiskSpaceState: Sendable {
         (waitingSince, lastTransferAt, transferCount) = (now, now, transferCount + 1)
     }
 
-    /// Whether a change of the disk's state should be logged now.
-    mutating func shouldLog(isLow: Bool, now: MonotonicTime) -> Bool {
-        guard isLow != isLowLogged, lowLog.allow(now: now) else { return false }
-        isLowLogged = isLow
-        return true
-    }
 }

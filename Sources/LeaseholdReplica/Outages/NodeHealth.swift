@@ -8,6 +8,7 @@ struct NodeHealth: Sendable {
     /// Until when this node is ready.
     var readiness = ReadinessTracker()
     var outages = OutageMonitor()
+    var clients = ClientTroubles()
     var problemLog = ProblemLog()
     var diskSpace = DiskSpaceState()
     var integrity = StateIntegrity()

@@ -93,6 +93,7 @@ package enum SelfCheck {
         if replica.isLeader, let cause = replica.machine.fullnessWarning {
             add(.stateFull, cause, next: "find the leak with leasehold list, or raise the setting state-bytes")
         }
+        problems += replica.health.clients.problems(replica.machine.rights, now: now)
         let leader = replica.raft.leader.flatMap(replica.raft.membership.member)
         return problems + replica.automation.value.problems(in: replica.cluster, leader: leader)
     }

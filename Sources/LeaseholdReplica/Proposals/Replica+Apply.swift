@@ -40,9 +40,10 @@ extension Replica {
                 if let claim = turn.applyOutput.futureClaim, health.outages.futureClaimLog.allow(now: now.monotonic) {
                     log(
                         .warning, "claim_from_future",
-                        "a client renews claim \(claim), but the log has only reached entry \(index). If the data "
-                            + "directories were rolled back, leases can have two holders: stop all nodes, and use "
-                            + "leasehold backup restore. Otherwise the client has sent a wrong claim ID")
+                        "\(claim.identity.isEmpty ? "a client" : claim.identity) renews claim \(claim.id), but the log has "
+                            + "only reached entry \(index). Unless data directories were replaced by older copies, it "
+                            + "has sent a wrong claim ID. If they were, leases can have two holders: stop all nodes, "
+                            + "and use leasehold backup restore")
                 }
             }
             switch turn.applyOutput.outcome {

@@ -111,6 +111,15 @@ package struct Server: ~Copyable {
         let maxAccepted = maxClients + ReplicaLimits.refusedConnections
         var configuration = configuration
         configuration.replica.maxClientConnections = maxClients
+        if maxClients == openableClients, maxClients < configuration.maxClients ?? ReplicaLimits.clientConnections {
+            configuration.replica.clientLimitSource = "its limit on open files (ulimit -n, LimitNOFILE)"
+            // That share was chosen for a higher limit.
+            if configuration.replica.maxConnectionsPerIdentity ?? 0 > ReplicaLimits.defaultShare(of: maxClients) {
+                configuration.replica.maxConnectionsPerIdentity = nil
+            }
+        } else if configuration.maxClients == nil, maxClients < ReplicaLimits.clientConnections {
+            configuration.replica.clientLimitSource = "its memory (see --max-clients)"
+        }
         let audit = try FileWatchdog.watch(.audit, at: configuration.auditFile) { () throws(ServerError) in
             try auditFile(configuration.auditFile)
         }

@@ -1,5 +1,6 @@
 package import LeaseholdBase
 package import LeaseholdReplica
+package import LeaseholdWire
 
 /// Allows one log line a second about refused connections, because any client can cause them.
 package struct RefusalLog: Sendable {
@@ -42,11 +43,21 @@ package struct RefusedClient: Sendable, CustomStringConvertible {
 /// The first refusal of each host, with a count. So one host cannot hide the refusals of another.
 package struct RefusedClients: Sendable {
     private(set) var callers: [RefusedClient] = []
+    /// What callers with an identity suffer, for the status.
+    private(set) var troubles: [ClientTrouble] = []
 
     /// Further hosts share one entry.
     private static let maxHosts = 64
 
     package init() {}
+
+    /// Keeps one trouble of each identity.
+    package mutating func add(_ trouble: ClientTrouble) {
+        guard troubles.count < Self.maxHosts, !troubles.contains(where: { $0.identity == trouble.identity }) else {
+            return
+        }
+        troubles.append(trouble)
+    }
 
     /// Counts a refusal.
     package mutating func add(_ caller: RefusedClient) {

@@ -36,9 +36,11 @@ extension Server {
                     connection, .authentication, "this port is for nodes, and the certificate is that of \(identity)",
                     now)
             }
-            replica.accepted(connection, on: kind, as: identity, from: source, now: now)
+            replica.accepted(
+                connection, on: kind, as: identity, from: source, validity: loop.validity(of: connection), now: now)
         case .unproved(let reason) where kind == .client:
-            replica.acceptedClient(connection, withoutIdentity: reason, now: now)
+            replica.acceptedClient(
+                connection, withoutIdentity: reason, expired: loop.expiredIdentity(of: connection), now: now)
         case .unproved(let reason): refuse(connection, .authentication, reason, now)
         }
     }
@@ -100,7 +102,9 @@ extension Server {
 
     /// Logs and audits the callers that other threads of the process have refused.
     mutating func reportRefusedClients(_ now: TimeReading) {
-        for caller in takeRefusedClients?().callers ?? [] {
+        guard let refused = takeRefusedClients?() else { return }
+        for trouble in refused.troubles { replica.record(trouble) }
+        for caller in refused.callers {
             if let line = refusalLog.line(for: "\(caller)", count: caller.count, now: now.monotonic) { log.write(line) }
             auditRefusal(of: caller)
         }

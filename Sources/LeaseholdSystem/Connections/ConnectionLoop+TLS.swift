@@ -18,6 +18,16 @@ extension ConnectionLoop {
         return session.clientIdentity
     }
 
+    /// Returns when the verified certificate of the other side is valid.
+    package func validity(of id: ConnectionID) -> CertificateValidity? {
+        table.slot(of: id).flatMap { table[$0].tls?.verifiedValidity }
+    }
+
+    /// Returns the owner of the other side's certificate, if that alone has expired. It proves nothing.
+    package func expiredIdentity(of id: ConnectionID) -> Identity? {
+        table.slot(of: id).flatMap { table[$0].tls?.expiredIdentity }
+    }
+
     /// Returns the address of the other side, for log lines.
     package func remoteAddress(of id: ConnectionID) -> String {
         guard let slot = table.slot(of: id) else { return "unknown" }

@@ -270,10 +270,28 @@ extension TLSSession {
     }
 
     /// The certificates from that of the other side to the trusted CA. Empty if they are not valid.
-    func verifiedChain() -> [Certificate] {
+    func verifiedChain() -> [Certificate] { unsafe chain(leasehold_tls_verified_certificate) }
+
+    /// When the verified certificate of the other side is valid. It decodes no names and keys.
+    var verifiedValidity: CertificateValidity? {
+        guard let certificate = unsafe leasehold_tls_verified_certificate(raw, 0) else { return nil }
+        defer { unsafe leasehold_certificate_free(certificate) }
+        var (from, until): (Int64, Int64) = (0, 0)
+        guard unsafe leasehold_certificate_validity(certificate, &from, &until) == 0 else { return nil }
+        return CertificateValidity(from: Certificate.wallTime(from), until: Certificate.wallTime(until))
+    }
+
+    /// The owner of the other side's certificate, if that alone has expired. Only for reports.
+    var expiredIdentity: Identity? {
+        let (chain, now) = (unsafe chain(leasehold_tls_expired_certificate), SystemClocks.wall)
+        // After an expired CA, the signatures below it were not checked.
+        guard !chain.isEmpty, chain.dropFirst().allSatisfy({ $0.validUntil > now }) else { return nil }
+        return try? Certificate.identity(ofVerified: chain, authorityKeys: context.authorityKeys)
+    }
+
+    private func chain(_ certificate: (OpaquePointer?, Int32) -> OpaquePointer?) -> [Certificate] {
         var chain: [Certificate] = []
-        while chain.count <= Certificate.maxChainLength,
-            let next = unsafe leasehold_tls_verified_certificate(raw, Int32(chain.count)),
+        while chain.count <= Certificate.maxChainLength, let next = unsafe certificate(raw, Int32(chain.count)),
             let certificate = unsafe Certificate(owning: next)
         {
             chain.append(certificate)

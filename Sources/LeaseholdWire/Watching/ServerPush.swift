@@ -6,6 +6,7 @@ package import LeaseholdBase
 ///     progress    | 2 u8 | through: index u64, ordinal u32 | applied u64 | staleness u64 | optional …
 ///     compacted   | 3 u8 | correlation ID of the watch's request u64 | index u64, ordinal u32 | optional …
 ///     granted     | 4 u8 | claim u64 | optional …
+///     warning     | 5 u8 | long text | optional …
 ///
 /// A frame of events contains all events of its topic between two positions. A client that has seen everything up to
 /// `from` or later misses nothing, and skips the events that it has already seen. Any other client ignores the frame.
@@ -18,6 +19,8 @@ package enum ServerPush: ~Escapable {
     case compacted(watch: CorrelationID, floor: EventPosition)
     /// A waiting claim of this client was granted.
     case granted(GrantNotice)
+    /// The certificate or credential of this client will soon end. Contains a text for its log.
+    case warning(String)
 
     /// Decodes a frame's body. Throws ``ByteDecodingError/unsupported`` for a kind that this build does not know. The
     /// client can ignore such a frame.
@@ -42,6 +45,7 @@ package enum ServerPush: ~Escapable {
             let watch = CorrelationID(try reader.uint64())
             self = .compacted(watch: watch, floor: try EventPosition(decoding: &reader))
         case .granted: self = .granted(try GrantNotice(decoding: &reader))
+        case .warning: self = .warning(try reader.longText(upTo: WireLimits.messageBytes))
         }
         try reader.skipOptionalFields()
         try reader.expectEnd()
@@ -53,6 +57,7 @@ private enum PushKind: UInt8 {
     case mark = 2
     case compacted = 3
     case granted = 4
+    case warning = 5
 }
 
 /// Received events of a topic. They borrow the connection's buffer.
@@ -140,6 +145,15 @@ extension ServerPush {
         bytes.append(PushKind.compacted.rawValue)
         bytes.append(uint64: watch.rawValue)
         floor.encode(into: &bytes)
+        bytes.appendNoOptionalFields()
+        FrameWriter.finish(at: start, in: &bytes)
+    }
+
+    /// Appends a warning as a complete frame.
+    package static func encodeFrame(warning: String, into bytes: inout [UInt8]) {
+        let start = FrameWriter.begin(.push, in: &bytes)
+        bytes.append(PushKind.warning.rawValue)
+        bytes.append(longText: warning, upTo: WireLimits.messageBytes)
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }

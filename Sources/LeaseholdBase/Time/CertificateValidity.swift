@@ -1,5 +1,4 @@
-package import LeaseholdBase
-
+/// When a certificate or a credential is valid.
 package struct CertificateValidity: Hashable, Sendable {
     package var from: WallTime
     package var until: WallTime
@@ -16,6 +15,13 @@ package struct CertificateValidity: Hashable, Sendable {
     package func warningsDue(at now: WallTime) -> Int {
         let limits: [(days: Int64, divisor: Int64)] = [(30, 4), (7, 12), (1, 48)]
         return limits.count { until - now < .seconds(min($0.days * 86_400, lifetimeSeconds / $0.divisor)) }
+    }
+
+    /// The warning for a client that uses this proof, if one is due.
+    /// - Parameter proof: `certificate` or `credential`.
+    package func warning(about proof: String, of identity: Identity, at now: WallTime) -> String? {
+        guard until != .never, warningsDue(at: now) > 0 else { return nil }
+        return "the \(proof) of \(identity) expires at \(calendarTime(until)) UTC"
     }
 
     private static func seconds(_ time: WallTime) -> Int64 { Int64(time.rawValue / 1_000_000_000) }

@@ -1,0 +1,46 @@
+internal import LeaseModel
+internal import LeaseStateMachine
+package import LeaseholdBase
+package import LeaseholdWire
+
+/// Warns of certificates and credentials of clients that will soon end.
+extension Replica {
+    /// Reports what a client suffers, for the status.
+    package mutating func record(_ trouble: ClientTrouble) {
+        health.clients.record(trouble, machine.rights, now: turn.endedAt)
+    }
+
+    /// Checks some connections, so that each one has its turn within half of ``ClientTroubles/lifetime``. Called once a
+    /// second.
+    mutating func checkProofs(now: MonotonicTime) {
+        let count = sessions.allSlotCount
+        let first = health.clients.nextSlot < count ? health.clients.nextSlot : 0
+        health.clients.nextSlot = min(count, first + max(1_000, count / 14))
+        for slot in first..<health.clients.nextSlot {
+            guard let session = sessions.client(atAnySlot: slot), warnIfProofEnds(session) else { continue }
+            // A channel ends with its credential's last request.
+            if !session.connection.isChannel, now - session.openedAt >= ClientTrouble.connectionLifetime {
+                closeConnection(session.connection)
+            }
+        }
+    }
+
+    /// Returns whether the proof of a client will soon end. The client is told once on each connection.
+    @discardableResult
+    mutating func warnIfProofEnds(_ session: Session) -> Bool {
+        let credential = session.credential.rawValue > 0 ? machine.credentials[session.credential] : nil
+        let validity =
+            credential.map { CertificateValidity(from: $0.createdAt, until: $0.expiresAt) } ?? session.validity
+        let proof = credential == nil ? "certificate" : "credential"
+        guard let warning = validity?.warning(about: proof, of: session.identity, at: sessions.credentialClock.now),
+            !session.identity.kind.isNode
+        else { return false }
+        let trouble = ClientTrouble.expires(session.identity, warning)
+        record(trouble)
+        if !session.isWarned {
+            sessions.update(session.connection) { $0.isWarned = true }
+            output.send(to: session.connection) { ServerPush.encodeFrame(warning: trouble.warning, into: &$0) }
+        }
+        return true
+    }
+}

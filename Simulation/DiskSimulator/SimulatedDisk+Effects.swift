@@ -69,7 +69,7 @@ extension SimulatedDisk {
         } catch {
             switch error.reason {
             case .outOfSpace: result = .outOfSpace
-            case .failed(let code): result = .failed(code: code)
+            case .failed(let code, _): result = .failed(code: code)
             case .notFound:
                 result = .failed(code: 2)
                 if case .open = effect.operation { result = replaced }

@@ -51,12 +51,12 @@ package enum ServerError: Error, Sendable, CustomStringConvertible {
 
 extension ServerError {
     /// Creates the error for a data directory that cannot be opened.
-    init(_ error: JournalError) {
+    init(_ error: JournalError, in directory: String) {
         switch error {
-        case .corrupt, .snapshotCorrupt: self = .journalCorrupt(error.description)
+        case .corrupt, .snapshotCorrupt: self = .journalCorrupt("in \(directory), \(error)")
         case .wrongIdentity: self = .wrongIdentity(error.description)
         case .unsupported, .unsupportedCommand: self = .notSupported(error.description)
-        case .disk, .restoreIncomplete: self = .ioError(error.description)
+        case .disk, .restoreIncomplete: self = .ioError("in \(directory), \(error)")
         case .notInitialized, .alreadyInitialized, .rejected: self = .internalError(error.description)
         }
     }

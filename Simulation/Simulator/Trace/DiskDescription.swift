@@ -25,7 +25,7 @@ enum DiskDescription {
     static func describe(_ result: DiskCompletion.Result) -> String {
         switch result {
         case .success: "done"
-        case .failed(let code): "failed (error \(code))"
+        case .failed(let code, _): "failed (error \(code))"
         case .outOfSpace: "no space"
         case .replaced(let item): "the \(item) was replaced"
         }

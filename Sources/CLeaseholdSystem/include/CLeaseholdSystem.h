@@ -187,6 +187,8 @@ int32_t leasehold_kind(const char *path);
 // Locks an open file exclusively, without waiting. Returns 0, or -EAGAIN if another process holds the lock.
 int32_t leasehold_lock(int32_t descriptor);
 int64_t leasehold_free_bytes(const char *path);
+/// How many more files the file system at a path can have.
+int64_t leasehold_free_inodes(const char *path);
 int64_t leasehold_volume_bytes(const char *path);
 int32_t leasehold_list(const char *path, void *context, void (*visit)(void *context, const char *name));
 // The same operations for paths relative to an open directory. They still work after the directory has been moved.

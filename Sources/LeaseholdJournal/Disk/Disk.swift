@@ -6,8 +6,8 @@ package struct DiskError: Error, Hashable, Sendable {
         case notFound
         /// The disk is full.
         case outOfSpace
-        /// Any other error, with the error number of the system.
-        case failed(code: Int32)
+        /// Any other error, with the number and the words of the system.
+        case failed(code: Int32, text: String = "")
     }
     /// The reason.
     package var reason: Reason

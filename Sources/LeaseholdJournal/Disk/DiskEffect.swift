@@ -93,7 +93,7 @@ package struct DiskCompletion: Hashable, Sendable {
         /// The operation succeeded completely.
         case success
         /// The operation failed, or its outcome is unknown. Contains the error number of the system.
-        case failed(code: Int32)
+        case failed(code: Int32, text: String = "")
         /// The disk is full (ENOSPC, EDQUOT).
         case outOfSpace
         /// Another process has deleted or replaced a file or directory that this process uses. Everything that is

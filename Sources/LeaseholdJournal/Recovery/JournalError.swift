@@ -53,8 +53,8 @@ package enum JournalError: Error, Hashable, Sendable, CustomStringConvertible {
         case .disk(let error, let call, let file):
             switch error.reason {
             case .notFound: "\(call) of \(file) failed: the file does not exist"
-            case .outOfSpace: "\(call) of \(file) failed: the disk is full"
-            case .failed(let code): "\(call) of \(file) failed with error \(code)"
+            case .outOfSpace: "\(call) of \(file) failed: the disk is full, or out of inodes or quota"
+            case .failed(let code, let text): "\(call) of \(file) failed: \(text.isEmpty ? "error \(code)" : text)"
             }
         case .rejected(let index, let reason): "the entry at index \(index) was rejected: \(reason)"
         }

@@ -58,9 +58,10 @@ extension Journal {
         let name = segments[read.segment - removedSegmentCount].name
         switch completion.result {
         case .success: break
-        case .failed(let code):
+        case .failed(let code, let text):
             marks.hit(.readFailed)
-            return .failed(for: read.reader, .disk(DiskError(.failed(code: code)), call: "read", file: name))
+            return .failed(
+                for: read.reader, .disk(DiskError(.failed(code: code, text: text)), call: "read", file: name))
         case .outOfSpace:
             return .failed(for: read.reader, .disk(DiskError(.outOfSpace), call: "read", file: name))
         case .replaced: return .failed(for: read.reader, .disk(DiskError(.notFound), call: "read", file: name))

@@ -36,3 +36,10 @@ extension Journal {
     }
 
 }
+
+extension Journal {
+    /// The files that the next recovery reads, relative to the data directory.
+    package var neededFiles: [String] {
+        [DirectoryIdentity.file] + segments.map(\.name) + (snapshot.map { [$0.name] } ?? [])
+    }
+}

@@ -30,8 +30,8 @@ package struct JournalFailure: Error, Hashable, Sendable, CustomStringConvertibl
     package var description: String {
         switch result {
         case .success: "the journal stopped in \(file)"
-        case .failed(let code): "writing or syncing \(file) failed with error \(code)"
-        case .outOfSpace: "writing or syncing \(file) failed: the disk is full"
+        case .failed(let code, let text): "writing or syncing \(file) failed: \(text.isEmpty ? "error \(code)" : text)"
+        case .outOfSpace: "writing or syncing \(file) failed: the disk is full, or out of inodes or quota"
         case .replaced(.directory): "the data directory was deleted, moved or replaced while this node was using it"
         case .replaced(.lock): "another process has locked the data directory that this node was using"
         case .replaced(.file): "\(file) was deleted or replaced while this node was using it"

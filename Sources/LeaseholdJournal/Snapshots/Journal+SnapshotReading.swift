@@ -68,8 +68,9 @@ extension Journal {
         let name = SnapshotName.permanent(read.id.lastIndex)
         switch completion.result {
         case .success: break
-        case .failed(let code):
-            return .failed(for: read.reader, .disk(DiskError(.failed(code: code)), call: "read", file: name))
+        case .failed(let code, let text):
+            return .failed(
+                for: read.reader, .disk(DiskError(.failed(code: code, text: text)), call: "read", file: name))
         case .outOfSpace:
             return .failed(for: read.reader, .disk(DiskError(.outOfSpace), call: "read", file: name))
         case .replaced: return .failed(for: read.reader, .disk(DiskError(.notFound), call: "read", file: name))

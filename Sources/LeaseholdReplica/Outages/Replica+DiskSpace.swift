@@ -35,6 +35,9 @@ extension Replica {
         return link.isDiskLow.map { !$0 } ?? ifUnknown
     }
 
+    /// The files that the next start reads, relative to the data directory.
+    package var neededFiles: [String] { isInitialized ? journal.neededFiles : [] }
+
     /// Makes every node whose disk is low check its free space soon, because leases are refused.
     mutating func requestDiskSpace() {
         journal.requestSpaceCheck()

@@ -55,7 +55,8 @@ struct AuditFile: Sendable {
     ///   - reopening: Whether the file may have been renamed.
     mutating func append(_ batch: AuditBatch?, reopening: Bool) {
         if let batch { pending = batch }
-        if reopening { file = nil }
+        // Lines in a deleted file would be lost.
+        if reopening || file?.file.isAt(path) == false { file = nil }
         do throws(SystemError) {
             if let file { try writePending(to: file) } else { try writePending(to: try reopen()) }
             (pending.lines, writtenBytes, failure) = ([], 0, nil)

@@ -9,7 +9,7 @@ extension DiskError {
         } else if error.code.isOutOfSpace {
             self.init(.outOfSpace)
         } else {
-            self.init(.failed(code: error.code.rawValue))
+            self.init(.failed(code: error.code.rawValue, text: "\(error.code)"))
         }
     }
 }
@@ -17,6 +17,6 @@ extension DiskError {
 extension DiskCompletion.Result {
     /// Creates the journal's form of a system error.
     init(_ error: SystemError) {
-        self = error.code.isOutOfSpace ? .outOfSpace : .failed(code: error.code.rawValue)
+        self = error.code.isOutOfSpace ? .outOfSpace : .failed(code: error.code.rawValue, text: "\(error.code)")
     }
 }

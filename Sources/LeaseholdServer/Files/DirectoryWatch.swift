@@ -11,14 +11,25 @@ struct DirectoryWatch: Sendable {
     private(set) var isRestorePending = false
     /// The free space of the volume. Nil if it is unknown.
     private(set) var freeBytes: Int?
+    private var freeInodes: Int?
+    /// The files that the last check has not found. The node may just have removed them.
+    private var absentFiles: [String] = []
+    /// One that two checks in a row have not found, although the node still needed it.
+    private(set) var missingFile: String?
+
+    /// A node needs a few at a time, and others may use the volume too.
+    private static var minFreeInodes: Int { 100 }
 
     init(_ path: String) {
         self.path = path
         freeBytes = FileWatchdog.watch(.data, at: path) { try? FileSystem.freeBytes(at: path) }
     }
 
-    /// Describes a volume without room for another segment. The journal notices that only when it needs one.
+    /// Describes a volume without room for another segment, or with few inodes. The journal notices that only when it needs one.
     func shortage(for configuration: ReplicaConfiguration) -> String? {
+        if let freeInodes, freeInodes < Self.minFreeInodes {
+            return "the disk of \(path) has only \(freeInodes) inodes free"
+        }
         guard let freeBytes, freeBytes < configuration.journalConfiguration.segmentBytes else { return nil }
         return "the disk of \(path) has only \(freeBytes >> 10) KiB free"
     }
@@ -34,12 +45,17 @@ struct DirectoryWatch: Sendable {
 
     /// Saves the hints if they have changed, and looks at the directory. Blocks.
     /// - Parameter probing: Saves and syncs them in any case. Caches answer reads even while a disk hangs.
-    func checked(saving hints: [AddressHint], probing: Bool) -> DirectoryWatch {
+    func checked(saving hints: [AddressHint], needing files: [String], probing: Bool) -> DirectoryWatch {
         var (next, disk) = (self, DataDirectory(path))
         if probing || hints != savedHints { try? save(hints, syncing: probing) }
         next.savedHints = hints
         next.isRestorePending = (try? DirectoryReplacement.isPending(on: &disk)) == true
         next.freeBytes = try? FileSystem.freeBytes(at: path)
+        next.freeInodes = try? FileSystem.freeInodes(at: path)
+        next.absentFiles = files.filter { (try? FileSystem.kind(of: "\(path)/\($0)")) == .missing }
+        next.missingFile = next.absentFiles.first { file in absentFiles.contains { $0 == file } }.map {
+            "\(path)/\($0)"
+        }
         return next
     }
 

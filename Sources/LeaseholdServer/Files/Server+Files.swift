@@ -43,8 +43,8 @@ extension Server {
     }
 
     private func startDirectoryCheck(probing: Bool = false) {
-        let (directory, hints) = (files.directory, replica.addressHints)
-        files.directoryWorker.startIfIdle { directory.checked(saving: hints, probing: probing) }
+        let (directory, hints, needed) = (files.directory, replica.addressHints, replica.neededFiles)
+        files.directoryWorker.startIfIdle { directory.checked(saving: hints, needing: needed, probing: probing) }
     }
 
     mutating func handleFileResults(_ now: TimeReading) {
@@ -100,7 +100,7 @@ extension Server {
             try Replica.stage(next, on: &disk, replica.configuration, seed: try Self.seed())
         } catch {
             // Otherwise a restore was first.
-            guard case .alreadyInitialized = error else { throw ServerError(error) }
+            guard case .alreadyInitialized = error else { throw ServerError(error, in: path) }
         }
         withExtendedLifetime(lock) {}
         try restart()
@@ -109,7 +109,9 @@ extension Server {
     /// Records the fault of the data directory, and restarts the program.
     func withdraw(for fault: DirectoryFault, of incarnation: Incarnation) throws(ServerError) {
         var disk = DataDirectory(files.directoryWorker.path)
-        do throws(JournalError) { try fault.record(for: incarnation, on: &disk) } catch { throw ServerError(error) }
+        do throws(JournalError) { try fault.record(for: incarnation, on: &disk) } catch {
+            throw ServerError(error, in: disk.path)
+        }
         if stopRequestCount == 0 { try restart() }
     }
 

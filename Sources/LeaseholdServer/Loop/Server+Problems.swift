@@ -14,6 +14,11 @@ extension Server {
         if let cause = files.directory.shortage(for: replica.configuration) {
             add(.diskLow, cause, next: "free some space")
         }
+        if let file = files.directory.missingFile {
+            add(
+                .fileMissing, "\(file) was deleted, so its next start may fail",
+                next: "stop it, and start it with an empty data directory")
+        }
         if let reason = files.list.rejection {
             add(.configurationInvalid, "its configuration is rejected (\(reason))", next: "correct it before a restart")
         }

@@ -186,7 +186,7 @@ package struct Server: ~Copyable {
             inUse = segment
         } catch {
             guard case .disk(let failure, _, _) = error, failure.reason == .outOfSpace else {
-                throw ServerError(error)
+                throw ServerError(error, in: locked.path)
             }
             throw .ioError("\(error). \(advice(forFullDisk: replica, bytes: directory.availableBytes() ?? 0))")
         }
@@ -294,7 +294,7 @@ package struct Server: ~Copyable {
         case nil, .requested: return
         case .startOver(let next): try startOver(with: next)
         case .withdraw(let fault, let incarnation): try withdraw(for: fault, of: incarnation)
-        case .diskFailed(let message): throw .ioError(message)
+        case .diskFailed(let message): throw .ioError("in \(files.directoryWorker.path), \(message)")
         case .directoryReplaced(let message): throw .directoryReplaced(message)
         case .journalCorrupt(let message): throw .journalCorrupt(message)
         case .programTooOld(let message): throw .notSupported(message)

@@ -112,4 +112,9 @@ package enum FileSystem {
     package static func freeBytes(at path: String) throws(SystemError) -> Int {
         Int(try syscall(.statvfs) { unsafe leasehold_free_bytes(path) })
     }
+
+    /// Returns how many more files the file system at a path can have.
+    package static func freeInodes(at path: String) throws(SystemError) -> Int {
+        Int(try syscall(.statvfs) { unsafe leasehold_free_inodes(path) })
+    }
 }

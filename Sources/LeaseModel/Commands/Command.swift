@@ -57,6 +57,9 @@ package struct Command: Hashable, Sendable {
     /// Identifies the request. Not encoded for an operation that is not deduplicated.
     package var header: RequestHeader
     package var operation: Operation
+    /// The credential with which an acquire that may wait has arrived, or zero. The leader adds it, and it may differ
+    /// between the attempts of a request.
+    package var credential = CredentialID(0)
 
     package init(_ header: RequestHeader, _ operation: Operation) {
         self.header = header
@@ -72,6 +75,7 @@ package struct Command: Hashable, Sendable {
         let view = try CommandView(bytes)
         header = RequestHeader(view.header)
         operation = try Operation(view.operation, wantedRecordCount: view.wantedRecordCount)
+        credential = view.credential
     }
 
     /// Appends the encoded command. Validates nothing: a text, value or list that is too long for its length field is
@@ -80,10 +84,25 @@ package struct Command: Hashable, Sendable {
         let (kind, wantedRecordCount) = (operation.kind, operation.wantedRecordCount)
         bytes.append(Self.format)
         bytes.append(kind.rawValue)
-        bytes.append(uint16: wantedRecordCount > 0 ? 2 : 0)
+        let extensionBytes: UInt16 = credential.rawValue > 0 ? 10 : wantedRecordCount > 0 ? 2 : 0
+        bytes.append(uint16: extensionBytes)
         if kind.hasHeader { header.encode(into: &bytes) }
         operation.encode(into: &bytes)
-        if wantedRecordCount > 0 { bytes.append(uint16: UInt16(clamping: wantedRecordCount)) }
+        if extensionBytes > 0 { bytes.append(uint16: UInt16(clamping: wantedRecordCount)) }
+        if credential.rawValue > 0 { bytes.append(uint64: credential.rawValue) }
+    }
+
+    /// Returns an encoded command with a ``credential``. Nil unless it is an acquire that may wait.
+    package static func adding(_ credential: CredentialID, to bytes: RawSpan) -> [UInt8]? {
+        guard let view = try? CommandView(bytes), case .acquire(let acquire) = view.operation, acquire.wait != .none
+        else { return nil }
+        var changed: [UInt8] = []
+        changed.append(bytes: bytes)
+        changed.removeLast(Int(changed[2]) | Int(changed[3]) << 8)
+        (changed[2], changed[3]) = (10, 0)
+        changed.append(uint16: UInt16(clamping: view.wantedRecordCount))
+        changed.append(uint64: credential.rawValue)
+        return changed
     }
 
     /// Updates the lowest unanswered request in an encoded command before a retry. The client may have received other

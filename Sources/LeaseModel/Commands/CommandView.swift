@@ -8,10 +8,12 @@ package struct CommandView: ~Escapable {
     /// The header. All its fields are zero in a renewal.
     package let header: RequestHeaderView
     package let operation: OperationView
-    /// Everything after the header. It must be the same in all attempts of a request.
+    /// The operation, without the optional fields after it. It must be the same in all attempts of a request.
     package let content: RawSpan
     /// How many of the first claims of an acquire or a renewal are answered with their records.
     package let wantedRecordCount: Int
+    /// See ``Command/credential``.
+    package let credential: CredentialID
 
     /// Reads a command.
     ///
@@ -28,8 +30,9 @@ package struct CommandView: ~Escapable {
         guard extensionBytes <= reader.remaining else { throw .truncated }
         guard extensionBytes <= Limits.extensionBytes else { throw .invalid }
         let header = try RequestHeaderView(&reader, isPresent: kind.hasHeader)
-        let content = bytes.extracting(reader.offset..<bytes.byteCount)
+        let start = reader.offset
         let operation = try OperationView(kind, &reader)
+        let content = bytes.extracting(start..<reader.offset)
         let fields = try reader.slice(extensionBytes)
         try reader.expectEnd()
         self.kind = kind
@@ -41,6 +44,8 @@ package struct CommandView: ~Escapable {
         self.operation = operation
         self.content = content
         wantedRecordCount = extensionBytes < 2 ? 0 : min(Int(fields[0]) | Int(fields[1]) << 8, operation.claimCount)
+        var rest = ByteReader(fields.extracting(min(2, extensionBytes)..<extensionBytes))
+        credential = CredentialID(extensionBytes < 10 ? 0 : try rest.uint64())
     }
 
     /// Whether the command acts for this identity and for no other. The header of the command names the identity; in

@@ -96,16 +96,23 @@ extension StateMachine {
     /// Ends a waiter instead of granting it the lease.
     mutating func endWaiterWithoutRight(_ slot: ClaimSlot, into output: inout ApplyOutput) {
         marks.hit(.waiterWithoutRight)
-        endClaim(slot, .revoked, note: Self.lostRightNote, into: &output)
+        let note = hasLostRight(slot) ? Self.lostRightNote : EndNote(by: "rules", note: "its credential has ended")
+        endClaim(slot, .revoked, note: note, into: &output)
     }
 
-    /// Whether the owner of a waiting claim has lost the right to hold the lease.
-    /// - Complexity: O(1) if there have never been rules or blocks.
+    /// Whether the owner of a waiting claim has lost the right to hold the lease, or its credential.
+    /// - Complexity: O(1) if there have never been rules, blocks or credentials.
     func mayNotBeGranted(_ slot: ClaimSlot) -> Bool {
         #if PLANTED_BUGS
         if planted(.waiterWithoutRightGranted) { return false }
         #endif
-        return hasLostRight(slot)
+        return hasLostRight(slot) || hasEndedCredential(slot)
+    }
+
+    /// Whether a waiter has come with a credential that was revoked, or has expired by the date of this entry.
+    func hasEndedCredential(_ slot: ClaimSlot) -> Bool {
+        let id = claimStore.details(ofClaim: slot).credential
+        return id.rawValue > 0 && credentials[id].map { $0.expiresAt <= wallTime } ?? true
     }
 
     /// Whether a planted bug lets this node apply commands without checking their rights.

@@ -249,7 +249,7 @@ package struct StateMachine: Sendable {
         }
         let identity = command.header.identity
         switch command.operation {
-        case .acquire(let request): return acquire(request, command.header, into: &output)
+        case .acquire(let request): return acquire(request, command.header, by: command.credential, into: &output)
         case .renew: preconditionFailure("a renewal is not deduplicated")
         case .release(let claim): return release(claim, by: identity, into: &output)
         case .cancel(let request): return cancel(request, by: identity, into: &output)

@@ -94,6 +94,8 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
     var waitDeadline = LogTime.never
     /// The TTL that the first renewal after the grant gives to a claim with a waiting TTL. Otherwise zero.
     var fullTTL = Nanoseconds.zero
+    /// The credential with which the claim has joined the queue, or zero. A renewal after its end clears it.
+    var credential = CredentialID(0)
     var revocation = Revocation.none
     /// The encoded ``EndNote`` of the forced end.
     var noteLength: UInt16 = 0
@@ -114,6 +116,6 @@ struct ClaimDetails: BitwiseCopyable, Sendable {
 
     var isEmpty: Bool {
         lockDelay == .zero && waitDeadline == .never && revocation == .none && budget == .none && !isRun
-            && capacity == 1 && worker.id == .none && fullTTL == .zero
+            && capacity == 1 && worker.id == .none && fullTTL == .zero && credential.rawValue == 0
     }
 }

@@ -40,6 +40,7 @@ extension ClaimStore {
         hash.add(UInt64(bitPattern: details.lockDelay.rawValue))
         hash.add(details.waitDeadline.rawValue)
         hash.add(UInt64(bitPattern: details.fullTTL.rawValue))
+        hash.add(details.credential.rawValue)
         hash.add(UInt64(details.capacity) << 8 | UInt64(details.revocation.rawValue))
         hash.add(texts.bytes(details.noteSlot, length: Int(details.noteLength)))
         if details.budget != .none {

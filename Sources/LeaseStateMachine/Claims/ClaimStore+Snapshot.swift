@@ -149,6 +149,7 @@ extension ClaimStore {
             bytes.append(uint64: UInt64(bitPattern: details.lockDelay.rawValue))
             bytes.append(uint64: details.waitDeadline.rawValue)
             bytes.append(uint64: UInt64(bitPattern: details.fullTTL.rawValue))
+            bytes.append(uint64: details.credential.rawValue)
             bytes.append(shortBytes: occurrence(ofClaim: slot))
             if details.isRun { details.job.encode(into: &bytes) }
             bytes.append(uint32: details.capacity)
@@ -329,6 +330,7 @@ extension SnapshotLoader {
         var details = ClaimDetails(
             lockDelay: Nanoseconds(Int64(clamping: try body.uint64())), waitDeadline: LogTime(try body.uint64()))
         details.fullTTL = Nanoseconds(Int64(clamping: try body.uint64()))
+        details.credential = CredentialID(try body.uint64())
         try readRun(&body, into: &details)
         try readCapacity(&body, into: &details)
         details.worker = try GroupWorker(decoding: &body)

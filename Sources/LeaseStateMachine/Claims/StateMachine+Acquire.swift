@@ -4,7 +4,8 @@ internal import LeaseholdBase
 extension StateMachine {
     /// Acquires a lease. The claim holds the lease immediately, waits in the queue, or is refused.
     mutating func acquire(
-        _ command: borrowing AcquireView, _ header: borrowing RequestHeaderView, into output: inout ApplyOutput
+        _ command: borrowing AcquireView, _ header: borrowing RequestHeaderView,
+        by credential: CredentialID = CredentialID(0), into output: inout ApplyOutput
     ) -> Outcome {
         if let error = quarantineError {
             marks.hit(.quarantined)
@@ -36,7 +37,9 @@ extension StateMachine {
         let reason = waitReason(for: command, on: lease)
         if let reason, command.wait == .none { return refuseWaiting(reason, command, by: header.identity, on: lease) }
         if var error = limitError(for: command, by: header.identity, on: lease, isGranted: reason == nil) {
-            if recordExpirationsToMakeRoom(into: &output) { return acquire(command, header, into: &output) }
+            if recordExpirationsToMakeRoom(into: &output) {
+                return acquire(command, header, by: credential, into: &output)
+            }
             // More expirations may be due than one entry records, so a retry may find room.
             if case .quotaExceeded = error,
                 entryState.expirationsRecorded >= settings.expirationsPerEntry || hasReachedExpirationLimit
@@ -50,7 +53,8 @@ extension StateMachine {
         if command.job != nil, !makeRoomForJob(named: command.name, of: header.identity) {
             return refuseStateFull(.jobs)
         }
-        let slot = addClaim(for: command, header, to: lease, isGranted: reason == nil, nameHash: nameHash)
+        let slot = addClaim(
+            for: command, header, by: credential, to: lease, isGranted: reason == nil, nameHash: nameHash)
         // If the claim waits only because this entry has already granted the lease, the next entry grants it.
         if reason != nil, let lease, claimStore.hasSlotForFirstWaiter(ofLease: lease) {
             if hasGrantedWaiter(ofLease: lease) { marks.hit(.grantDeferred) }
@@ -123,7 +127,8 @@ extension StateMachine {
     }
 
     private mutating func addClaim(
-        for command: borrowing AcquireView, _ header: borrowing RequestHeaderView, to lease: LeaseSlot?,
+        for command: borrowing AcquireView, _ header: borrowing RequestHeaderView, by credential: CredentialID,
+        to lease: LeaseSlot?,
         isGranted: Bool,
         nameHash: UInt64
     ) -> ClaimSlot {
@@ -146,6 +151,7 @@ extension StateMachine {
             claim.grantedAtWallTime = wallTime
         } else {
             marks.hit(.queued)
+            details.credential = credential
             if case .upTo(let time) = command.wait { details.waitDeadline = logTime + time }
             if let waitingTTL = command.waitingTTL, waitingTTL < ttl {
                 (claim.ttl, claim.deadline, details.fullTTL) = (waitingTTL, logTime + waitingTTL, ttl)

@@ -81,6 +81,10 @@ extension StateMachine {
         if row.details == .none || !hasForcedEnd(slot) {
             if hasLostRight(slot) { return renewWithoutRight(slot, into: &output) }
             output.renewalMargins.append(row.deadline - logTime)
+            // This renewal has come with another proof.
+            if row.details != .none, row.phase == .waiting, hasEndedCredential(slot) {
+                claimStore.forgetCredential(of: slot)
+            }
             if claimStore.awaitsFullTTL(slot) { row.ttl = claimStore.giveFullTTL(to: slot) }
             claimStore.extendDeadline(of: slot, to: logTime + row.ttl)
             // One entry may renew a session many times.

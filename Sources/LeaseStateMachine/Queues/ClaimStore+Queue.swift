@@ -190,6 +190,11 @@ extension ClaimStore {
         return ttl
     }
 
+    mutating func forgetCredential(of slot: ClaimSlot) {
+        if capture.isActive { saveLeaseForSnapshot(claims[slot].lease) }
+        updateDetails(of: slot) { $0.credential = CredentialID(0) }
+    }
+
     /// The most by which a renewal can ever extend a claim.
     func longestTTL(ofClaim slot: ClaimSlot) -> Nanoseconds { max(claims[slot].ttl, details(ofClaim: slot).fullTTL) }
 

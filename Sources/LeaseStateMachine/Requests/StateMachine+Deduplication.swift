@@ -161,7 +161,7 @@ extension CommandView {
     /// that of the nonce, if there is one, so that a cancel can recognize its acquire.
     var contentHash: UInt64 {
         var hash = StateHash(.content)
-        hash.add(UInt64(kind.rawValue))
+        hash.add(UInt64(wantedRecordCount) << 8 | UInt64(kind.rawValue))
         hash.add(header.identity)
         hash.add(content)
         guard case .acquire(let acquire) = operation, acquire.nonce != 0 else { return hash.value64 }

@@ -89,20 +89,24 @@ extension Replica {
         if let refusal = refusal(ofCredential: session.credential) { return refuseRequest(requester, with: refusal) }
         let identity = unsafe session.identity.bytes.span.bytes
         if isForwardable, !raft.isLeader, forwardToLeader(request, requester, as: identity, now: now) { return }
-        performRequest(request.operation, request.body, requester, as: identity, now: now)
+        performRequest(request.operation, request.body, requester, as: identity, by: session.credential, now: now)
     }
 
     /// Dispatches a request by its operation.
     /// - Parameter identity: The verified identity of the client.
     mutating func performRequest(
         _ operation: RequestOperation?, _ body: RawSpan, _ requester: Requester, as identity: RawSpan,
-        now: TimeReading
+        by credential: CredentialID, now: TimeReading
     ) {
         if let operation, let error = authorizationError(for: identity, operation, body) {
             return denyRequest(operation, body, requester, as: identity, with: error, now: now)
         }
         switch operation {
-        case .command: handleCommand(body, requester, as: identity, now: now)
+        case .command:
+            guard credential.rawValue > 0, let command = Command.adding(credential, to: body) else {
+                return handleCommand(body, requester, as: identity, now: now)
+            }
+            unsafe handleCommand(command.span.bytes, requester, as: identity, now: now)
         case .get, .list, .token, .history, .queue, .settings, .members, .rights, .credentials, .readIndex, .records,
             .jobs:
             handleRead(operation ?? .get, body, requester, as: identity, now: now)

@@ -130,6 +130,7 @@ extension Replica {
             output.hit(.forwardedRequestRefused)
             return respondNotLeader(to: requester)
         }
-        performRequest(request.operation, request.body, requester, as: request.identity, now: now)
+        performRequest(
+            request.operation, request.body, requester, as: request.identity, by: request.credential, now: now)
     }
 }

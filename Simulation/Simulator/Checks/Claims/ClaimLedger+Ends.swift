@@ -126,6 +126,8 @@ extension ClaimLedger {
             }
             // A waiter that has lost its right leaves the queue.
             if tracked.isWaiting, rights.deniesHolding(name, by: tracked.identity) { return }
+            // Only revoked credentials: those of clients that wait never expire.
+            if tracked.isWaiting, credentials[tracked.credential]?.revocation != nil { return }
             guard tracked.isRevoked else {
                 return findings.add(
                     15, by: entry.label, "ends claim \(claim) as \(reason)", "no administrator requested that")

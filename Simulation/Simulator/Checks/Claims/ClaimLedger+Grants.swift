@@ -98,7 +98,7 @@ extension ClaimLedger {
             renewedAtLogTime: entry.logTime,
             lockDelay: length(acquire.lockDelay), hasBudget: acquire.budget != nil,
             job: acquire.job, capacity: acquire.capacity)
-        tracked.session = session
+        (tracked.session, tracked.credential) = (session, command?.credential ?? CredentialID(0))
         if isQueued {
             (tracked.ttl, tracked.fullTTL) = (length(acquire.ttlInQueue), tracked.ttl)
             tracked.deadline = entry.logTime + tracked.ttl

@@ -12,6 +12,8 @@ struct TrackedClaim: Hashable {
     var request: RequestID
     /// The identity that the claim belongs to.
     var identity = ""
+    /// The credential with which it was acquired, or zero.
+    var credential = CredentialID(0)
     /// In nanoseconds.
     var ttl: UInt64
     /// The TTL that replaces a waiting TTL at the first renewal after the grant. Otherwise zero.

@@ -5,7 +5,7 @@ import LeaseholdBase
 extension ReferenceModel {
     /// Performs a valid acquire. Grants a free slot immediately if nobody waits for it. Otherwise the claim joins the
     /// queue if it is willing to wait.
-    mutating func acquire(_ acquire: Acquire, _ header: RequestHeader) -> Outcome {
+    mutating func acquire(_ acquire: Acquire, _ header: RequestHeader, by credential: UInt64 = 0) -> Outcome {
         if logTime < quarantineEnd { return .refused(.quarantined(remaining: quarantineEnd - logTime)) }
         if let budget = acquire.budget { expireService(budget.service) }
         expireAndGrant(acquire.name)
@@ -26,12 +26,12 @@ extension ReferenceModel {
             value: acquire.value, identity: header.identity, request: header.request, capacity: acquire.capacity,
             lockDelay: acquire.lockDelay, budget: acquire.budget, job: acquire.job)
         if case .upTo(let time) = acquire.wait { claim.waitDeadline = logTime + time }
-        claim.worker = acquire.worker
+        (claim.worker, claim.credential) = (acquire.worker, credential)
         if !holds, let waitingTTL = acquire.waitingTTL, waitingTTL < acquire.ttl {
             (claim.ttl, claim.deadline, claim.fullTTL) = (waitingTTL, logTime + waitingTTL, acquire.ttl)
         }
         if let refusal = limitError(for: claim, holds: holds) {
-            if recordExpirationsForCapacity() { return self.acquire(acquire, header) }
+            if recordExpirationsForCapacity() { return self.acquire(acquire, header, by: credential) }
             // More claims may have expired without being recorded.
             if case .quotaExceeded = refusal, recordedExpirations >= Int(clamping: settings.expirationsPerEntry) {
                 return .refused(.overloaded)
@@ -148,6 +148,7 @@ extension ReferenceModel {
             }
             return .ending(.revoked, validFor: claim.deadline - logTime, note: note)
         }
+        if hasEndedCredential(claims[offset]) { claims[offset].credential = 0 }
         if claims[offset].scheduledEnd == nil, claims[offset].grant != nil, let ttl = claims[offset].fullTTL.take() {
             claims[offset].ttl = max(claims[offset].ttl, ttl)
         }

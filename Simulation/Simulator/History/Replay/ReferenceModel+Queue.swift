@@ -78,6 +78,7 @@ extension ReferenceModel {
     /// How a waiter ends that may not hold the lease.
     func refusal(ofWaiter claim: Claim) -> (EndReason, EndNote)? {
         if hasLostRight(claim) { return (.revoked, Self.lostRightNote) }
+        if hasEndedCredential(claim) { return (.revoked, EndNote(by: "rules", note: "its credential has ended")) }
         guard case .attemptsExhausted(let attempts) = refusal(ofRun: claim.job, on: claim.name) else { return nil }
         return (.cancelled, .attemptsExhausted(attempts))
     }

@@ -78,6 +78,11 @@ extension ReferenceModel {
         return .rightsChanged(version: rights.version)
     }
 
+    func hasEndedCredential(_ claim: Claim) -> Bool {
+        let second = wallTime.rawValue / 1_000_000_000
+        return claim.credential > 0 && !credentials.contains { $0.id == claim.credential && second <= $0.lastSecond }
+    }
+
     /// Creates or revokes a credential.
     mutating func changeCredentials(_ change: CredentialChange, by creator: String) -> Outcome {
         switch change {

@@ -32,6 +32,8 @@ struct ReferenceModel {
         var waitDeadline: LogTime?
         /// The TTL of the acquire, until a renewal after the grant has replaced the waiting TTL.
         var fullTTL: Nanoseconds?
+        /// The credential of a waiter, until a renewal after its end.
+        var credential: UInt64 = 0
         /// The start of the tenure, or nil while it waits.
         var grant: Grant?
         /// The end that an administrator has set.
@@ -219,7 +221,8 @@ struct ReferenceModel {
         case .renew: return .refused(.malformed)
         case .acquire(let request):
             if let error = validationError(of: request) { return .refused(error) }
-            return isReserved(request.name) ? .refused(.nameReserved) : acquire(request, header)
+            return isReserved(request.name)
+                ? .refused(.nameReserved) : acquire(request, header, by: command.credential.rawValue)
         case .writeRecord(let request): return write(request, header)
         case .release(let claim): return release(claim, header)
         case .complete(let claim): return complete(claim, header)

@@ -105,8 +105,8 @@ extension Subcommand {
         flags: Flag.client,
         summary: "End a credential, and the connections that use it.",
         details: """
-            Leases that are held through the credential run to their deadlines. The command waits until all nodes that answer refuse
-            the credential, and names the others.
+            Leases that are held through the credential run to their deadlines. The command waits until all nodes refuse
+            the credential, and exits with 76 if some do not confirm that.
             """,
         prerequisite: "with an ID of leasehold credential list",
         example: "leasehold credential revoke 1042"
@@ -126,12 +126,8 @@ extension Subcommand {
             ("id", .decimalString(number)), ("unconfirmed_nodes", .array(others.map { .number($0.rawValue) })),
         ])
         let done = "credential \(number) is revoked"
-        try arguments.output.write(result, done: done) {
-            guard !others.isEmpty else { return "\(done) on all nodes\n" }
-            let list = others.map(\.description).joined(separator: ", ")
-            return "\(done). No confirmation came from node \(list): until it has caught up, it may answer reads with "
-                + "this credential\n"
-        }
+        try arguments.output.write(result, done: done) { others.isEmpty ? "\(done) on all nodes\n" : "\(done)\n" }
+        guard others.isEmpty else { throw .unconfirmed(done, by: others) }
         return 0
     }
 

@@ -10,10 +10,13 @@ internal import LeaseholdWire
 extension Subcommand {
     static let revoke = Subcommand(
         name: "revoke",
-        parameters: [.required("NAME")],
+        parameters: [.optional("NAME")],
         flags: [
             .value("grace", "TIME", "the shortest time that the holder gets to stop (default 0s)"),
             .boolean("now", "free the lease immediately, although its holder may still be working"),
+            .value("prefix", "PREFIX", "instead of NAME: all holders of leases whose names begin with this"),
+            .value("identity", "IDENTITY", "instead of NAME: all holders with this identity"),
+            .boolean("force", "with --prefix or --identity: end them, instead of only counting them"),
         ] + Flag.forcedEnd + Flag.client,
         summary: "End another client's lease: it is no longer renewed.",
         details: """
@@ -22,6 +25,11 @@ extension Subcommand {
 
             With --now it is free immediately. Until the holder notices, only resources that check fencing tokens are
             protected, so use --now for holders that are certainly gone.
+
+            With --prefix, --identity or both, the command only says how many holders it would end. With --force it ends
+            each of them like a single one. Waiters stay: to skip those of an identity, first use leasehold rule block.
+
+              leasehold revoke --prefix app/leak/ --now --force
             """,
         prerequisite: "while leasehold dev runs",
         example: """
@@ -52,7 +60,11 @@ extension Flag {
 
 /// Ends the given claim, or the only one that holds the lease.
 private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(CommandError) -> Int32 {
-    let name = arguments.positionals[0]
+    let isBulk = arguments.text("prefix") != nil || arguments.text("identity") != nil
+    guard isBulk == arguments.positionals.isEmpty, isBulk ? arguments.text("claim") == nil : !arguments.has("force")
+    else {
+        throw CommandError(.usage, "give either NAME, with --claim if needed, or --prefix or --identity, with --force")
+    }
     // The client fills in its identity, if it has one.
     let process = DialCertificates.folder == nil ? "\(CurrentProcess.hostName):\(CurrentProcess.id)" : ""
     let by = arguments.text("by") ?? process
@@ -63,6 +75,11 @@ private func forceEnd(_ end: ForcedEndMode, _ arguments: Arguments) throws(Comma
     guard note.utf8.count <= Limits.noteBytes else {
         throw CommandError(.usage, "--note can have at most \(Limits.noteBytes) bytes")
     }
+    guard !isBulk else {
+        var revocation = try BulkRevocation(arguments) { ForcedEnd(claim: $0, mode: end, by: by, note: note) }
+        return try revocation.run()
+    }
+    let name = arguments.positionals[0]
     let named = arguments.text("claim") == nil ? nil : try arguments.claimID()
     var session = try ClientSession(arguments)
     let claim = if let named { named } else { try onlyHolder(of: name, &session) }

@@ -125,7 +125,7 @@ extension Subcommand {
         summary: "Deny everything to an identity, and end its connections.",
         details: """
             Use it when a certificate or its key was stolen. Leases of the identity end at their deadlines. The command waits
-            until all reachable nodes have ended the connections, and names the others. Credentials that the identity has
+            until all nodes have ended the connections, and exits with 76 if some do not confirm that. Credentials that the identity has
             created for others remain valid, so the command lists them.
             """,
         prerequisite: "as an administrator",
@@ -150,7 +150,7 @@ extension Subcommand {
             ]
             if !nodes.missing.isEmpty {
                 let missing = nodes.missing.map(\.description).joined(separator: ", ")
-                fields.append(("not confirmed", "by node \(missing); run this command again to check"))
+                fields.append(("not confirmed", "by node \(missing)"))
             }
             if !credentials.isEmpty {
                 fields.append(
@@ -158,6 +158,7 @@ extension Subcommand {
             }
             return fieldTable(fields)
         }
+        guard nodes.missing.isEmpty else { throw .unconfirmed("\(identity) is blocked", by: nodes.missing) }
         return 0
     }
 

@@ -37,6 +37,14 @@ extension CommandError {
         CommandError(ErrorReport.unknownOutcome(shownBy: command))
     }
 
+    /// A change of rights is committed, but some nodes may not have applied it.
+    static func unconfirmed(_ change: String, by nodes: [NodeID]) -> CommandError {
+        CommandError(
+            .outcomeUnknown,
+            "\(change), but node \(nodes.map(\.description).joined(separator: ", ")) has not confirmed it. If it runs, it may "
+                + "answer reads of that client until it has caught up; see leasehold status")
+    }
+
     /// The client rejected the request before sending it.
     package init(_ error: SubmissionError) { self.init(ErrorReport(error)) }
 }

@@ -1,0 +1,150 @@
+internal import CommandLineToolkit
+internal import LeaseModel
+internal import Leasehold
+internal import LeaseholdBase
+internal import LeaseholdClientCore
+internal import LeaseholdReports
+internal import LeaseholdSystem
+internal import LeaseholdWire
+
+/// Ends the holders under a prefix, or of an identity.
+///
+/// Each one gets a command of its own, with its claim ID. So a later holder of the same lease is never ended, and the
+/// cluster limits the work like that of any other client.
+struct BulkRevocation: ~Copyable {
+    private var session: ClientSession
+    private let arguments: Arguments
+    private let order: (ClaimReference) -> ForcedEnd
+    private var claims: [ClaimReference] = []
+    /// A lease with more holders than a list names with their identities.
+    private var uncheckedLease: String?
+    private var endedCount = 0
+    /// Claims that had ended by themselves.
+    private var goneCount = 0
+    private var longestRemaining = Nanoseconds.zero
+
+    /// The most commands in flight.
+    private static var window: Int { 128 }
+
+    init(_ arguments: Arguments, order: @escaping (ClaimReference) -> ForcedEnd) throws(CommandError) {
+        // In a script, an empty value is usually an unset variable.
+        guard arguments.text("prefix") != "", arguments.text("identity") != "" else {
+            throw CommandError(.usage, "--prefix and --identity must not be empty")
+        }
+        session = try ClientSession(arguments)
+        (self.arguments, self.order) = (arguments, order)
+    }
+
+    mutating func run() throws(CommandError) -> Int32 {
+        try findClaims()
+        guard let first = claims.first, let last = claims.last else {
+            throw uncheckedError ?? CommandError(.notFound, "no holder matches, so there is nothing to end")
+        }
+        let range =
+            claims.count == 1
+            ? "1 holder, of \(first.name)" : "\(claims.count) holders, from \(first.name) to \(last.name)"
+        guard arguments.has("force") else {
+            throw CommandError(
+                .forceRequired, "nothing was done: this would end \(range); add --force to do it",
+                details: [("holder_count", .number(claims.count))])
+        }
+        if arguments.output.format == .table { Runner.warn("ending \(printable(range))") }
+        try endClaims()
+        let endText = longestRemaining > .zero ? "in \(formatRemaining(longestRemaining)) at the latest" : "now"
+        let result = JSON.object([
+            ("revoked", .number(endedCount)), ("already_ended", .number(goneCount)),
+            ("remaining_ms", .number(longestRemaining.milliseconds)),
+        ])
+        let fields = [("revoked", "\(endedCount)"), ("already ended", "\(goneCount)"), ("ends", endText)]
+        try arguments.output.write(result, done: "\(endedCount) claims end \(endText)") { fieldTable(fields) }
+        if let uncheckedError { throw uncheckedError }
+        return 0
+    }
+
+    private var uncheckedError: CommandError? {
+        uncheckedLease.map {
+            CommandError(
+                .tooLarge, "\($0) has too many holders to check the identities of all; use --prefix without --identity")
+        }
+    }
+
+    private mutating func findClaims() throws(CommandError) {
+        let (prefix, identity) = (arguments.text("prefix") ?? "", arguments.text("identity"))
+        var (after, line) = ("", StatusLine())
+        defer { line.clear() }
+        while true {
+            session.resetDeadline()
+            let answer = try session.list(prefix, after: after, stale: false, wantsIdentities: identity != nil)
+            var identities = answer.identities[...]
+            for var lease in answer.page.leases {
+                if Int(lease.holderCount) > lease.holders.count {
+                    if identity == nil {
+                        lease = try session.get(lease.name, stale: false).lease
+                    } else {
+                        uncheckedLease = lease.name
+                    }
+                }
+                for holder in lease.holders {
+                    if let identity {
+                        guard let owner = identities.popFirst() else {
+                            throw CommandError(LeaseError.denied(identity: "this client", .administer, name: ""))
+                        }
+                        guard owner == identity else { continue }
+                    }
+                    claims.append(ClaimReference(id: holder.claimID, name: lease.name))
+                }
+            }
+            let count = claims.count
+            line.update { "found \(count) holders" }
+            guard answer.page.hasMore, let last = answer.page.leases.last else { return }
+            after = last.name
+        }
+    }
+
+    /// Stops at the first failure, after the commands in flight.
+    private mutating func endClaims() throws(CommandError) {
+        var (next, inFlight, line) = (0, 0, StatusLine())
+        var failure: CommandError?
+        defer { line.clear() }
+        while inFlight > 0 || failure == nil && next < claims.count {
+            while failure == nil, next < claims.count, inFlight < Self.window {
+                let command = Command.Operation.forceEnd(order(claims[next]))
+                do throws(SubmissionError) {
+                    _ = try session.loop.cores[session.coreIndex].submit(command, now: SystemClocks.monotonic)
+                    (next, inFlight) = (next + 1, inFlight + 1)
+                } catch {
+                    // The client's numbers are used up until its oldest request is answered.
+                    if inFlight > 0 { break }
+                    throw CommandError(error)
+                }
+            }
+            session.loop.scheduleTurn(of: session.coreIndex)
+            do throws(SystemError) { try session.loop.runTurn(until: line.nextUpdate) } catch {
+                throw CommandError(error)
+            }
+            for case .completed(_, let result) in session.loop.coreEvents.map(\.effect) {
+                inFlight -= 1
+                if let error = record(result) { failure = failure ?? error }
+            }
+            let (done, total) = (endedCount + goneCount, claims.count)
+            line.update { "ended \(done) of \(total) holders" }
+        }
+        guard let failure else { return }
+        throw CommandError(
+            failure.code, "\(endedCount) of \(claims.count) holders were revoked; for the next one, \(failure.message)",
+            details: [("revoked", .number(endedCount))])
+    }
+
+    private mutating func record(_ result: RequestResult) -> CommandError? {
+        switch result {
+        case .done(.outcome(.endForced(_, let status))):
+            endedCount += 1
+            longestRemaining = max(longestRemaining, status.remainingAfterForcedEnd)
+        case .done(.outcome(.refused(.ended))), .done(.outcome(.refused(.claimUnknown))): goneCount += 1
+        case .done(let answer): return ClientSession.unexpectedAnswerError(answer)
+        case .notDone(let reason): return CommandError(reason)
+        case .unknown: return .unknownOutcome(shownBy: "the same command without --force")
+        }
+        return nil
+    }
+}

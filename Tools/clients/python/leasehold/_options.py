@@ -112,4 +112,5 @@ def _find_zone(name: str | None) -> datetime.tzinfo:
     try:
         return zoneinfo.ZoneInfo(check_text(name, "zone"))
     except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
-        raise ValueError(f"zone {name!r} is unknown; give a name such as Europe/Berlin, and install tzdata") from None
+        advice = "give a name such as Europe/Berlin" if zoneinfo.available_timezones() else "install tzdata"
+        raise ValueError(f"zone {name!r} is unknown; {advice}") from None

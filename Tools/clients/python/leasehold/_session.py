@@ -71,7 +71,9 @@ class Session:
 
     def create_core(self) -> Core:
         """Returns a core without claims or requests."""
-        return Core([str(endpoint) for endpoint in self.endpoints], self.instances, self.runtime.claims_by_owner)
+        names = [str(endpoint) for endpoint in self.endpoints]
+        are_urls = any(endpoint.is_url for endpoint in self.endpoints)
+        return Core(names, self.instances, self.runtime.claims_by_owner, are_urls)
 
     def handle_end(self, attempt: Attempt, outcome: Response | LeaseholdError) -> None:
         """Queues the end of an attempt for the core."""

@@ -13,6 +13,8 @@ from ._transport import IdentityFiles
 
 _DEFAULT_ENDPOINTS = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403"
 _NODE = re.compile(r"([\w.-]{1,253}|\[\w*:[\w.:%-]*\])(?::([1-9]\d{0,4}))?(?::([1-9]\d{0,4}))?", re.ASCII)
+#: Kubernetes sets variables with the word PORT or SERVICE for each service.
+_KNOWN_VARIABLE = re.compile(r"LEASEHOLD_(TLS|CREDENTIAL_FILE|OPENSSL|SERVE_.*|(.*_)?(PORT|SERVICE)(_.*)?)")
 _MAX_PORT = 65535
 _DEFAULT_CLIENT_PORT = 7401
 #: By default, the HTTP port of a node is this much above its client port.
@@ -36,13 +38,16 @@ def find_endpoints(
     """Raises `ValueError` if an endpoint is invalid, or if there is none."""
     if endpoints is None:
         endpoints = variables.get("LEASEHOLD_ENDPOINTS") or None
+    if endpoints is None:
+        _refuse_unknown_variables(variables)
     words = [_DEFAULT_ENDPOINTS] if endpoints is None else [endpoints] if isinstance(endpoints, str) else endpoints
     entries = [entry.strip() for word in words for entry in check_text(word, "an endpoint").split(",")]
     urls = [entry.rstrip("/") for entry in entries if re.match("(?i:https?)://", entry)]
     scheme = "https://" if has_tls else "http://"
     nodes = dict(_node_urls(scheme, entry) for entry in entries if not re.match("(?i:https?)://|unix:.", entry))
     # An endpoint that is listed twice must not count twice when the client judges another cluster.
-    found = [Endpoint(url, endpoints is None, as_written) for url, as_written in (dict.fromkeys(urls) or nodes).items()]
+    chosen = dict.fromkeys(urls) or nodes
+    found = [Endpoint(url, endpoints is None, as_written, bool(urls)) for url, as_written in chosen.items()]
     if not found:
         raise ValueError("no endpoint serves HTTP: give a node as HOST[:PORT[:HTTP_PORT]], or a URL")
     for endpoint in found:
@@ -51,6 +56,16 @@ def find_endpoints(
                 f"{endpoint} is not encrypted, although `tls` or LEASEHOLD_TLS names a folder; use https://"
             )
     return found
+
+
+def _refuse_unknown_variables(variables: Mapping[str, str]) -> None:
+    """Keeps a mistyped variable from selecting the default cluster."""
+    for name, value in sorted(variables.items()):
+        if value and name.startswith("LEASEHOLD_") and not _KNOWN_VARIABLE.fullmatch(name):
+            raise ValueError(
+                f"unknown variable {name}, and LEASEHOLD_ENDPOINTS is not set: name your nodes in "
+                "LEASEHOLD_ENDPOINTS, or set it to 127.0.0.1 for the cluster of leasehold dev"
+            )
 
 
 def _node_urls(scheme: str, entry: str) -> tuple[str, str | None]:

@@ -14,7 +14,7 @@ import ssl
 from typing import Any, Callable, NamedTuple
 
 from . import _system
-from ._core.errors import LeaseholdError, http_port_error, wrong_port_error
+from ._core.errors import LeaseholdError, http_port_error, silence_error, tls_advice, wrong_port_error
 from ._core.http import Endpoint, ResponseParser
 from ._core.messages import Attempt, Lookup, Response
 from ._core.requests import LANE_WIDTH
@@ -34,10 +34,8 @@ _PLAINTEXT_REASONS = (
     "RECORD_LAYER_FAILURE",
 )
 _SOCKET_FAILURES = {
-    errno.ECONNREFUSED: "refuses connections; check that the node runs, and HOST[:PORT[:HTTP_PORT]] of its endpoint",
     errno.EHOSTUNREACH: "cannot be reached through the network",
     errno.ENETUNREACH: "cannot be reached through the network",
-    errno.ETIMEDOUT: "did not answer in time",
     errno.EMFILE: "was not tried, because this process has too many open files",
     errno.ENFILE: "was not tried, because this machine has too many open files",
     errno.EADDRNOTAVAIL: "was not tried, because this machine has no free port or address for it",
@@ -121,12 +119,8 @@ class Transport:
                 ("credential", path), functools.partial(_read_credential, path), exchange, self._find_connection
             )
         else:
-            self._end(
-                exchange,
-                LeaseholdError(
-                    "tls_required", f"the credential was not sent to {endpoint}, where others could read it: use https"
-                ),
-            )
+            message = f"the credential was not sent to {endpoint}, where others could read it"
+            self._end(exchange, LeaseholdError("tls_required", f"{message}; {tls_advice(endpoint.is_url)}"))
 
     def abort(self, attempt: Attempt) -> None:
         """Ends an attempt without a result."""
@@ -177,7 +171,7 @@ class Transport:
             key, value = self._finished_lookups.popleft()
             for exchange, then in self._lookups.pop(key).items():
                 if isinstance(value, LeaseholdError):
-                    self._end(exchange, LeaseholdError(value.code, value.message))
+                    self._end(exchange, LeaseholdError(value.code, value.message, value.details))
                 else:
                     then(exchange, value)
 
@@ -249,7 +243,8 @@ class Transport:
             self._known_addresses[key] = [(family, address) for family, _, _, _, address in found]
         except OSError:
             if key not in self._known_addresses:
-                raise LeaseholdError("unreachable", f"the name of {endpoint} does not resolve") from None
+                message = f"the name of {endpoint} does not resolve"
+                raise LeaseholdError("unreachable", message, {"cause": "unresolved"}) from None
         return self._known_addresses[key]
 
     def _handle_addresses(self, exchange: _Exchange, addresses: list[Any]) -> None:
@@ -290,7 +285,8 @@ class Transport:
                     response = exchange.parser.feed(data)
                 except ValueError:
                     what = "does not answer with HTTP; check the port" if data else "closed the connection"
-                    return self._end(exchange, LeaseholdError("unreachable", f"{exchange.endpoint} {what}"))
+                    details = {"cause": "proxy"} if data else None
+                    return self._end(exchange, LeaseholdError("unreachable", f"{exchange.endpoint} {what}", details))
                 if response is not None and response.is_partial:
                     return exchange.on_end(exchange.attempt, response)
                 if response is not None:
@@ -405,22 +401,27 @@ def _lacks_leader(attempt: Attempt, outcome: Response | LeaseholdError) -> bool:
 def _describe(failure: OSError, endpoint: Endpoint, is_handshake: bool) -> LeaseholdError:
     """Converts an error of the system or of OpenSSL."""
     if isinstance(failure, ssl.SSLCertVerificationError):
-        return LeaseholdError(
-            "untrusted_node", f"the certificate of {endpoint} is not trusted: {failure.verify_message}; check `tls`"
-        )
+        message = f"the certificate of {endpoint} is not trusted: {failure.verify_message}"
+        return LeaseholdError("untrusted_node", f"{message}; check ca.crt in the folder of LEASEHOLD_TLS or `tls`")
     if isinstance(failure, ssl.SSLError):
         reason = str(getattr(failure, "reason", ""))
         if reason in _PLAINTEXT_REASONS:
-            return LeaseholdError("tls_not_spoken", f"{endpoint} does not use TLS; use http://, or enable TLS there")
+            advice = ("use http://, and " if endpoint.is_url else "") + "leave out LEASEHOLD_TLS and `tls`"
+            message = f"the nodes at {endpoint} do not use TLS; {advice}, or enable TLS there"
+            return LeaseholdError("tls_not_spoken", message)
         # Older versions of Python have no name for this reason.
         if "no application protocol" in str(failure):
             return wrong_port_error(str(endpoint))
         if "ALERT" in reason and ("CERTIFICATE" in reason or "UNKNOWN_CA" in reason):
             return LeaseholdError("unauthenticated", f"{endpoint} refuses the certificate of this client; check `tls`")
-    if endpoint.is_default and isinstance(failure, ConnectionRefusedError):
-        message = "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); "
-        message += "start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS"
-        return LeaseholdError("unreachable", message, {"cause": "not_listening"})
+    if isinstance(failure, ConnectionRefusedError):
+        message = f"connection refused at {endpoint}"
+        if endpoint.is_default:
+            return LeaseholdError("unreachable", f"{message}, a default endpoint", {"cause": "not_listening"})
+        advice = "check that the node runs, and HOST[:PORT[:HTTP_PORT]] of its endpoint"
+        return LeaseholdError("unreachable", f"{message}; {advice}", {"cause": "refused"})
+    if isinstance(failure, TimeoutError):
+        return silence_error(str(endpoint))
     # The number of a TLS error is no errno.
     what = _SOCKET_FAILURES.get(0 if isinstance(failure, ssl.SSLError) else failure.errno or 0, "closed the connection")
     if is_handshake:

@@ -14,14 +14,14 @@ from leasehold._core.claim import Caller, Claim, Options, WorkOptions
 from leasehold._core.core import Core
 from leasehold._core.errors import LeaseholdError
 from leasehold._core.instances import Instance, Instances
-from leasehold._core.messages import Attempt, Completed, Lookup, Lost, Response
+from leasehold._core.messages import Attempt, Completed, Lookup, Lost, Notice, Response
 
 RETENTION = 600
 EXITS = WorkOptions(exits_process=True, loss_delay=0)
 CLASSES = {
-    "access": ("unauthenticated", "denied", "host_unknown"),
+    "access": ("unauthenticated", "denied", "host_unknown", "tls_required"),
     "busy": ("held", "request_expired", "quota_exceeded"),
-    "unavailable": ("unreachable", "not_ready", "overloaded", "wrong_cluster"),
+    "unavailable": ("unreachable", "not_ready", "no_quorum", "overloaded", "wrong_cluster"),
     "ended": ("lost", "claim_unknown"),
 }
 
@@ -240,6 +240,8 @@ class World:
         #: These are not in `attempts`.
         self.survey_attempts = []
         self.losses = []
+        #: The time and the text of each warning.
+        self.warnings = []
         self.cores = []
         self._by_owner = {}
         self._events = []
@@ -286,6 +288,8 @@ class World:
         elif isinstance(effect, Completed):
             assert effect.ticket.time is None, "a ticket was completed twice"
             effect.ticket.value, effect.ticket.error, effect.ticket.time = effect.value, effect.error, self.now
+        elif isinstance(effect, Notice):
+            self.warnings.append((self.now, effect.text))
         elif isinstance(effect, Lost):
             self.losses.append((effect.error.name, effect.error.reason))
 
@@ -319,7 +323,7 @@ class World:
         """Takes requests, and does nothing."""
 
     def refusing(self, attempt, end):
-        end(LeaseholdError("unreachable", "refuses connections"))
+        end(LeaseholdError("unreachable", "connection refused", {"cause": "refused"}))
 
     def deaf(self, attempt, end):
         """Executes requests, and loses the responses."""

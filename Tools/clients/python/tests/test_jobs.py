@@ -105,3 +105,11 @@ def test_unclear_occurrence_is_refused(keys):
 def test_firing_time_needs_a_zone():
     with pytest.raises(ValueError, match="at needs zone"):
         Client().run_job("a", print, once_per="day", at="3:00")
+
+
+@pytest.mark.parametrize("zones, needs_data", [({"Europe/Berlin"}, False), (set(), True)])
+def test_unknown_zone_suggests_tzdata_only_without_any_zone(monkeypatch, zones, needs_data):
+    monkeypatch.setattr(zoneinfo, "available_timezones", lambda: zones)
+    with pytest.raises(ValueError, match="is unknown") as failure:
+        job_options("day", None, None, "Europe/Nowhere", None, False)
+    assert ("tzdata" in str(failure.value)) == needs_data

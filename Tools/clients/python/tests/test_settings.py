@@ -27,6 +27,21 @@ def test_default_is_the_development_cluster():
     assert urls(None, "", has_tls=True) == "https://127.0.0.1:7601,https://127.0.0.1:7602,https://127.0.0.1:7603"
 
 
+def test_unknown_variable_excludes_only_the_default():
+    variables = {"LEASEHOLD_SUPPORT": "a", "LEASEHOLD_ENDPOINT": "a", "LEASEHOLD_ENDPOINTS": ""}
+    with pytest.raises(ValueError, match="^unknown variable LEASEHOLD_ENDPOINT, and LEASEHOLD_ENDPOINTS is not set"):
+        find_endpoints(None, False, variables)
+    assert find_endpoints("a", False, variables)
+    assert find_endpoints(None, False, {**variables, "LEASEHOLD_ENDPOINTS": "a"})
+
+
+def test_known_and_empty_variables_allow_the_default():
+    names = "TLS CREDENTIAL_FILE OPENSSL SERVE_DATA PORT PORT_7401_TCP SERVICE_HOST HTTP_SERVICE_PORT".split()
+    assert find_endpoints(
+        None, False, {"LEASEHOLD": "a", "LEASEHOLD_X": "", **{f"LEASEHOLD_{name}": "a" for name in names}}
+    )
+
+
 def test_endpoint_counts_once():
     assert urls("a,a:7401:7601", "") == "http://a:7601"
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from .causes import FailureLog
 from .claim import Caller, Claim
 from .errors import LeaseholdError, LeaseLostError
 from .messages import Changed
@@ -33,6 +34,7 @@ class Activity:
         self.caller = Caller()
         #: Whether its own work has called `close`.
         self.has_called_close = False
+        self.log = FailureLog()
 
     @property
     def is_running(self) -> bool:

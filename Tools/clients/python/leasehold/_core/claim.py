@@ -8,6 +8,7 @@ import math
 from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple
 
+from .causes import FailureLog
 from .errors import LeaseholdError, error_from_json
 from .messages import decode_bytes
 from .requests import MAX_SILENCE, Request
@@ -125,6 +126,7 @@ class Claim:
     #: Why the last request failed, unless the cluster has answered since.
     last_error: LeaseholdError | None = None
     failures: int = 0
+    log: FailureLog = field(default_factory=FailureLog)
     #: Whether the cluster has ever accepted an acquire of this use.
     was_accepted: bool = False
     #: Whether the acquire has asked for `WAITING_TTL`, and no response has shown the grant yet.

@@ -6,6 +6,7 @@ import collections
 import math
 from typing import Any
 
+from .causes import rank
 from .claim import (
     WAITING_TTL,
     Caller,
@@ -336,6 +337,7 @@ class ClaimTable:
             claim.give_up_at = claim.wait_until + options.timeout
         if not is_new:
             claim.failures = 0
+            claim.log.record_success()
         if is_new and len(self._polling) < MAX_POLLING_WAITERS:
             self._polling.add(claim)
         elif is_new:
@@ -392,7 +394,7 @@ class ClaimTable:
         elif not self._can_pass(claim, error):
             self._fail(claim, error, now)
         elif claim.phase is Phase.WAITING:
-            self._schedule(claim, now + self._record_failure(claim, error), now)
+            self._schedule(claim, now + self._record_failure(claim, error, now), now)
         else:
             self._queue_again(claim, error, now)
 
@@ -402,10 +404,10 @@ class ClaimTable:
             return claim.was_accepted and error.error_class in ("unavailable", "unknown")
         return not ends_wait(error, claim.was_accepted or claim.options.was_accepted)
 
-    def _record_failure(self, claim: Claim, error: LeaseholdError) -> float:
+    def _record_failure(self, claim: Claim, error: LeaseholdError, now: float) -> float:
         """Returns the pause before the next request of a waiter."""
         if error.code != "held":
-            self._effects.append(Notice(f"waiting for {claim.options.name}: {error}"))
+            claim.log.warn(self._effects, f"waiting for {claim.options.name}", error, now)
         claim.last_error = error
         claim.failures += 1
         return self._requests.random.uniform(0.5, 1.0) * min(_MAX_PAUSE, 0.1 * claim.failures)
@@ -413,10 +415,11 @@ class ClaimTable:
     def _queue_again(self, claim: Claim, error: LeaseholdError, now: float) -> None:
         self._withdraw(claim, now)
         claim.phase, claim.id, claim.tenure = Phase.ACQUIRING, None, None
-        self._schedule(claim, now + self._record_failure(claim, error), now)
+        self._schedule(claim, now + self._record_failure(claim, error, now), now)
 
     def _timeout_error(self, claim: Claim) -> LeaseholdError:
-        return (claim.request and claim.request.last_error) or claim.last_error or self._held_error(claim)
+        errors = [self._requests.error_of(claim.request) if claim.request else None, claim.last_error]
+        return max(filter(None, errors), key=rank, default=self._held_error(claim))
 
     @staticmethod
     def _held_error(claim: Claim) -> LeaseholdError:
@@ -506,7 +509,7 @@ class ClaimTable:
             # The lease stays held until its time has passed, but cannot be renewed.
             self.lose(claim, "unauthorized", now, tenure.valid_until)
         else:
-            tenure.record_failure(None, now)
+            tenure.record_failure({}, now)
             self._schedule(claim, now + claim.silence / 2, now)
 
     # Ending

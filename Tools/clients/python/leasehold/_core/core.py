@@ -24,8 +24,11 @@ class Core(Tables):
     `next_timer`. Times are seconds on a clock that never stops.
     """
 
-    def __init__(self, endpoints: Sequence[str], instances: Instances, claims_by_owner: ClaimsByOwner) -> None:
-        super().__init__(endpoints, instances, claims_by_owner)
+    def __init__(
+        self, endpoints: Sequence[str], instances: Instances, claims_by_owner: ClaimsByOwner, are_urls: bool = False
+    ) -> None:
+        """`are_urls` says that the user wrote the endpoints as URLs."""
+        super().__init__(endpoints, instances, claims_by_owner, are_urls)
         self._activities: dict[Activity, None] = {}
         #: The tickets that wait for cleanups, and until when.
         self._cleanup_waits: Timers[Any] = Timers()

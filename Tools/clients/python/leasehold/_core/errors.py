@@ -17,6 +17,7 @@ _OWN_CLASSES: dict[str, ErrorClass] = {
     "cluster_rolled_back": "busy",
     "held": "busy",
     "request_expired": "busy",
+    "no_quorum": "unavailable",
     "unreachable": "unavailable",
     "wrong_cluster": "unavailable",
     "internal": "unknown",
@@ -41,8 +42,7 @@ _LOSS_REASONS = {
     "dropped": "the result of client.lease() was discarded before its block ended",
     "internal": "the client has failed; see its log",
 }
-#: A later cause explains more: if two of three nodes are down, the answer of the third one is the cause.
-CAUSES = {
+_CAUSES = {
     "unreachable": "no node answered",
     "unconfirmed": "the cluster was reachable, but confirmed nothing",
     "no_leader": "the cluster had no leader",
@@ -60,7 +60,7 @@ class FailedAttempt(NamedTuple):
     error: str
 
     def __str__(self) -> str:
-        return f"{CAUSES[self.cause]} (last attempt at {self.node}: {self.error})"
+        return f"{_CAUSES[self.cause]} (last attempt at {self.node}: {self.error})"
 
 
 class LeaseholdError(Exception):
@@ -125,6 +125,17 @@ def error_from_json(answer: dict[str, Any], status: int = 200) -> LeaseholdError
 def ends_wait(error: LeaseholdError, was_accepted: bool) -> bool:
     """Whether waiting cannot help. An identity that the cluster has accepted before may be repaired."""
     return error.error_class == "final" or (error.error_class == "access" and not was_accepted)
+
+
+def silence_error(endpoint: str) -> LeaseholdError:
+    """The failure of an attempt that was neither refused nor answered."""
+    message = f"no answer from {endpoint} in time; check that the node runs, and that no firewall drops its packets"
+    return LeaseholdError("unreachable", message, {"cause": "silence"})
+
+
+def tls_advice(is_url: bool) -> str:
+    """Says how to turn TLS on, in terms of what the user wrote."""
+    return ("use https://, and " if is_url else "") + "set LEASEHOLD_TLS or `tls` to the folder with ca.crt"
 
 
 def http_port_error(url: str) -> LeaseholdError:

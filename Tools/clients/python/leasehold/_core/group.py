@@ -152,7 +152,7 @@ class Group(Membership):
         if result.error is not None and result.error.error_class == "final":
             return self.interrupt(result.error, now)
         if result.error is not None:
-            self.core.effects.append(Notice(f"cannot read the assignment of {self.name}: {result.error}"))
+            self.log.warn(self.core.effects, f"cannot read the assignment of {self.name}", result.error, now)
             self._read_failures += 1
             next_read_at = now + backoff(self.core.requests.random, self._read_failures, 0.1, 2.0)
         elif result.value.log_index < self._min_index or result.value.version == self._version:

@@ -23,7 +23,9 @@ def quote_path(path: str) -> str:
 class Endpoint:
     """The HTTP address of a node, a gateway or a proxy, optionally with a path prefix."""
 
-    def __init__(self, text: str, is_default: bool = False, as_written: str | None = None) -> None:
+    def __init__(self, text: str, is_default: bool = False, as_written: str | None = None, is_url: bool = True) -> None:
+        #: Whether the user wrote a URL, and not a node.
+        self.is_url = is_url
         #: Whether neither the program nor its environment has named it.
         self.is_default = is_default
         #: For an entry `HOST:PORT`, the URL with that port. The user may have given the HTTP port by mistake.

@@ -78,13 +78,14 @@ class Membership(Activity):
         if error is None:
             self.tenure, self._published = tenure, claim.options.value
             self._was_registered, self._failures = True, 0
+            self.log.record_success()
             return self._handle_registration(tenure, now)
         self.tenure = None
         self.core.claims.close(claim, None, now)
         if self._ends_work(error):
             self.core.effects.append(Notice(f"cannot register in {self.options.name}: {error}"))
             return self.interrupt(error, now)
-        self.core.effects.append(Notice(f"registering in {self.options.name} again: {error}"))
+        self.log.warn(self.core.effects, f"registering in {self.options.name} again", error, now)
         self.core.timers.set(self._register, now + self._next_pause())
 
     def _next_pause(self) -> float:
@@ -107,7 +108,7 @@ class Membership(Activity):
                 self._published = None if error else value
             if error is None or tenure is not self.tenure or self._update_tickets:
                 return self._publish(now)
-            self.core.effects.append(Notice(f"updating the value in {self.options.name} again: {error}"))
+            self.log.warn(self.core.effects, f"updating the value in {self.options.name} again", error, now)
             self.core.timers.set(self._publish, now + self._next_pause())
 
         if tenure is None or tenure.ending(now) or value is None or value == self._published:

@@ -8,7 +8,7 @@ from typing import Any
 
 from . import calls
 from .errors import LeaseholdError
-from .messages import Changed, Notice
+from .messages import Changed
 from .results import Change, Holder
 from .subscription import Subscription
 from .timers import backoff
@@ -58,7 +58,7 @@ class Observation(Subscription):
             return self.interrupt(error, now)
         if error is not None:
             self._read_failures += 1
-            self.core.effects.append(Notice(f"reading the holders of {self._name} again: {error}"))
+            self.log.warn(self.core.effects, f"reading the holders of {self._name} again", error, now)
             pause = backoff(self.core.requests.random, self._read_failures, 0.1, 2.0)
             return self.core.timers.set(self._read_holders, now + pause)
         self._is_reading, self._read_failures = False, 0

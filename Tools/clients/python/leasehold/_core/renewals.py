@@ -6,7 +6,7 @@ import math
 from typing import Callable, Optional
 
 from .claim import Claim, Status, parse_status
-from .errors import FailedAttempt
+from .errors import LeaseholdError
 from .messages import Response, encode_json
 from .requests import Request, RequestTable, Result
 
@@ -57,10 +57,10 @@ def _send(requests: RequestTable, batch: dict[Claim, bytes], on_result: Handler,
         current = [(claim, status) for (claim, claim_id), status in zip(sent, statuses) if claim.id == claim_id]
         on_result(current, result, now)
 
-    def handle_failure(attempt: FailedAttempt, now: float) -> None:
+    def handle_failure(node: str, error: LeaseholdError, now: float) -> None:
         for claim in batch:
             if claim.tenure:
-                claim.tenure.record_failure(attempt, now)
+                claim.tenure.record_failure({node: error}, now)
 
     valid_until = max(claim.tenure.valid_until if claim.tenure else math.inf for claim in batch)
     requests.submit(

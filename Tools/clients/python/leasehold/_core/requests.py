@@ -5,11 +5,13 @@ from __future__ import annotations
 import collections
 import math
 import random
+import re
 from dataclasses import dataclass, field
 from typing import Any, Callable, NamedTuple, Sequence
 
+from .causes import FailureLog, cause_of, explain, is_transient
 from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
-from .errors import FailedAttempt, LeaseholdError, error_from_json, wrong_port_error
+from .errors import LeaseholdError, error_from_json, silence_error, tls_advice, wrong_port_error
 from .instances import Instance, Instances
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
 from .survey import Survey
@@ -23,11 +25,10 @@ LANE_WIDTH = 64
 MIN_SILENCE, MAX_SILENCE = 0.05, 1.0
 #: The most seconds to which that time grows while all nodes are silent.
 MAX_SILENCE_BACKOFF = 4.0
-
-
-def _is_transient(error: LeaseholdError) -> bool:
-    """Whether the same endpoint may succeed a moment later."""
-    return error.error_class in ("unavailable", "unknown") and error.code != "wrong_cluster"
+#: The codes of a node that knows why it cannot serve. It can take half a second to send them.
+_OUTAGES = ("not_ready", "no_quorum")
+#: The least seconds between two logged `Leasehold-Warning` fields, and the most characters of one.
+_WARNING_INTERVAL, _MAX_WARNING_LENGTH = 3600.0, 300
 
 
 def _is_conclusive(error: LeaseholdError, status: int) -> bool:
@@ -40,12 +41,28 @@ def _is_from_every_node(error: LeaseholdError, status: int) -> bool:
     return error.error_class == "busy" or (error.error_class == "access" and status in (401, 403))
 
 
+def _foreign_error(endpoint: str, response: Response) -> LeaseholdError | None:
+    """Returns an error unless the response comes unchanged from a node of this API version."""
+    version = response.fields.get("leasehold-api", "")
+    if re.fullmatch("[0-9]{1,9}", version) and version != "1":
+        message = f"{endpoint} has version {version} of the API, and this library has version 1; upgrade the older one"
+        return LeaseholdError("not_supported", message, {"cause": "other_version"})
+    if version != "1":
+        message = f"a proxy or another program answers at {endpoint} (status {response.status}), not a node"
+        message += "; the HTTP port of a node is 7601 by default"
+    elif response.fields.get("content-encoding", "identity").lower() != "identity":
+        message = f"a proxy at {endpoint} compresses responses, although the client does not accept that"
+    else:
+        return None
+    return LeaseholdError("unreachable", message, {"cause": "proxy"})
+
+
 def _read_report(endpoint: int, response: Response, error: LeaseholdError | None) -> ClusterReport | None:
     cluster, log_time = response.fields.get("leasehold-cluster"), response.fields.get("leasehold-log-time")
     if not cluster:
         return None
     code, details = (error.code, error.details) if error else (None, {})
-    has_leader = code not in ("unreachable", "not_ready", "outcome_unknown") and details.get("has_leader") is not False
+    has_leader = code not in ("unreachable", "outcome_unknown", *_OUTAGES) and details.get("has_leader") is not False
     return ClusterReport(endpoint, cluster, int(log_time) if log_time else None, has_leader, details.get("predecessor"))
 
 
@@ -90,8 +107,8 @@ class Request:
     retry_path: str | None = None
     #: Requests of one lane take turns. Renewals and held requests have none, so that nothing delays them.
     lane: str | None = "calls"
-    #: Gets each attempt that fails or stays silent.
-    on_failure: Callable[[FailedAttempt, float], None] | None = None
+    #: Gets the endpoint and the error of each attempt that fails or stays silent.
+    on_failure: Callable[[str, LeaseholdError, float], None] | None = None
     #: The instance of the request ID. The default is the current one at the first attempt.
     instance: Instance | None = None
 
@@ -108,11 +125,8 @@ class Request:
     silent_attempts: int = 0
     #: The endpoints at which the next attempt needs a new connection.
     suspect_endpoints: set[int] = field(default_factory=set)
-    #: The latest failure. One that can pass takes precedence.
-    last_error: LeaseholdError | None = None
-    unusable_endpoints: set[int] = field(default_factory=set)
-    #: The wrong ports, and the default endpoints at which nothing listens.
-    mistaken_endpoints: set[int] = field(default_factory=set)
+    #: The newest failure of each endpoint, unless it has answered since.
+    errors: dict[int, LeaseholdError] = field(default_factory=dict)
 
     def report(self, result: Result, now: float) -> None:
         """Calls `on_result` and drops it. It often refers to the request, and such a cycle is costly to collect."""
@@ -138,6 +152,10 @@ class Request:
         )
 
 
+def _reports_outage(request: Request, endpoint: int) -> bool:
+    return endpoint in request.errors and request.errors[endpoint].code in _OUTAGES
+
+
 class _Lane:
     def __init__(self) -> None:
         self.active: set[Request] = set()
@@ -151,7 +169,7 @@ class RequestTable:
     A silent node does not end an attempt: the next one starts beside it at another node, and the first answer counts.
     """
 
-    def __init__(self, endpoints: Sequence[str], instances: Instances, effects: list[Effect]) -> None:
+    def __init__(self, endpoints: Sequence[str], instances: Instances, effects: list[Effect], are_urls: bool) -> None:
         self.cluster = ClusterView(len(endpoints))
         self.survey = Survey(endpoints, effects, self._handle_survey_end)
         self.random = random.Random(instances.current.id + instances.current.last_sequence)
@@ -166,6 +184,10 @@ class RequestTable:
         self._lanes: dict[str, _Lane] = collections.defaultdict(_Lane)
         self._search: Request | None = None
         self._waiting_for_survey: list[Request] = []
+        self._are_urls = are_urls
+        self._has_node_answered = False
+        self._endpoint_logs = [FailureLog() for _ in endpoints]
+        self._next_warning_at = -math.inf
 
     @property
     def next_timer(self) -> float:
@@ -237,32 +259,45 @@ class RequestTable:
         if request.cluster not in (None, self.cluster.id):
             self._give_up(request, LeaseholdError("wrong_cluster", "the cluster of the lease was replaced"), now)
         elif now >= request.deadline:
-            self._give_up(request, request.last_error or self._silence_error(request), now)
+            silent = self.preferred_endpoint if request.last_endpoint is None else request.last_endpoint
+            self._give_up(request, self.error_of(request) or silence_error(self.endpoints[silent]), now)
+        elif self._would_obscure_outcome(request, now):
+            self._schedule(request, math.inf)
         else:
             self._start_attempt(request, now)
 
-    def _silence_error(self, request: Request) -> LeaseholdError:
-        index = self.preferred_endpoint if request.last_endpoint is None else request.last_endpoint
-        return LeaseholdError("unreachable", f"{self.endpoints[index]} did not answer in time")
+    def error_of(self, request: Request) -> LeaseholdError | None:
+        """Returns the most telling failure of a request so far."""
+        errors = request.errors.values()
+        return explain(errors, len(self.endpoints), self._has_node_answered) if errors else None
+
+    def _next_endpoint(self, request: Request) -> int:
+        # An endpoint with a silent attempt gets its turn too: only that connection may be dead.
+        last = request.last_endpoint
+        return self.preferred_endpoint if last is None else (last + 1) % len(self.endpoints)
+
+    def _would_obscure_outcome(self, request: Request, now: float) -> bool:
+        """Whether the refusal of another attempt could miss the deadline, and so make a known outcome unknown."""
+        if request.sequence is None or request.has_unresolved_attempt or request.deadline - now >= MAX_SILENCE:
+            return False
+        return _reports_outage(request, self._next_endpoint(request))
 
     def _start_attempt(self, request: Request, now: float) -> None:
         if request.attempts and request.attempts[-1] is request.newest_attempt:
-            request.last_error = self._silence_error(request)
-            self._report(request, request.attempts[-1], request.last_error, now)
+            silent = request.attempts[-1].endpoint
+            # After a shorter silence, the node may be about to repeat its refusal.
+            is_early = request.silence < MAX_SILENCE and _reports_outage(request, silent)
+            error = request.errors[silent] if is_early else silence_error(self.endpoints[silent])
+            self._record_failure(request, silent, error, now)
             request.silent_attempts += 1
-            request.suspect_endpoints.add(request.attempts[-1].endpoint)
-            self.avoid(request.attempts[-1].endpoint)
+            request.suspect_endpoints.add(silent)
         if len(request.attempts) == MAX_ATTEMPTS_IN_FLIGHT:
             # The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
             self._abort(request, request.attempts[1])
         if request.is_probing and self.cluster.has_fresh_log_time(now) and not self._needs_survey(request):
             self._assign_number(request)
         is_first = request.last_endpoint is None
-        # An endpoint with a silent attempt gets its turn too: only that connection may be dead.
-        endpoint = self.preferred_endpoint
-        if request.last_endpoint is not None:
-            endpoint = (request.last_endpoint + 1) % len(self.endpoints)
-        request.last_endpoint = endpoint
+        endpoint = request.last_endpoint = self._next_endpoint(request)
         fields = {"Leasehold-Cluster": self.cluster.id} if self.cluster.id else {}
         if request.is_probing:
             attempt = Attempt(endpoint, "GET", "cluster", fields, None, now)
@@ -355,20 +390,19 @@ class RequestTable:
         if response.fields.get("leasehold-api") == "none":
             self._end_attempt(request, attempt, is_resolved=True)
             return self._retry(request, attempt, wrong_port_error(endpoint), now)
-        if response.fields.get("leasehold-api") != "1":
-            message = f"a proxy or another program answers at {endpoint} (status {response.status}), not a node"
-            message += "; the HTTP port of a node is 7601 by default"
-            return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
-        if response.fields.get("content-encoding", "identity").lower() != "identity":
-            message = f"a proxy at {endpoint} compresses responses, although the client does not accept that"
-            return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
+        if foreign := _foreign_error(endpoint, response):
+            return self.handle_failure(attempt, foreign, now)
+        self._has_node_answered = True
+        self._log_warning(response.fields.get("leasehold-warning"), now)
         value: Any = None
         error = None
         try:
             if response.status not in (200, 202):
                 error = error_from_json(response.json(), response.status)
             elif attempt.path == "cluster" and response.json().get("has_leader") is False:
-                error, response = LeaseholdError("unreachable", "no leader"), response._replace(status=503)
+                outage = response.json().get("outage")
+                error = LeaseholdError("no_quorum" if outage else "unreachable", str(outage or "no leader"))
+                response = response._replace(status=503)
             elif request.is_probing:
                 value = parse_report(attempt.endpoint, response)
             else:
@@ -376,7 +410,7 @@ class RequestTable:
             report = value if request.is_probing and value else _read_report(attempt.endpoint, response, error)
         except PARSE_ERRORS:
             message = f"the response of {endpoint} (status {response.status}) is damaged, or of an unknown version"
-            return self.handle_failure(attempt, LeaseholdError("unreachable", message), now)
+            return self.handle_failure(attempt, LeaseholdError("unreachable", message, {"cause": "proxy"}), now)
         # The survey decides which cluster an acquire adopts.
         is_undecided = self.cluster.id is None and self._needs_survey(request)
         is_own_cluster = report is None or is_undecided or self.cluster.record_report(report, now)
@@ -390,6 +424,7 @@ class RequestTable:
         if error is not None:
             return self._handle_error(request, attempt, error, response.status, now)
         self.preferred_endpoint = attempt.endpoint
+        request.errors.pop(attempt.endpoint, None)
         if self._needs_survey(request):
             self._abort_attempts(request)
             request.last_endpoint = None
@@ -402,11 +437,18 @@ class RequestTable:
         else:
             self._complete(request, Result(value, None, attempt.started_at), now)
 
+    def _log_warning(self, text: str | None, now: float) -> None:
+        if text and now >= self._next_warning_at:
+            self._next_warning_at = now + _WARNING_INTERVAL
+            self._effects.append(Notice(re.sub("[^ -~]", "?", text[:_MAX_WARNING_LENGTH])))
+
     def _handle_error(self, request: Request, attempt: Attempt, error: LeaseholdError, status: int, now: float) -> None:
+        endpoint = self.endpoints[attempt.endpoint]
+        # The advice of the node is for callers that write their requests by hand.
         if error.code in ("unreachable", "outcome_unknown"):
-            # The advice of the node is for callers that retry by hand.
-            message = f"{self.endpoints[attempt.endpoint]} has no answer from a leader"
-            error = LeaseholdError("unreachable", message, {"cause": "no_leader"})
+            error = LeaseholdError("unreachable", f"{endpoint} has no answer from a leader", {"cause": "no_leader"})
+        elif error.code == "tls_required" and endpoint.lower().startswith("http:"):
+            error = LeaseholdError(error.code, f"{endpoint} requires TLS; {tls_advice(self._are_urls)}")
         if error.code in ("key_reused", "request_expired") and request.instance:
             self._instances.retire(request.instance)
             # An ID that belongs to other content has never executed this request, and never will.
@@ -424,8 +466,7 @@ class RequestTable:
         else:
             if error.code == "request_expired":
                 error = LeaseholdError(error.code, "the cluster no longer remembers requests of that age")
-            self._report(request, attempt, error, now)
-            self.avoid(attempt.endpoint)
+            self._record_failure(request, attempt.endpoint, error, now)
             self._give_up(request, error, now)
 
     def _renumber(self, request: Request, is_unused: bool, now: float) -> None:
@@ -435,36 +476,28 @@ class RequestTable:
         request.has_unresolved_attempt &= not is_unused
         self._schedule(request, now)
 
-    def _report(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
+    def _record_failure(self, request: Request, endpoint: int, error: LeaseholdError, now: float) -> None:
+        request.errors[endpoint] = error
+        self.avoid(endpoint)
         if request.on_failure:
-            cause = "unreachable" if error.code == "unreachable" else "unconfirmed"
-            if error.code == "not_ready" or error.details.get("cause") == "no_leader":
-                cause = "no_leader"
-            request.on_failure(FailedAttempt(cause, self.endpoints[attempt.endpoint], error.message), now)
+            request.on_failure(self.endpoints[endpoint], error, now)
+
+    def _is_hopeless(self, request: Request) -> bool:
+        """Whether the endpoints or the settings are wrong, so that no retry can help."""
+        errors = request.errors.values()
+        if len(errors) < len(self.endpoints):
+            return False
+        is_mistake = all(cause_of(error) in ("wrong_port", "not_listening") for error in errors)
+        return (is_mistake and not self._has_node_answered) or not any(map(is_transient, errors))
 
     def _retry(self, request: Request, attempt: Attempt, error: LeaseholdError, now: float) -> None:
-        self._report(request, attempt, error, now)
-        self.avoid(attempt.endpoint)
-        cause = error.details.get("cause")
-        # Endpoints that have once led to the cluster only have an outage.
-        if cause in ("wrong_port", "not_listening") and self.cluster.id is None:
-            request.mistaken_endpoints.add(attempt.endpoint)
-            if len(request.mistaken_endpoints) == len(self.endpoints):
-                code = "usage" if cause == "wrong_port" else error.code
-                return self._give_up(request, LeaseholdError(code, error.message), now)
-        if _is_transient(error):
-            request.unusable_endpoints.discard(attempt.endpoint)
-            request.last_error = error
-        else:
-            is_news = attempt.endpoint not in request.unusable_endpoints
-            request.unusable_endpoints.add(attempt.endpoint)
-            if request.last_error is None or not _is_transient(request.last_error):
-                request.last_error = error
-            if request is not self._search:
-                if len(request.unusable_endpoints) == len(self.endpoints):
-                    return self._give_up(request, error, now)
-                if is_news:
-                    self._effects.append(Notice(f"{self.endpoints[attempt.endpoint]} cannot be used: {error}"))
+        self._record_failure(request, attempt.endpoint, error, now)
+        if request is not self._search:
+            if self._is_hopeless(request):
+                return self._give_up(request, self.error_of(request) or error, now)
+            if not is_transient(error):
+                context = f"{self.endpoints[attempt.endpoint]} cannot be used"
+                self._endpoint_logs[attempt.endpoint].warn(self._effects, context, error, now)
         request.failures += 1
         # The first round tries all endpoints at once. Later rounds give a new leader time.
         rounds = request.failures // len(self.endpoints)

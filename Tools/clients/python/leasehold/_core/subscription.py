@@ -9,7 +9,7 @@ from typing import Any
 
 from .activity import Activity
 from .errors import LeaseholdError, error_from_json
-from .messages import PARSE_ERRORS, Abort, Attempt, Changed, Completed, Notice, Response, path_with_query
+from .messages import PARSE_ERRORS, Abort, Attempt, Changed, Completed, Response, path_with_query
 from .requests import MAX_SILENCE, Request, Result
 from .results import Change, parse_change
 from .timers import backoff
@@ -128,7 +128,7 @@ class Subscription(Activity):
         if is_refused or error.error_class == "final" or retry_at >= self._start_deadline:
             return self.interrupt(error, now)
         if self._failures > 1:
-            self.core.effects.append(Notice(f"resuming a watch: {error}"))
+            self.log.warn(self.core.effects, "resuming a watch", error, now)
         self.core.timers.set(self._find_node, retry_at)
 
     # Reading
@@ -146,6 +146,7 @@ class Subscription(Activity):
         if now - stream.started_at > _OPENING_SILENCE:
             # A stream that ends at once, again and again, keeps its growing pause.
             self._failures = self._refusals = 0
+            self.log.record_success()
         stream.is_paused = len(self.events) >= MAX_UNREAD_EVENTS
         if self._ticket is None:
             self.core.timers.set(self._handle_silence, math.inf if stream.is_paused else now + _STREAM_SILENCE)

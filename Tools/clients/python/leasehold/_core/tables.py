@@ -16,9 +16,11 @@ from .timers import Timers
 class Tables:
     """The requests, claims and timers of one client."""
 
-    def __init__(self, endpoints: Sequence[str], instances: Instances, claims_by_owner: ClaimsByOwner) -> None:
+    def __init__(
+        self, endpoints: Sequence[str], instances: Instances, claims_by_owner: ClaimsByOwner, are_urls: bool
+    ) -> None:
         self.effects: list[Effect] = []
-        self.requests = RequestTable(endpoints, instances, self.effects)
+        self.requests = RequestTable(endpoints, instances, self.effects, are_urls)
         self.claims = ClaimTable(self.requests, claims_by_owner, self.effects)
         self.holder = HolderOperations(self.requests, self.claims.lose, self.effects)
         self.calls = CallTable(self.requests, self.claims.cleanups, self.effects)

@@ -5,7 +5,8 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
-from .errors import CAUSES, FailedAttempt, LeaseLostError
+from .causes import explain_loss
+from .errors import FailedAttempt, LeaseholdError, LeaseLostError
 
 
 class Ending(NamedTuple):
@@ -45,20 +46,19 @@ class Tenure:
         #: When the renewal was due, and then when an attempt last failed.
         self._active_at = due_at
         self._longest_gap = 0.0
-        self._last_attempt: FailedAttempt | None = None
+        #: The newest failure of each endpoint. Other threads read it, so it is replaced and never changed.
+        self._errors: dict[str, LeaseholdError] = {}
 
-    def record_failure(self, attempt: FailedAttempt | None, now: float) -> None:
-        """Records a failure to renew. The answer of a node counts until it is unreachable too. Only for the core."""
+    def record_failure(self, errors: dict[str, LeaseholdError], now: float) -> None:
+        """Records a failure to renew, with the errors of the endpoints that have failed. Only for the core."""
         self._longest_gap, self._active_at = max(self._longest_gap, now - self._active_at), now
-        last, rank = self._last_attempt, list(CAUSES).index
-        if attempt and (not last or last.node == attempt.node or rank(attempt.cause) >= rank(last.cause)):
-            self._last_attempt = attempt
+        self._errors = {**self._errors, **errors}
 
     def _expiration(self, now: float) -> Ending:
         # A running client makes an attempt in each tenth of the TTL.
         if max(now - self._active_at, self._longest_gap) >= self._ttl / 3:
             return Ending("process_paused", True)
-        return Ending("expired_locally", True, self._last_attempt)
+        return Ending("expired_locally", True, explain_loss(self._errors))
 
     def ending(self, now: float) -> Ending | None:
         """Returns why the tenure has ended, or None if the lease is held."""

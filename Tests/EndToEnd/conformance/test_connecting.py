@@ -178,32 +178,10 @@ def test_rule20_new_connection_uses_the_replaced_certificate(lab, secure):
     wait_for(lambda: not driver.send("get", name=lab.name).ended().get("error"), 10, "a read with the new certificate", 0.2)
 
 
-def check_refused_at_once(lab, driver, *codes):
-    for call in (driver.send("get", name=lab.name), driver.hold(lab.name)):
-        call.error(*codes, seconds=AT_ONCE)
-
-
-@pytest.mark.short
-def test_rule20_missing_tls_setting_is_reported_at_once(lab, secure):
-    check_refused_at_once(lab, lab.start(timeout=30), "tls_required")
-    driver = lab.start(timeout=30)
-    candidate = driver.send("lead", name=lab.name, ttl_ms=15_000)
-    reasons = wait_for(lambda: [candidate.done["error"]["message"]] if candidate.done else driver.messages, AT_ONCE, "a reason")
-    assert "TLS" in reasons[0], f"the reason does not name TLS: {reasons[0]}"
-
-
-def test_rule20_node_of_another_authority_is_refused_at_once(lab, secure):
-    driver = lab.start(timeout=30, LEASEHOLD_TLS=f"{create(lab.stage, 'foreign')}/admin-ana")
-    check_refused_at_once(lab, driver, "untrusted_node")
-
-
 def test_rule20_wrong_credential_is_reported_at_once(lab, secure):
     driver = lab.start(timeout=30, LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=credential_file(lab, WRONG))
-    check_refused_at_once(lab, driver, "unauthenticated")
-
-
-def test_rule20_cluster_without_tls_is_reported_at_once(lab):
-    check_refused_at_once(lab, lab.start(timeout=30, LEASEHOLD_TLS=f"{create(lab.stage, 'certs')}/admin-ana"), "tls_not_spoken")
+    for call in (driver.send("get", name=lab.name), driver.hold(lab.name)):
+        call.error("unauthenticated", seconds=AT_ONCE)
 
 
 @speaks_http

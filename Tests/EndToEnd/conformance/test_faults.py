@@ -107,7 +107,7 @@ def test_contenders_take_turns_through_a_proxy_with_random_faults(lab):
             call = calls.get(driver)
             if call is None or call.done:
                 error = call and call.done.get("error")
-                assert not error or error["code"] in ("held", "lost", "unreachable", "outcome_unknown"), error
+                assert not error or error["code"] in ("held", "lost", "unreachable", "no_quorum", "outcome_unknown"), error
                 calls[driver] = driver.hold(lab.name, ttl=1.5, wait=random.choice([0, 1, "forever", "forever"]))
             elif call.working and random.random() < 0.3:
                 call.send("finish")

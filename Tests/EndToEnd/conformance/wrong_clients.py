@@ -1,5 +1,6 @@
 """Planted bugs in the Python library. Each breaks one rule, and one test must catch it."""
 
+from conformance.wrong_clients_for_causes import WRONG_CLIENTS_FOR_CAUSES
 from conformance.wrong_clients_for_waiters import WRONG_CLIENTS_FOR_WAITERS
 from conformance.wrong_clients_for_work import WRONG_CLIENTS_FOR_WORK
 from harness.wrong_client import WrongClient
@@ -213,7 +214,7 @@ WRONG_CLIENTS = [
         "rule10_believes_a_proxy",
         "rule10_response_of_a_proxy_leaves_the_outcome_unknown",
         "'code': 'version_mismatch'",
-        [(REQUESTS, 'response.fields.get("leasehold-api") != "1"', "False")],
+        [(REQUESTS, 'get("leasehold-api", "")', 'get("leasehold-api", "1")')],
         case="json",
     ),
     WrongClient(
@@ -402,8 +403,8 @@ WRONG_CLIENTS = [
     ),
     WrongClient(
         "rule20_trusts_any_node",
-        "rule20_node_of_another_authority_is_refused_at_once",
-        "did not fail with untrusted_node",
+        "rule24_errors_name_their_causes",
+        "a wrong CA: the code is",
         [
             (
                 "_transport.py",
@@ -420,9 +421,9 @@ WRONG_CLIENTS = [
     ),
     WrongClient(
         "rule20_retries_a_wrong_setting",
-        "rule20_missing_tls_setting_is_reported_at_once",
-        "timeout after 5 s: the end of",
-        [(REQUESTS, "if len(request.unusable_endpoints) == len(self.endpoints):", "if False:")],
+        "rule24_errors_name_their_causes",
+        "the nodes need TLS: no end within 5 s",
+        [(REQUESTS, "if self._is_hopeless(request):", "if False:")],
     ),
     WrongClient(
         "rule20_ignores_the_tls_folder",
@@ -526,7 +527,7 @@ WRONG_CLIENTS = [
         "rule24_takes_an_answer_for_silence",
         "rule24_loss_names_a_cluster_without_a_leader",
         "another cause",
-        [(REQUESTS, 'cause = "no_leader"', 'cause = "unreachable"')],
+        [("_core/causes.py", 'cause = "no_leader"', 'cause = "unreachable"')],
         case="plain",
     ),
     WrongClient(
@@ -561,6 +562,7 @@ WRONG_CLIENTS = [
         [(REQUESTS, "self._instances.retire(request.instance)", "pass")],
         case="key_reused",
     ),
+    *WRONG_CLIENTS_FOR_CAUSES,
     *WRONG_CLIENTS_FOR_WAITERS,
     *WRONG_CLIENTS_FOR_WORK,
 ]

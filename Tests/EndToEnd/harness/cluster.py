@@ -131,16 +131,17 @@ class Cluster:
 
     With `identity`, a certificate folder, its statuses are read over TLS. With `http`, its nodes serve HTTP. With
     `lan`, each node has a machine of its own. With an identity, `init` also grants `rule`, unless that is None.
+    Only a test in a network namespace may choose the `base` of the ports.
     """
 
     #: Added to the environment of the nodes. This saves three seconds for each cluster.
     variables = {"LEASEHOLD_SERVE_FOUND_AT_ONCE_FOR_TESTS": "1"}
 
-    def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, rule="client/* hold", **options):
+    def __init__(self, stage, name, nodes=3, identity=None, http=False, lan=None, rule="client/* hold", base=None, **options):
         self.identity, self.http, self.lan, self.rule = identity, http, lan, rule
         self.binary = stage.binary
         self.options = {key.replace("_", "-"): value for key, value in options.items()}
-        self.base = free_base()
+        self.base = base or free_base()
         self.directory = f"{stage.directory}/{name}"
         os.makedirs(self.directory)
         self.nodes = {number: Node(self, number) for number in range(1, nodes + 1)}

@@ -46,7 +46,8 @@ class WrongClient:
     def check_caught(self, failure, drivers):
         """Checks that the test has failed for the right reason. `failure` is its error, or None."""
         for driver in drivers:
-            assert (driver.process.poll() or 0) <= 0, f"the driver of {self.name} has crashed"
+            # A driver exits with 1 if it cannot create its client.
+            assert driver.calls[0].done or (driver.process.poll() or 0) <= 0, f"the driver of {self.name} has crashed"
             assert not any("the client has failed" in message for message in driver.messages), f"{self.name} has crashed"
         assert failure, f"the test has not caught {self.name}"
         if self.words not in str(failure):

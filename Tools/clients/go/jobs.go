@@ -161,7 +161,11 @@ func (j Job) toJSON(now time.Time) (jobJSON, error) {
 	zone, err := time.LoadLocation(j.Zone)
 	// Machines can disagree about their local zone.
 	if err != nil || j.Zone == "Local" || j.Zone == "localtime" {
-		return body, newError(ErrUsage, "the time zone %q is unknown; use a name such as Europe/Berlin, and install tzdata", j.Zone)
+		advice := "use a name such as Europe/Berlin"
+		if _, err := time.LoadLocation("Europe/Berlin"); err != nil {
+			advice = "this machine has no zone data, so install tzdata, or import time/tzdata"
+		}
+		return body, newError(ErrUsage, "the time zone %q is unknown; %s", j.Zone, advice)
 	}
 	if now = now.In(zone); j.At != "" {
 		schedule, isValid := parseSchedule(j.OncePer, j.At)

@@ -99,6 +99,7 @@ type acquisition struct {
 	// hasWait says that a part of the wait was left at the start.
 	hasWait  bool
 	failures int
+	log      standbyLog
 	// queued is set while the claim is polled. hasPolled says that it has had a connection of its own.
 	queued    *queuedClaim
 	hasPolled bool
@@ -197,7 +198,7 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 			}
 			a.failures++
 			if codeOf(status.err) != ErrHeld {
-				a.client.log.warn("still waiting for a lease", "name", a.name, "error", status.err)
+				a.log.warn(a.client.log, "still waiting for a lease", a.name, status.err)
 			}
 			pause, timeoutErr = backoff(a.failures, minPause, maxPause), status.err
 			if hasEnded := endReason(status.err) != ""; a.hasWait && (hasEnded || a.claimID != 0 && !a.isGranted) {
@@ -222,6 +223,7 @@ func (a *acquisition) awaitGrant(ctx context.Context) (claimStatus, error) {
 		}
 		if status.err == nil && !isNew {
 			a.failures = 0
+			a.log.recordSuccess()
 		}
 		if err := sleep(ctx, min(pause, a.timeLeft())); err != nil {
 			return status, err

@@ -3,6 +3,7 @@ package leasehold
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -11,6 +12,10 @@ const (
 	logQueueLength = 256
 	// logFlushTimeout is how long Close waits for the log handler.
 	logFlushTimeout = 100 * time.Millisecond
+	// A standby logs another error after minStandbyLogGap, and the same one again after maxStandbyLogGap.
+	minStandbyLogGap, maxStandbyLogGap = 10 * time.Second, time.Minute
+	// The limits of the warnings that nodes send.
+	relayInterval, maxRelayedBytes = time.Hour, 500
 )
 
 // A logQueue calls the log handler on a goroutine of its own, so that a slow handler delays nothing else.
@@ -18,6 +23,8 @@ type logQueue struct {
 	records chan slog.Record
 	dropped atomic.Int64
 	done    chan struct{}
+	// nextRelayAt is the instant from which a warning of a node is logged again.
+	nextRelayAt atomic.Int64
 }
 
 // startLogQueue writes records until ctx has ended and the queue is empty. Without a logger, it uses the default one.
@@ -60,6 +67,36 @@ func (q *logQueue) warn(message string, args ...any) {
 		q.dropped.Add(1)
 	}
 }
+
+// relayWarning logs the header Leasehold-Warning, unless it is empty.
+func (q *logQueue) relayWarning(text string, now instant) {
+	next := q.nextRelayAt.Load()
+	if text == "" || now < instant(next) || !q.nextRelayAt.CompareAndSwap(next, int64(now+relayInterval)) {
+		return
+	}
+	q.warn(strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, text[:min(len(text), maxRelayedBytes)]))
+}
+
+// A standbyLog limits the warnings of one loop that waits for the cluster.
+type standbyLog struct {
+	loggedAt time.Time
+	// code was logged last. It is empty after a success.
+	code Code
+}
+
+func (l *standbyLog) warn(q *logQueue, message, name string, err error) {
+	if gap := time.Since(l.loggedAt); gap >= maxStandbyLogGap || gap >= minStandbyLogGap && codeOf(err) != l.code {
+		l.loggedAt, l.code = time.Now(), codeOf(err)
+		q.warn(message, "name", name, "error", err)
+	}
+}
+
+func (l *standbyLog) recordSuccess() { l.code = "" }
 
 func (q *logQueue) flush() {
 	select {

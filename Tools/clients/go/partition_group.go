@@ -8,7 +8,7 @@ import (
 
 // stayRegistered keeps the worker registered in its group until ctx ends.
 func (w *worker) stayRegistered(ctx context.Context) {
-	name, wasRegistered := w.group+"/workers", false
+	name, wasRegistered, log := w.group+"/workers", false, standbyLog{}
 	for failures := 1; ; failures++ {
 		spec := w.spec
 		spec.Options, spec.waitUntil = Options{TTL: w.spec.TTL, Capacity: Unlimited}, time.Time{}
@@ -19,11 +19,12 @@ func (w *worker) stayRegistered(ctx context.Context) {
 				close(w.registered)
 			}
 			wasRegistered, failures = true, 1
+			log.recordSuccess()
 			w.publishDeclines(ctx, leases[0])
 			return nil
 		})
 		if result.err != nil && ctx.Err() == nil {
-			w.handleRequestError(name, result.err, classOf(result.err).endsStandby(wasRegistered))
+			w.handleRequestError(&log, name, result.err, classOf(result.err).endsStandby(wasRegistered))
 		}
 		if sleep(ctx, backoff(failures, minPause, maxWorkerPause)) != nil {
 			return
@@ -33,6 +34,7 @@ func (w *worker) stayRegistered(ctx context.Context) {
 
 // publishDeclines keeps the declined partitions in the value of a new registration, until ctx ends.
 func (w *worker) publishDeclines(ctx context.Context, registration *tenure) {
+	var log standbyLog
 	for published := "0"; ctx.Err() == nil; {
 		w.mu.Lock()
 		value, lasts := w.plan.declined(time.Now())
@@ -48,7 +50,7 @@ func (w *worker) publishDeclines(ctx context.Context, registration *tenure) {
 		published = value
 		if err := registration.Update(ctx, []byte(value)); err != nil && ctx.Err() == nil {
 			published = "" // The value is unknown now.
-			w.handleRequestError(registration.Name(), err, false)
+			w.handleRequestError(&log, registration.Name(), err, false)
 		}
 		_ = sleep(ctx, declineInterval)
 	}
@@ -69,17 +71,19 @@ func (w *worker) followAssignment(ctx context.Context) {
 	case <-ctx.Done():
 	}
 	var version, rollCall string
+	var log standbyLog
 	for failures := 0; ctx.Err() == nil; {
 		began := time.Now()
 		assignment, err := w.readAssignment(ctx, version)
 		if err != nil {
 			if failures++; ctx.Err() == nil {
-				w.handleRequestError(w.group, err, classOf(err).endsStandby(true))
+				w.handleRequestError(&log, w.group, err, classOf(err).endsStandby(true))
 			}
 			_ = sleep(ctx, backoff(failures, minPause, maxWorkerPause))
 			continue
 		}
 		failures = 0
+		log.recordSuccess()
 		isNew := false
 		w.update(func() {
 			if assignment.Index < w.minIndex {

@@ -170,11 +170,11 @@ func (w *worker) fail(err error) {
 	})
 }
 
-func (w *worker) handleRequestError(name string, err error, isFatal bool) {
+func (w *worker) handleRequestError(log *standbyLog, name string, err error, isFatal bool) {
 	if isFatal {
 		w.fail(err)
 	} else {
-		w.client.log.warn("a request of a partition worker has failed", "name", name, "error", err)
+		log.warn(w.client.log, "a request of a partition worker has failed", name, err)
 	}
 }
 
@@ -196,7 +196,7 @@ func (w *worker) runPartition(ctx context.Context, number int) {
 	})
 	if err := result.err; err != nil && ctx.Err() == nil {
 		// Another use of one partition's name must not stop the other partitions.
-		w.handleRequestError(name, err, classOf(err).endsStandby(true) && codeOf(err) != ErrCapacityMismatch)
+		w.handleRequestError(new(standbyLog), name, err, classOf(err).endsStandby(true) && codeOf(err) != ErrCapacityMismatch)
 	}
 }
 

@@ -220,8 +220,9 @@ func (r *renewer) send(batch []*renewal, claims []json.RawMessage, deadline inst
 			entry.handle(result.Claims[i].toStatus(req.sentAt))
 		}
 	}
-	if err != nil {
-		c.log.warn("cannot renew", "name", batch[0].claim.Name, "claims", len(batch), "error", err)
+	// Only holders have onFailure. Waiters log their errors themselves, at a limited rate.
+	if i := slices.IndexFunc(batch, func(entry *renewal) bool { return entry.onFailure != nil }); err != nil && i >= 0 {
+		c.log.warn("cannot renew", "name", batch[i].claim.Name, "claims", len(batch), "error", err)
 	}
 }
 

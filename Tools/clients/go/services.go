@@ -59,11 +59,12 @@ func (c *Client) Register(ctx context.Context, service string, options RegisterO
 
 // stayRegistered returns nil when ctx ends, or the error of a first registration that cannot succeed.
 func (c *Client) stayRegistered(ctx context.Context, service string, options Options, r *Registration) error {
-	wasRegistered := false
+	wasRegistered, log := false, standbyLog{}
 	for failures := 1; ; failures++ {
 		options.Value, _ = r.state()
 		result := c.runTenure(ctx, []string{service}, &claimSpec{Options: options}, func(ctx context.Context, leases []*tenure) error {
 			wasRegistered, failures = true, 1
+			log.recordSuccess()
 			r.keepPublished(ctx, leases[0], options.Value)
 			return nil
 		})
@@ -74,7 +75,7 @@ func (c *Client) stayRegistered(ctx context.Context, service string, options Opt
 			if !wasRegistered && classOf(result.err).endsStandby(false) {
 				return result.err
 			}
-			c.log.warn("cannot register", "name", service, "error", result.err)
+			log.warn(c.log, "cannot register", service, result.err)
 		}
 		if sleep(ctx, backoff(failures, minPause, maxPause)) != nil {
 			return nil

@@ -6,6 +6,7 @@ import (
 	"net/http/httptrace"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -100,10 +101,10 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		failures[a.endpoint], r.hasFailedAttempt = failure, true
 	}
 	start := func() {
+		index := (first + started) % count
 		if len(inFlight) == maxAttemptsInFlight {
 			finish(inFlight[1], false) // The oldest stays, so that a slow cluster has the whole timeout to answer.
 		}
-		index := (first + started) % count
 		if isSuspect[index] {
 			isSuspect[index] = false
 			c.endpoints[index].transport(r.message).CloseIdleConnections()
@@ -130,9 +131,19 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				// If this connection is dead, the idle ones may be dead too.
 				isSuspect[latest.endpoint] = true
 				silent++
-				if fail(latest, c.endpoints[latest.endpoint].silenceError()); failures.isHopeless() {
+				failure := c.endpoints[latest.endpoint].silenceError()
+				if failures.lacksQuorum(latest.endpoint) {
+					failure = failures[latest.endpoint] // The refusal can take longer than the allowed silence.
+				}
+				if fail(latest, failure); failures.isHopeless() {
 					return failures.summary()
 				}
+			}
+			if end, ok := ctx.Deadline(); ok && r.isChange && time.Until(end) < maxSilence && failures.lacksQuorum((first+started)%count) {
+				// Skip this node. If the timeout came before its next refusal, the outcome would be unknown.
+				latest, started = nil, started+1
+				timer.Reset(minSilence)
+				continue
 			}
 			start()
 			timer.Reset(nextSilence(r.silence, r.ttl, silent))
@@ -156,8 +167,8 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				return failure
 			}
 			fail(a, failure)
-			// Endpoints that have once led to the cluster only have an outage.
-			if mistake := failures.mistake(); mistake != nil && c.cluster.current() == "" {
+			// Endpoints that have once led to a node only have an outage.
+			if mistake := failures.mistake(c.config.hasDefaultEndpoints); mistake != nil && !c.hasReachedNode.Load() {
 				return mistake
 			}
 			if c.hasLeftCluster(r) {
@@ -166,7 +177,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			if verdict == unusable {
 				c.endpoints[a.endpoint].closeIdleConnections() // The next connection reads the certificates again.
 			}
-			if count == 1 && a.response != nil && (a.response.StatusCode >= 500 || failure.isLeaderless) {
+			if count == 1 && a.response != nil && (a.response.StatusCode >= 500 || failure.isLeaderless()) {
 				isSuspect[0] = true // Behind a load balancer, only a new connection can reach another node.
 			}
 			if failures.isHopeless() {
@@ -192,16 +203,18 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isResolved bool) {
 	if a.failure != nil {
 		// A node that refuses the TLS handshake reads no request, and neither does a wrong port.
-		return a.failure, classify(a.failure, 0), a.failure.Code == ErrUnauthenticated || a.failure.isWrongPort
+		return a.failure, classify(a.failure, 0), a.failure.Code == ErrUnauthenticated || a.failure.rank == rankWrongPort
 	}
 	resp, endpoint := a.response, c.endpoints[a.endpoint]
+	c.hasReachedNode.Store(true)
+	c.log.relayWarning(resp.Header.Get("Leasehold-Warning"), c.now())
 	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusAccepted {
 		if failure = parseError(resp); failure == nil {
 			return endpoint.damageError(), transient, false
 		}
 		isResolved = failure.Class != ClassUnknown
-	} else if r.path == "cluster" && deniesLeader(resp) {
-		failure = newError(ErrUnreachable, "no leader")
+	} else if r.path == "cluster" {
+		failure = leaderError(resp)
 	}
 	if id := resp.Header.Get("Leasehold-Cluster"); id != "" {
 		logTime, err := strconv.ParseUint(resp.Header.Get("Leasehold-Log-Time"), 10, 64)
@@ -210,8 +223,8 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 		}
 		r.report = clusterReport{endpoint: a.endpoint, id: id, logTime: logTime, hasLeader: true}
 		if failure != nil {
-			isOutage := failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown || failure.Code == "not_ready"
-			r.report.hasLeader, r.report.predecessor = !isOutage && !deniesLeader(resp), failure.predecessor
+			isOutage := failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown || failure.isLeaderless()
+			r.report.hasLeader, r.report.predecessor = !isOutage && leaderError(resp) == nil, failure.predecessor
 		}
 		isUndecided := r.adoptsNoCluster && c.cluster.current() == ""
 		if !isUndecided && !c.cluster.recordReport(r.report, c.now()) {
@@ -230,10 +243,12 @@ func (c *Client) judge(r *request, a *attempt) (failure *Error, v verdict, isRes
 		return nil, conclusive, true
 	case failure.Code == ErrUnreachable || failure.Code == ErrOutcomeUnknown:
 		// The message of the node advises callers that retry by hand.
-		failure = newError(ErrUnreachable, "%s has no answer from a leader", endpoint.url)
-		failure.isLeaderless = true
+		failure = unreachableError(rankNoLeader, "%s has no answer from a leader", endpoint.url)
+	case failure.Code == ErrTLSRequired && !strings.Contains(failure.Message, "credential"):
+		// The node does not know the settings of the library. Its advice to revoke an exposed credential must stay.
+		failure = endpoint.tlsRequiredError("%s accepts only TLS")
 	case failure.Class == ClassUnknown:
-		failure = newError(ErrUnreachable, "%s fails with %s: %s", endpoint.url, failure.Code, failure.Message)
+		failure = unreachableError(rankNodeError, "%s fails with %s: %s", endpoint.url, failure.Code, failure.Message)
 	}
 	if v = classify(failure, resp.StatusCode); v == conclusive && r.isRenewal {
 		v = refused // The results of claims are in the list, so this error concerns the endpoint.

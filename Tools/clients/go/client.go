@@ -34,6 +34,8 @@ type Client struct {
 	cluster     *clusterView
 	survey      survey
 	isSearching atomic.Bool
+	// hasReachedNode is set by the first answer of a node, even by an error.
+	hasReachedNode atomic.Bool
 	// ids is the instance of new requests.
 	ids     atomic.Pointer[requestIDs]
 	renewer *renewer
@@ -72,6 +74,9 @@ type dialFunc func(ctx context.Context, network, address string) (net.Conn, erro
 // New returns a client. It connects at the first request, so it fails only for an invalid setting.
 func New(config Config) (*Client, error) {
 	config, err := config.withDefaults(os.Getenv)
+	if err == nil && config.hasDefaultEndpoints && !config.IgnoreEnvironment {
+		err = checkVariables(os.Environ())
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"os"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,6 +27,8 @@ const (
 var (
 	nodePattern = regexp.MustCompile(`^([\w.-]{1,253}|\[\w*:[\w.:%-]*\])(?::([1-9]\d{0,4}))?(?::([1-9]\d{0,4}))?$`)
 	urlPattern  = regexp.MustCompile(`^(?i)https?://`)
+	// Kubernetes sets variables with the word PORT or SERVICE for each service.
+	knownVariablePattern = regexp.MustCompile(`^LEASEHOLD_(TLS$|CREDENTIAL_FILE$|OPENSSL$|SERVE_)|_(PORT|SERVICE)(_|$)`)
 )
 
 // Config has the settings of a client. The zero value takes them from the environment.
@@ -34,7 +37,8 @@ type Config struct {
 	// PORT is the client port, 7401 by default, and HTTP_PORT is 200 higher by default. With a TLS folder, the client
 	// uses https, and refuses http.
 	//
-	// The default is LEASEHOLD_ENDPOINTS, or else the cluster of "leasehold dev".
+	// The default is LEASEHOLD_ENDPOINTS, or else the cluster of "leasehold dev". In that case, [New] refuses an unknown
+	// variable that begins with LEASEHOLD_, because it may be mistyped.
 	Endpoints []string
 	// TLSFolder contains ca.crt, and optionally tls.crt and tls.key. They are read for each connection. The default
 	// is LEASEHOLD_TLS. Without a folder, https uses the authorities of the system.
@@ -51,7 +55,7 @@ type Config struct {
 	// IgnoreEnvironment takes no setting from a variable. Use it for a second cluster, such as that of a test.
 	IgnoreEnvironment bool
 
-	hasDefaultEndpoints bool
+	hasDefaultEndpoints, hasURLs bool
 	// asWritten has the entries of the form HOST:PORT, by the host and port of their URLs.
 	asWritten map[string]string
 }
@@ -77,6 +81,7 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 	if c.Endpoints, err = httpURLs(list, c.TLSFolder != ""); err != nil {
 		return c, err
 	}
+	c.hasURLs = strings.Contains(list, "://")
 	if !c.hasDefaultEndpoints {
 		c.asWritten = entriesWithOnePort(list)
 	}
@@ -91,6 +96,22 @@ func (c Config) withDefaults(getenv func(string) string) (Config, error) {
 		return c, newError(ErrNameInvalid, "the label of the holder is not UTF-8")
 	}
 	return c, checkUnit("RequestTimeout", c.RequestTimeout, ErrUsage)
+}
+
+// checkVariables keeps a mistyped variable from selecting the default endpoints. The entries are NAME=VALUE.
+func checkVariables(environment []string) error {
+	var unknown []string
+	for _, entry := range environment {
+		name, value, _ := strings.Cut(entry, "=")
+		if value != "" && strings.HasPrefix(name, "LEASEHOLD_") && !knownVariablePattern.MatchString(name) {
+			unknown = append(unknown, name)
+		}
+	}
+	if len(unknown) == 0 {
+		return nil
+	}
+	return newError(ErrUsage, "unknown variable %s, and LEASEHOLD_ENDPOINTS is not set: "+
+		"name your nodes in LEASEHOLD_ENDPOINTS, or set it to 127.0.0.1 for the cluster of leasehold dev", slices.Min(unknown))
 }
 
 // httpURLs returns the URLs in a list of endpoints. If it has none, they are those of its nodes.

@@ -75,33 +75,6 @@ func TestLowestUnansweredFollowsTheOldestRequest(t *testing.T) {
 	}
 }
 
-func TestRequestGivesUpOnlyIfNoEndpointCanSucceed(t *testing.T) {
-	for _, test := range []struct {
-		codes      []Code
-		isHopeless bool
-		summary    Code
-	}{
-		{[]Code{ErrTLSRequired, ErrTLSRequired, ""}, false, ErrTLSRequired},
-		{[]Code{ErrTLSRequired, ErrTLSRequired, ErrTLSRequired}, true, ErrTLSRequired},
-		{[]Code{ErrWrongCluster, ErrUnreachable, ErrWrongCluster}, false, ErrUnreachable},
-		{[]Code{ErrUnauthenticated, ErrUnreachable, ErrUnauthenticated}, true, ErrUnauthenticated},
-		{[]Code{ErrUnreachable, ErrOverloaded, ErrUnreachable}, false, ErrOverloaded},
-	} {
-		failures := make(endpointFailures, len(test.codes))
-		for i, code := range test.codes {
-			if code != "" {
-				failures[i] = newError(code, "")
-				if code == ErrOverloaded {
-					failures[i].Class = ClassUnavailable
-				}
-			}
-		}
-		if failures.isHopeless() != test.isHopeless || failures.summary().Code != test.summary {
-			t.Errorf("%v: got %v and %v", test.codes, failures.isHopeless(), failures.summary())
-		}
-	}
-}
-
 func TestClientMovesOnlyToAClusterThatAloneHasALeaderForLong(t *testing.T) {
 	for name, test := range map[string]struct {
 		// Each round has what the three endpoints report, and follows 6 s after the one before. A dash is a failure, and a

@@ -2,6 +2,7 @@ package leasehold
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -13,26 +14,24 @@ type FailedAttempt struct {
 	Node string
 	// Error says what went wrong there, for people.
 	Error string
+
+	rank rank
 }
 
-// A higher rank explains more: if two of three nodes are down, the answer of the third one is the cause.
-var causes = map[string]struct {
-	rank    int
-	summary string
-}{
-	"unreachable": {0, "no node answered"},
-	"unconfirmed": {1, "the cluster was reachable, but confirmed nothing"},
-	"no_leader":   {2, "the cluster had no leader"},
+var causeSummaries = map[string]string{
+	"unreachable": "no node answered",
+	"unconfirmed": "the cluster was reachable, but confirmed nothing",
+	"no_leader":   "the cluster had no leader",
 }
 
 func (e *endpoint) failedAttempt(failure *Error) *FailedAttempt {
 	cause := "unconfirmed"
-	if failure.isLeaderless || failure.Code == "not_ready" {
+	if failure.isLeaderless() {
 		cause = "no_leader"
 	} else if failure.Code == ErrUnreachable {
 		cause = "unreachable"
 	}
-	return &FailedAttempt{cause, e.url.String(), failure.Message}
+	return &FailedAttempt{cause, e.url.String(), failure.Message, failure.rank}
 }
 
 // A diagnosis collects what has happened since the last renewal of a lease.
@@ -40,15 +39,16 @@ type diagnosis struct {
 	// activeAt is when the renewal was due, and then when an attempt last failed.
 	activeAt   instant
 	longestGap time.Duration
-	attempt    *FailedAttempt
+	// attempts has the newest failure of each endpoint. The newest of all is first.
+	attempts []*FailedAttempt
 }
 
-// record notes a failure, with its attempt or nil. The answer of a node counts until that node is unreachable too.
+// record notes a failure, with its attempt or nil.
 func (d *diagnosis) record(attempt *FailedAttempt, now instant) {
 	d.longestGap, d.activeAt = max(d.longestGap, now-d.activeAt), now
-	last := d.attempt
-	if attempt != nil && (last == nil || last.Node == attempt.Node || causes[attempt.Cause].rank >= causes[last.Cause].rank) {
-		d.attempt = attempt
+	if attempt != nil {
+		others := slices.DeleteFunc(d.attempts, func(other *FailedAttempt) bool { return other.Node == attempt.Node })
+		d.attempts = slices.Insert(others, 0, attempt)
 	}
 }
 
@@ -59,8 +59,10 @@ func (d *diagnosis) expiration(name string, ttl time.Duration, now instant) *Err
 		return lostError(name, "process_paused")
 	}
 	err := lostError(name, "expired_locally")
-	if err.LastAttempt = d.attempt; d.attempt != nil {
-		err.Message += fmt.Sprintf(": %s (last attempt at %s: %s)", causes[d.attempt.Cause].summary, d.attempt.Node, d.attempt.Error)
+	if len(d.attempts) > 0 {
+		best := slices.MaxFunc(d.attempts, func(a, b *FailedAttempt) int { return int(a.rank - b.rank) })
+		err.LastAttempt = best
+		err.Message += fmt.Sprintf(": %s (last attempt at %s: %s)", causeSummaries[best.Cause], best.Node, best.Error)
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -31,8 +32,8 @@ type endpoint struct {
 	url            *url.URL
 	baseURL        string
 	credentialFile string
-	// isDefault says that neither the program nor its environment has named the endpoint.
-	isDefault bool
+	// isURL says that the user has written a URL, and not HOST[:PORT[:HTTP_PORT]].
+	isURL bool
 	// asWritten has the port of an entry HOST:PORT, or is nil. The user may have given the HTTP port by mistake.
 	asWritten *endpoint
 	// Renewals have connections of their own, which other requests cannot take.
@@ -90,7 +91,7 @@ func newEndpoint(running context.Context, u *url.URL, config Config, dial dialFu
 		url:            u,
 		baseURL:        u.String() + "/leasehold/v1/",
 		credentialFile: config.CredentialFile,
-		isDefault:      config.hasDefaultEndpoints,
+		isURL:          config.hasURLs,
 		general:        newTransport(),
 		renewals:       newTransport(),
 	}
@@ -132,7 +133,7 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 	req.Header.Set("User-Agent", "leasehold-go/"+Version)
 	if e.credentialFile != "" {
 		if !e.isPrivate() {
-			return nil, newError(ErrTLSRequired, "others could read the credential on its way to %s; use https", e.url)
+			return nil, e.tlsRequiredError("others could read the credential on its way to %s without TLS")
 		}
 		credential, failure := readCredential(e.credentialFile)
 		if failure != nil {
@@ -151,12 +152,15 @@ func (e *endpoint) open(ctx context.Context, m message) (*http.Response, *Error)
 	var failure *Error
 	if version := resp.Header.Get("Leasehold-Api"); version == "none" {
 		failure = e.wrongPortError()
+	} else if number, err := strconv.ParseUint(version, 10, 64); err == nil && number != 1 {
+		failure = newError(errNotSupported, "%s has version %d of the API, and this library has version 1; upgrade the older one", e.url, number)
+		failure.rank = rankVersion
 	} else if version != "1" || resp.StatusCode == http.StatusSwitchingProtocols {
 		// After the status 101, the body is the connection itself, and no context ends a read.
-		failure = newError(ErrUnreachable, "a proxy or another program answers at %s (status %d); "+
+		failure = unreachableError(rankOtherProgram, "a proxy or another program answers at %s (status %d); "+
 			"the HTTP port of a node is 7601 by default", e.url, resp.StatusCode)
 	} else if encoding := resp.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
-		failure = newError(ErrUnreachable, "a proxy at %s compresses responses, which the client does not accept", e.url)
+		failure = unreachableError(rankOtherProgram, "a proxy at %s compresses responses, which the client does not accept", e.url)
 	}
 	if failure != nil {
 		resp.Body.Close()
@@ -200,7 +204,7 @@ func (e *endpoint) read(resp *http.Response) (*response, *Error) {
 		return nil, e.describe(err)
 	}
 	if len(body) > maxResponseBytes {
-		return nil, newError(ErrUnreachable, "the response of %s has more than %d MiB", e.url, maxResponseBytes>>20)
+		return nil, unreachableError(rankOtherProgram, "the response of %s has more than %d MiB", e.url, maxResponseBytes>>20)
 	}
 	return &response{resp, body}, nil
 }
@@ -211,6 +215,7 @@ func (e *endpoint) describe(err error) *Error {
 		own          *Error
 		verification *tls.CertificateVerificationError
 		operation    *net.OpError
+		network      net.Error
 		alert        string
 	)
 	// Package tls has no exported type for the alerts that it receives.
@@ -221,42 +226,53 @@ func (e *endpoint) describe(err error) *Error {
 	case errors.As(err, &own) && own.Code == ErrCertificateInvalid:
 		return own
 	case errors.As(err, &verification):
-		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; check LEASEHOLD_TLS", e.url, verification.Err)
+		return newError(ErrUntrustedNode, "the certificate of %s is not trusted: %v; "+
+			"check the address, and that ca.crt in LEASEHOLD_TLS belongs to this cluster", e.url, verification.Err)
 	case errors.As(err, new(*net.DNSError)):
-		return newError(ErrUnreachable, "the name of %s does not resolve: %v", e.url, err)
+		return unreachableError(rankUnresolvedName, "the name of %s does not resolve: %v", e.url, err)
 	// A node without TLS answers a handshake with this alert.
 	case errors.As(err, new(tls.RecordHeaderError)), strings.Contains(alert, "insufficient security"):
-		return newError(ErrTLSNotSpoken, "%s does not use TLS; use http://, or enable TLS there", e.url)
+		return newError(ErrTLSNotSpoken, "the nodes at %s do not use TLS; enable it there, or %sunset LEASEHOLD_TLS",
+			e.url.Host, e.schemeAdvice("http"))
 	case strings.Contains(alert, "no application protocol"):
 		return e.wrongPortError()
-	case e.isDefault && errors.Is(err, syscall.ECONNREFUSED):
-		failure := newError(ErrUnreachable, "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); "+
-			"start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS")
-		failure.isNotListening = true
-		return failure
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return unreachableError(rankRefusedConnection, "connection refused at %s; check the address, and that the node runs", e.url)
+	case errors.As(err, &network) && network.Timeout():
+		return e.silenceError()
 	case strings.Contains(alert, "certificate"):
 		return newError(ErrUnauthenticated, "%s refuses the certificate of this client: %s", e.url, alert)
 	}
 	return newError(ErrUnreachable, "%s cannot be reached: %v", e.url, err)
 }
 
+// schemeAdvice returns the beginning of an advice. It is empty if LEASEHOLD_TLS alone decides the scheme.
+func (e *endpoint) schemeAdvice(scheme string) string {
+	if !e.isURL {
+		return ""
+	}
+	return "write " + scheme + ":// and "
+}
+
+// tlsRequiredError takes a format for the address.
+func (e *endpoint) tlsRequiredError(format string) *Error {
+	return newError(ErrTLSRequired, format+"; %sset LEASEHOLD_TLS to a folder with ca.crt", e.url.Host, e.schemeAdvice("https"))
+}
+
 func (e *endpoint) wrongPortError() *Error {
-	failure := newError(ErrUnreachable, "%s is the wrong port for HTTP; "+
+	return unreachableError(rankWrongPort, "%s is the wrong port for HTTP; "+
 		"give the node as HOST[:PORT[:HTTP_PORT]], or use its HTTP port, 7601 by default, in a URL", e.url)
-	failure.isWrongPort = true
-	return failure
 }
 
 func (e *endpoint) httpPortError() *Error {
-	failure := newError(ErrUnreachable, "%s is an HTTP port; give the client port, 7401 by default, or write %s", e.url.Host, e.url)
-	failure.isWrongPort = true
-	return failure
+	return unreachableError(rankWrongPort, "%s is an HTTP port; "+
+		"in HOST[:PORT[:HTTP_PORT]], give the client port first, 7401 by default, or write %s", e.url.Host, e.url)
 }
 
 func (e *endpoint) silenceError() *Error {
-	return newError(ErrUnreachable, "%s did not answer in time", e.url)
+	return unreachableError(rankSilence, "no answer from %s in time; check that the node runs, and that no firewall drops the packets", e.url)
 }
 
 func (e *endpoint) damageError() *Error {
-	return newError(ErrUnreachable, "the response of %s is damaged, or of an unknown version", e.url)
+	return unreachableError(rankOtherProgram, "the response of %s is damaged, or of an unknown version", e.url)
 }

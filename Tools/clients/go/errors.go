@@ -30,6 +30,9 @@ const (
 
 	errAlreadyDone    Code = "already_done"
 	errKeyReused      Code = "key_reused"
+	errNoQuorum       Code = "no_quorum"
+	errNotReady       Code = "not_ready"
+	errNotSupported   Code = "not_supported"
 	errRequestExpired Code = "request_expired"
 )
 
@@ -93,7 +96,7 @@ func ownClass(code Code) Class {
 		return ClassAccess
 	case ErrHeld, ErrClusterRolledBack:
 		return ClassBusy
-	case ErrUnreachable, ErrWrongCluster:
+	case ErrUnreachable, ErrWrongCluster, errNoQuorum:
 		return ClassUnavailable
 	case ErrOutcomeUnknown:
 		return ClassUnknown
@@ -129,10 +132,8 @@ type Error struct {
 	predecessor string
 	// doneBy is set with errAlreadyDone.
 	doneBy *JobRun
-	// isLeaderless says that a node has answered, and reaches no leader.
-	isLeaderless bool
-	// isWrongPort says that a port does not serve HTTP, and isNotListening that a default endpoint refuses connections.
-	isWrongPort, isNotListening bool
+	// rank orders the failures of attempts.
+	rank rank
 	// contextErr is set if a context has ended a request whose outcome is unknown.
 	contextErr error
 }
@@ -147,7 +148,14 @@ func (e *Error) Is(target error) bool { return target == error(e.Code) }
 func (e *Error) Unwrap() error { return e.contextErr }
 
 func newError(code Code, format string, args ...any) *Error {
-	return &Error{Code: code, Class: ownClass(code), Message: fmt.Sprintf(format, args...)}
+	return &Error{Code: code, Class: ownClass(code), Message: fmt.Sprintf(format, args...), rank: codeRanks[code]}
+}
+
+// unreachableError returns an error whose code does not determine its rank.
+func unreachableError(r rank, format string, args ...any) *Error {
+	err := newError(ErrUnreachable, format, args...)
+	err.rank = r
+	return err
 }
 
 // codeOf returns the code of err itself. It ignores wrapped errors, which can concern another lease.

@@ -7,7 +7,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -18,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,7 +48,9 @@ type fakeReply struct {
 type fakeCluster struct {
 	start time.Time
 	// clusters has the nodes that belong to another cluster than 1.
-	clusters  map[string]int
+	clusters map[string]int
+	// header has further lines for each response.
+	header    string
 	isDown    atomic.Bool
 	suspended atomic.Int64
 	// While dialsHang is set, connecting never ends by itself.
@@ -58,6 +60,7 @@ type fakeCluster struct {
 	mu       sync.Mutex
 	rule     func(fakeRequest) *fakeReply
 	requests []fakeRequest
+	warnings []string
 }
 
 // simulate runs a test in virtual time. It fails if a goroutine outlives Close.
@@ -69,7 +72,7 @@ func simulate(t *testing.T, test func(*testing.T, *Client, *fakeCluster)) {
 func simulateAt(t *testing.T, endpoints []string, test func(*testing.T, *Client, *fakeCluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeCluster{start: time.Now()}
-		config, _ := Config{Endpoints: endpoints, Logger: slog.New(slog.DiscardHandler)}.
+		config, _ := Config{Endpoints: endpoints, Logger: slog.New(slog.NewTextHandler(f, nil))}.
 			withDefaults(func(string) string { return "" })
 		client, err := newClient(config, func() instant { return f.elapsed() + instant(f.suspended.Load()) }, f.dial)
 		if err != nil {
@@ -82,6 +85,21 @@ func simulateAt(t *testing.T, endpoints []string, test func(*testing.T, *Client,
 }
 
 func (f *fakeCluster) elapsed() time.Duration { return time.Since(f.start) }
+
+// Write receives the log of the client.
+func (f *fakeCluster) Write(line []byte) (int, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.warnings = append(f.warnings, string(line))
+	return len(line), nil
+}
+
+func (f *fakeCluster) logged() []string {
+	synctest.Wait()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.warnings
+}
 
 // on replaces the rule with one reply for all requests of a route.
 func (f *fakeCluster) on(route string, reply fakeReply) {
@@ -119,7 +137,7 @@ func (f *fakeCluster) dial(ctx context.Context, _, address string) (net.Conn, er
 		return nil, ctx.Err()
 	}
 	if f.isDown.Load() {
-		return nil, errors.New("connection refused")
+		return nil, syscall.ECONNREFUSED
 	}
 	near, far := net.Pipe()
 	host, _, _ := net.SplitHostPort(address)
@@ -150,8 +168,8 @@ func (f *fakeCluster) serve(conn net.Conn, node string) {
 		conn.SetReadDeadline(time.Now().Add(reply.delay))
 		input.Peek(1)
 		conn.SetReadDeadline(time.Time{})
-		fmt.Fprintf(conn, "HTTP/1.1 %d -\r\nLeasehold-API: 1\r\nLeasehold-Cluster: %032d\r\nLeasehold-Log-Time: 1\r\n"+
-			"ETag: \"8\"\r\nContent-Length: %d\r\n\r\n%s", reply.status, cmp.Or(f.clusters[node], 1), len(reply.body), reply.body)
+		fmt.Fprintf(conn, "HTTP/1.1 %d -\r\n%sLeasehold-API: 1\r\nLeasehold-Cluster: %032d\r\nLeasehold-Log-Time: 1\r\n"+
+			"ETag: \"8\"\r\nContent-Length: %d\r\n\r\n%s", reply.status, f.header, cmp.Or(f.clusters[node], 1), len(reply.body), reply.body)
 	}
 }
 

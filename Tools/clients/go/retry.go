@@ -2,6 +2,7 @@ package leasehold
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 )
 
@@ -54,7 +55,7 @@ func classify(err *Error, status int) verdict {
 	switch {
 	case err.isTransient():
 		return transient
-	case err.isSettingError(), err.Code == ErrWrongCluster:
+	case err.isSettingError(), err.Code == ErrWrongCluster, err.rank == rankVersion:
 		return unusable
 	case err.Code == ErrHeld, err.Class == ClassEnded, err.Class == ClassFinal && status < 500:
 		return conclusive
@@ -67,6 +68,41 @@ func (e *Error) isTransient() bool { return e.Class.isOutage() && e.Code != ErrW
 
 // isSettingError reports whether an endpoint and the settings of the client do not match. Rights are the same everywhere.
 func (e *Error) isSettingError() bool { return e.Class == ClassAccess && e.Code != ErrDenied }
+
+// A rank says how much the failure of an attempt explains. If two of three nodes are down, the answer of the third one
+// is the cause.
+type rank int
+
+const (
+	rankConnection rank = iota
+	rankSilence
+	rankUnresolvedName
+	rankRefusedConnection
+	rankOtherProgram
+	rankWrongPort
+	rankNodeError
+	rankNoLeader
+	rankWrongCluster
+	rankVersion
+	rankTLS
+	rankUnauthenticated
+	rankNotReady
+	rankNoQuorum
+)
+
+var codeRanks = map[Code]rank{
+	ErrWrongCluster:       rankWrongCluster,
+	ErrTLSRequired:        rankTLS,
+	ErrTLSNotSpoken:       rankTLS,
+	ErrUntrustedNode:      rankTLS,
+	ErrCertificateInvalid: rankTLS,
+	ErrUnauthenticated:    rankUnauthenticated,
+	errNotReady:           rankNotReady,
+	errNoQuorum:           rankNoQuorum,
+}
+
+// isLeaderless reports whether a node has answered, and reaches no leader.
+func (e *Error) isLeaderless() bool { return e.rank == rankNoLeader || e.rank >= rankNotReady }
 
 // endpointFailures has the latest failure of a request at each endpoint, or nil.
 type endpointFailures []*Error
@@ -88,36 +124,37 @@ func (f endpointFailures) isHopeless() bool {
 	return passing == 0 || 2*refusals > len(f)
 }
 
-// mistake returns an error if each endpoint is a wrong port, or a default one at which nothing listens.
-func (f endpointFailures) mistake() *Error {
-	for _, err := range f {
-		if err == nil || !err.isWrongPort && !err.isNotListening {
-			return nil
-		}
-	}
-	if f[0].isWrongPort {
-		return newError(ErrUsage, "%s", f[0].Message)
-	}
-	return f[0]
+func (f endpointFailures) allHave(r rank) bool {
+	return !slices.ContainsFunc(f, func(err *Error) bool { return err == nil || err.rank != r })
 }
 
-// summary returns the failure to report, or nil. While there is hope, one that can pass takes precedence.
+func (f endpointFailures) lacksQuorum(endpoint int) bool {
+	return f[endpoint] != nil && f[endpoint].Code == errNoQuorum
+}
+
+// mistake returns an error if each endpoint is a wrong port, or a default one at which nothing listens.
+func (f endpointFailures) mistake(areDefault bool) *Error {
+	switch {
+	case f.allHave(rankWrongPort):
+		return newError(ErrUsage, "%s", f[0].Message)
+	case areDefault && f.allHave(rankRefusedConnection):
+		return newError(ErrUnreachable, "connection refused at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); "+
+			"start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS")
+	}
+	return nil
+}
+
+// summary returns the failure with the highest rank, or nil.
 func (f endpointFailures) summary() *Error {
-	var passing, lasting *Error
+	var best *Error
 	for _, err := range f {
-		switch {
-		case err == nil:
-		case !err.isTransient():
-			lasting = err
-		case passing == nil || passing.Code == ErrUnreachable:
-			passing = err
+		if err != nil && (best == nil || err.rank > best.rank) {
+			best = err
 		}
 	}
-	switch {
-	case lasting == nil:
-		return passing
-	case passing == nil || f.isHopeless():
-		return lasting
+	if best != nil && (best.rank == rankVersion || best.rank == rankTLS) && !f.allHave(best.rank) {
+		// These codes end a standby, although another endpoint may work later.
+		return unreachableError(best.rank, "%s", best.Message)
 	}
-	return &Error{Code: passing.Code, Class: passing.Class, Message: passing.Message + "; " + lasting.Message}
+	return best
 }

@@ -150,15 +150,22 @@ func (c *Client) askAddress(ctx context.Context, e *endpoint, address string) (i
 	if failure != nil || resp.StatusCode != http.StatusOK {
 		return "", false
 	}
-	return resp.Header.Get("Leasehold-Cluster"), !deniesLeader(resp)
+	return resp.Header.Get("Leasehold-Cluster"), leaderError(resp) == nil
 }
 
-// deniesLeader reports whether an answer to "cluster", or the error wrong_cluster, comes from a node without a leader.
-func deniesLeader(resp *response) bool {
+// leaderError returns nil unless an answer to "cluster", or the error wrong_cluster, comes from a node without a leader.
+func leaderError(resp *response) *Error {
 	var body struct {
-		HasLeader *bool `json:"has_leader"`
+		HasLeader *bool  `json:"has_leader"`
+		Outage    string `json:"outage"`
 	}
-	return json.Unmarshal(resp.body, &body) == nil && body.HasLeader != nil && !*body.HasLeader
+	switch {
+	case json.Unmarshal(resp.body, &body) != nil || body.HasLeader == nil || *body.HasLeader:
+		return nil
+	case body.Outage != "":
+		return newError(errNoQuorum, "%s", body.Outage)
+	}
+	return newError(ErrUnreachable, "no leader")
 }
 
 func describeConflict(names map[string][]string) string {

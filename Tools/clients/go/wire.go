@@ -124,6 +124,7 @@ func (j *errorJSON) toError(status int) *Error {
 	err := &Error{
 		Code: j.Code, Message: j.Message, Name: j.Name, Reason: j.Reason, Holder: j.Holder,
 		Remaining: milliseconds(j.RemainingMS), Class: j.Class.orDefault(status), predecessor: j.Predecessor,
+		rank: max(rankNodeError, codeRanks[j.Code]),
 	}
 	if j.Code == errAlreadyDone {
 		err.doneBy = &JobRun{j.Holder, j.Token, time.UnixMilli(j.GrantedAtMS), time.UnixMilli(j.EndedAtMS)}

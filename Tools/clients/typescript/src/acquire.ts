@@ -5,7 +5,7 @@ import type { QueueEntry } from "./local-queues.js";
 import { backoff, codeOf, endReason, endsStandby, isOutage, silenceFor } from "./policy.js";
 import { findHolder } from "./reads.js";
 import { RENEWAL_TIMEOUT_MS } from "./renewer.js";
-import { CLEANUP_WAIT_MS, type Session } from "./session.js";
+import { CLEANUP_WAIT_MS, type Session, type StandbyLog } from "./session.js";
 import { pause, waitFor } from "./signals.js";
 import type { Claim, Tenure } from "./tenure.js";
 import type { LeaseHolder, LeaseRecord } from "./types.js";
@@ -67,6 +67,7 @@ export class Acquisition {
   readonly #signal: AbortSignal;
   /** All acquisitions of one call share it. */
   readonly #call: { wasAccepted: boolean };
+  readonly #log: StandbyLog;
   #claim: Claim | undefined;
   /** The highest token before the acquire of the claim. */
   #mark: TokenMark | undefined;
@@ -87,6 +88,7 @@ export class Acquisition {
     this.#waitingTtlMs = Math.min(options.ttlMs, options.waitMs > 0 ? WAITING_TTL_MS : Infinity);
     this.#signal = signal;
     this.#call = call;
+    this.#log = session.standbyLog(name, `waiting for ${name}`);
   }
 
   async run(): Promise<Grant> {
@@ -125,7 +127,7 @@ export class Acquisition {
     }
     // The cluster cancels a claim at the end of its wait, which can be a moment before the client's.
     if (code === "held" || reason === "cancelled") return;
-    this.#session.warn("request_failed", this.#name, `waiting for ${this.#name}`, error);
+    this.#log.recordFailure(error);
   }
 
   /** Follows the claim until its grant. Creates one first if there is none. */
@@ -174,6 +176,7 @@ export class Acquisition {
         isGranted ? undefined : status?.sentAt,
       );
       this.#failures = 0;
+      this.#log.recordSuccess();
     }
   }
 
@@ -243,7 +246,7 @@ export class Acquisition {
   #heldError(holder?: LeaseHolder): HeldError {
     const name = this.#name;
     const state = holder ? `is held by ${holder.label} under token ${holder.token}, and ` : "";
-    const message = `${name} ${state}was not granted within ${this.#options.waitMs} ms; try again later, or wait longer`;
+    const message = `${name} ${state}was not granted within ${this.#options.waitMs} ms; try again later, or raise waitMs`;
     const details = holder && { holder: holder.label, token: String(holder.token), remaining_ms: holder.remainingMs };
     return new HeldError(message, { name, ...details });
   }

@@ -42,6 +42,8 @@ export function parseReport(endpoint: number, response: Response): ClusterReport
  */
 export class ClusterView {
   id: string | undefined;
+  /** Whether any node has answered, with or without a leader. */
+  hasAnswered = false;
   /** The newest log time that a node of this cluster has reported. */
   logTime = 0n;
   /** The index of the endpoint that gets the first attempt of a request. */

@@ -31,6 +31,7 @@ export type ErrorCode =
   | "malformed"
   | "moved"
   | "name_invalid"
+  | "no_quorum"
   | "not_found"
   | "not_ready"
   | "not_supported"

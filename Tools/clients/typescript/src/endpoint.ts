@@ -6,6 +6,7 @@ import tls from "node:tls";
 import type { ErrorCode } from "./codes.js";
 import { CertificateFolder, readCredential } from "./credentials.js";
 import { LeaseholdError } from "./errors.js";
+import { type FailureKind, silenceError, UnreachableError } from "./failures.js";
 import { fixedAddress, keepingAddresses } from "./lookup.js";
 import { messageOf } from "./policy.js";
 import { inOwnContext } from "./real-time.js";
@@ -17,6 +18,7 @@ const MAX_RESPONSE_BYTES = 16 * 1024 * 1024;
 const MAX_IDLE_CONNECTIONS = 128;
 /** How TLS reports that a port does not serve HTTP. */
 const WRONG_PORT_ALERT = "alert no application protocol";
+const NODE_SYNTAX = "give the node as HOST[:PORT[:HTTP_PORT]]";
 
 export interface Message {
   readonly method: string;
@@ -44,6 +46,10 @@ export interface Attempt {
 /** The address of a node, a gateway or a proxy. Its connections do not keep the process alive. */
 export interface Endpoint {
   readonly address: string;
+  /** Whether neither the program nor its environment names endpoints. */
+  readonly isDefault: boolean;
+  /** Whether the user wrote a URL. */
+  readonly isURL: boolean;
   send(message: Message): Attempt;
   /** Returns the IP addresses of the host. */
   lookUp(): Promise<string[]>;
@@ -54,9 +60,10 @@ export interface Endpoint {
 
 export class HTTPEndpoint implements Endpoint {
   readonly address: string;
+  readonly isDefault: boolean;
+  readonly isURL: boolean;
   readonly #url: URL;
   readonly #isSecure: boolean;
-  readonly #isDefault: boolean;
   readonly #credentialFile: string | undefined;
   readonly #host: string;
   readonly #tlsFolder: string | undefined;
@@ -66,7 +73,8 @@ export class HTTPEndpoint implements Endpoint {
   constructor(url: URL, settings: Settings) {
     this.address = url.href.slice(0, -1);
     this.#url = url;
-    this.#isDefault = settings.hasDefaultEndpoints;
+    this.isDefault = settings.hasDefaultEndpoints;
+    this.isURL = settings.hasURLs;
     this.#isSecure = url.protocol === "https:";
     this.#credentialFile = settings.credentialFile;
     this.#host = url.hostname.replace(/^\[|\]$/g, "");
@@ -116,9 +124,9 @@ export class HTTPEndpoint implements Endpoint {
       // Without this listener, status 101 ends the request without a response or an error.
       sent.on("upgrade", (_, socket) => {
         socket.destroy();
-        fail(new Error("another program answers with status 101, not a node"));
+        fail(otherProgramError(this.address, 101));
       });
-      sent.on("response", (incoming) => receive(incoming, message).then(resolve, fail));
+      sent.on("response", (incoming) => receive(this.address, incoming, message).then(resolve, fail));
       sent.end(message.body);
     });
     return Object.assign(state, { response, abort: () => abort() });
@@ -139,8 +147,8 @@ export class HTTPEndpoint implements Endpoint {
   }
 
   #httpPortError(): LeaseholdError {
-    const message = `${this.#url.host} is an HTTP port; give the client port, 7401 by default, or write ${this.address}`;
-    return new LeaseholdError("unreachable", message, { details: { cause: "wrong_port" } });
+    const advice = `${NODE_SYNTAX} with its client port, 7401 by default, or write ${this.address}`;
+    return new UnreachableError("wrong_port", `${this.#url.host} is an HTTP port; ${advice}`);
   }
 
   #createAgent(options: http.AgentOptions & { lookup: LookupFunction }): http.Agent {
@@ -161,34 +169,37 @@ export class HTTPEndpoint implements Endpoint {
 
   #describe(error: unknown, socket: Socket | null): LeaseholdError {
     if (error instanceof LeaseholdError) return error;
+    const { code, syscall } = error as NodeJS.ErrnoException;
     // After failed connections to all addresses of a name, the message is empty.
-    const text = messageOf(error).trim() || String((error as NodeJS.ErrnoException).code);
-    const failure = (code: ErrorCode, problem: string) =>
+    const text = messageOf(error).trim() || String(code);
+    const refusal = (code: ErrorCode, problem: string) =>
       new LeaseholdError(code, `${this.address} ${problem}`, { cause: error });
+    const outage = (kind: FailureKind, problem: string) =>
+      new UnreachableError(kind, `${this.address} ${problem}`, { cause: error });
     if (text.includes(WRONG_PORT_ALERT)) {
-      const advice = "give the node as HOST[:PORT[:HTTP_PORT]], or use its HTTP port, 7601 by default, in a URL";
-      const message = `${this.address} is the wrong port for HTTP; ${advice}`;
-      return new LeaseholdError("unreachable", message, { details: { cause: "wrong_port" } });
+      const advice = `${NODE_SYNTAX}, or use its HTTP port, 7601 by default, in a URL`;
+      return outage("wrong_port", `is the wrong port for HTTP; ${advice}`);
     }
-    if (this.#isDefault && (error as NodeJS.ErrnoException).code === "ECONNREFUSED") {
-      const message =
-        "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); " +
-        "start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS";
-      return new LeaseholdError("unreachable", message, { details: { cause: "not_listening" } });
-    }
+    if (code === "ECONNREFUSED")
+      return outage("refused", "cannot be reached: connection refused; check that a node listens there");
+    if (code === "ETIMEDOUT") return silenceError(this.address);
     if (socket instanceof tls.TLSSocket && socket.authorizationError) {
-      return failure("untrusted_node", `is not trusted: ${text}; check the endpoints and the TLS folder`);
+      return refusal("untrusted_node", `is not trusted: ${text}; check the endpoints, and ca.crt in LEASEHOLD_TLS`);
     }
     if (/alert insufficient security|wrong version number|packet length too long/.test(text)) {
-      return failure("tls_not_spoken", "does not use TLS; use http://, or start the node with --tls");
+      const advice = `${this.isURL ? "use http:// and " : ""}unset LEASEHOLD_TLS, or start the nodes with --tls`;
+      return refusal("tls_not_spoken", `refuses the handshake: the nodes do not use TLS; ${advice}`);
     }
-    if ((error as NodeJS.ErrnoException).syscall === "getaddrinfo") {
-      return failure("unreachable", `has a name that does not resolve: ${text}`);
-    }
+    if (syscall === "getaddrinfo") return outage("unresolved", `has a name that does not resolve: ${text}`);
     const alert = /alert ((\w+ )?certificate( \w+)?|unknown ca|access denied|decrypt error)/.exec(text);
-    if (alert) return failure("unauthenticated", `refuses the client's certificate: ${alert[1]}`);
-    return failure("unreachable", `cannot be reached: ${text}`);
+    if (alert) return refusal("unauthenticated", `refuses the client's certificate: ${alert[1]}`);
+    return outage("connection", `cannot be reached: ${text}`);
   }
+}
+
+function otherProgramError(address: string, status: number): LeaseholdError {
+  const problem = `a proxy or another program answers at ${address} with status ${status}, not a node`;
+  return new UnreachableError("other_program", `${problem}; the HTTP port of a node is 7601 by default`);
 }
 
 /** Returns an agent that reads the certificates for each connection. */
@@ -207,15 +218,16 @@ function secureAgent(options: http.AgentOptions, folder: string | undefined): ht
   });
 }
 
-function receive(incoming: http.IncomingMessage, message: Message): Attempt["response"] {
+function receive(address: string, incoming: http.IncomingMessage, message: Message): Attempt["response"] {
   return new Promise((resolve, reject) => {
     const { statusCode: status = 0, headers } = incoming;
     incoming.on("error", message.isStream && status === 200 ? doNothing : reject);
-    if (headers["leasehold-api"] === "none") throw new Error(WRONG_PORT_ALERT);
-    if (headers["leasehold-api"] !== "1") {
-      throw new Error(
-        `a proxy or another program answers with status ${status}, not a node; the HTTP port of a node is 7601 by default`,
-      );
+    const version = String(headers["leasehold-api"]);
+    if (version === "none") throw new Error(WRONG_PORT_ALERT);
+    if (!/^\d{1,9}$/.test(version)) throw otherProgramError(address, status);
+    if (version !== "1") {
+      const problem = `${address} serves version ${version} of the HTTP interface, and this library needs version 1`;
+      throw new UnreachableError("other_version", `${problem}; upgrade the older one`);
     }
     if ((headers["content-encoding"] ?? "identity") !== "identity") throw new Error("a proxy compresses the responses");
     if (message.isStream && status === 200)

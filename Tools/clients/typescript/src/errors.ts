@@ -9,6 +9,7 @@ const OWN_CLASSES: Partial<Record<ErrorCode, ErrorClass>> = {
   untrusted_node: "access",
   cluster_rolled_back: "busy",
   held: "busy",
+  no_quorum: "unavailable",
   unreachable: "unavailable",
   wrong_cluster: "unavailable",
   outcome_unknown: "unknown",
@@ -73,11 +74,10 @@ export interface FailedAttempt {
   readonly error: string;
 }
 
-/** A higher rank explains more: if two of three nodes are down, the answer of the third one is the cause. */
-export const CAUSES = {
-  unreachable: { rank: 0, summary: "no node answered" },
-  unconfirmed: { rank: 1, summary: "the cluster was reachable, but confirmed nothing" },
-  no_leader: { rank: 2, summary: "the cluster had no leader" },
+const CAUSES = {
+  unreachable: "no node answered",
+  unconfirmed: "the cluster was reachable, but confirmed nothing",
+  no_leader: "the cluster had no leader",
 };
 
 /** The lease was lost while it was in use. If the work failed too, its error is the `cause`. */
@@ -97,7 +97,7 @@ export class LeaseLostError extends LeaseholdError {
     options?: { cause?: unknown; lastAttempt?: FailedAttempt | undefined },
   ) {
     const last = options?.lastAttempt;
-    const detail = last ? `: ${CAUSES[last.cause].summary} (last attempt at ${last.node}: ${last.error})` : "";
+    const detail = last ? `: ${CAUSES[last.cause]} (last attempt at ${last.node}: ${last.error})` : "";
     super("lost", `the lease ${leaseName} was lost: ${LOSS_EXPLANATIONS.get(reason) ?? reason}${detail}`, options);
     this.leaseName = leaseName;
     this.reason = reason;

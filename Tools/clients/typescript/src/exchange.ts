@@ -1,18 +1,27 @@
 import type { Cancel, Clock } from "./clock.js";
 import type { ClusterView } from "./cluster.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
-import { type FailedAttempt, LeaseholdError } from "./errors.js";
+import { LeaseholdError } from "./errors.js";
+import { type Failure, Failures, kindOf, silenceError, UnreachableError } from "./failures.js";
 import { backoff, classify, messageOf, silenceBackoff } from "./policy.js";
+import { tlsAdvice } from "./settings.js";
 import { doNothing, onAbort } from "./signals.js";
 import { asBigInt, asString, optional, parseBody, parseError, type Response } from "./wire.js";
 
 const MAX_ATTEMPTS_IN_FLIGHT = 3;
-const LEADERLESS_CODES = ["unreachable", "not_ready", "outcome_unknown"];
+const LEADERLESS_CODES = ["unreachable", "not_ready", "no_quorum", "outcome_unknown"];
+/** A node that knows why it cannot serve says so within this time. */
+const REFUSAL_MS = 1000;
+const DEFAULT_ENDPOINT_ADVICE =
+  "nothing listens at the default endpoint, 127.0.0.1:7401 (HTTP port 7601); " +
+  "start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS";
 
 export interface Network {
   readonly clock: Clock;
   readonly cluster: ClusterView;
   readonly endpoints: readonly Endpoint[];
+  /** Gets the text of each `Leasehold-Warning`. */
+  onNodeWarning(text: string): void;
 }
 
 export interface ExchangeOptions<T> {
@@ -21,7 +30,7 @@ export interface ExchangeOptions<T> {
   /** Converts a successful response. If it throws, the attempt counts as failed. */
   parse(response: Response): T;
   /** Gets each attempt that fails or stays silent. */
-  readonly onFailure?: ((attempt: FailedAttempt) => void) | undefined;
+  readonly onFailure?: ((failure: Failure) => void) | undefined;
   readonly deadline: number;
   /** After how long without a response the next attempt starts. */
   readonly silenceMs: number;
@@ -34,6 +43,7 @@ export interface ExchangeOptions<T> {
   readonly isBackground?: boolean | undefined;
   /** Marks a read of `cluster`. It fails at a node without a leader, and the client does not adopt its cluster. */
   readonly isProbe?: boolean | undefined;
+  readonly isChange?: boolean | undefined;
 }
 
 export interface Answer<T> {
@@ -67,15 +77,13 @@ export class Exchange<T> {
   readonly #network: Network;
   readonly #options: ExchangeOptions<T>;
   readonly #refusals = new Set<number>();
-  /** The wrong ports, and the default endpoints at which nothing listens. */
-  readonly #mistakes = new Set<number>();
+  readonly #failures = new Failures();
   /** The endpoints at which the next attempt needs a new connection. */
   readonly #suspects = new Set<number>();
   #flights: Flight[] = [];
   #latest: Flight | undefined;
-  #failures = 0;
+  #failedAttempts = 0;
   #silentAttempts = 0;
-  #lastError: LeaseholdError | undefined;
   #cancelTimer: Cancel = doNothing;
   #unsubscribe: Cancel = doNothing;
   #resolve: (answer: Answer<T>) => void = doNothing;
@@ -102,19 +110,24 @@ export class Exchange<T> {
   #startAttempt(): void {
     const { clock, cluster, endpoints } = this.#network;
     const previous = this.#latest;
+    const sentAt = clock.now();
     if (previous && this.#flights.includes(previous)) {
       cluster.recordFailure(previous.index);
       // What has cut one connection has often cut the idle ones too.
       this.#suspects.add(previous.index);
       this.#silentAttempts++;
-      this.#lastError = new LeaseholdError("unreachable", `${previous.endpoint.address} did not answer in time`);
-      this.#report(previous, this.#lastError);
+      this.#record(previous, silenceError(previous.endpoint.address), sentAt - previous.sentAt < REFUSAL_MS);
     }
-    const sentAt = clock.now();
     const index = previous ? (previous.index + 1) % endpoints.length : cluster.preferred;
     const endpoint = endpoints[index];
     if (!endpoint || sentAt >= this.#options.deadline) {
-      this.#fail(this.#lastError ?? new LeaseholdError("unreachable", "the timeout ended before the first attempt"));
+      this.#fail(this.#explain());
+      return;
+    }
+    const isRefusing = this.#failures.count("no_quorum") + this.#failures.count("not_ready") > 0;
+    if (isRefusing && this.#options.isChange && sentAt + REFUSAL_MS > this.#options.deadline) {
+      // The refusal of a further attempt could come after the deadline, and the outcome would be unknown.
+      this.#schedule(this.#options.deadline);
       return;
     }
     // The oldest attempt stays, so that a slow cluster has the whole timeout to answer.
@@ -145,9 +158,9 @@ export class Exchange<T> {
   }
 
   #handleFailure(flight: Flight, error: unknown): void {
-    const known = error instanceof LeaseholdError ? error : new LeaseholdError("unreachable", messageOf(error));
+    const known = error instanceof LeaseholdError ? error : new UnreachableError("connection", messageOf(error));
     // Even a connection that the server has closed while it was idle may have delivered the message.
-    this.mayTakeEffect ||= flight.attempt.isSent && known.details.cause !== "wrong_port";
+    this.mayTakeEffect ||= flight.attempt.isSent && kindOf(known) !== "wrong_port";
     flight.endpoint.closeIdleConnections();
     this.#retry(flight, known);
   }
@@ -158,12 +171,17 @@ export class Exchange<T> {
     const { isProbe } = this.#options;
     let error: LeaseholdError;
     let { status } = response;
+    cluster.hasAnswered = true;
+    const warning = response.headers["leasehold-warning"];
+    if (warning) this.#network.onNodeWarning(String(warning));
     try {
       const id = optional(response.headers["leasehold-cluster"], asString);
       const logTime = optional(response.headers["leasehold-log-time"], asBigInt);
       let refusal = status < 300 ? undefined : parseError(parseBody(response), status);
-      if (isProbe && !refusal && parseBody(response).has_leader === false) {
-        [refusal, status] = [new LeaseholdError("unreachable", "no leader"), 503];
+      const body = isProbe && !refusal ? parseBody(response) : undefined;
+      if (body?.has_leader === false) {
+        const outage = optional(body.outage, asString);
+        [refusal, status] = [new LeaseholdError(outage ? "no_quorum" : "unreachable", outage ?? "no leader"), 503];
       }
       const hasLeader = !refusal || (!LEADERLESS_CODES.includes(refusal.code) && refusal.details.has_leader !== false);
       const report = { endpoint: flight.index, logTime, hasLeader, predecessor: refusal?.details.predecessor };
@@ -190,7 +208,7 @@ export class Exchange<T> {
   #handleError(flight: Flight, error: LeaseholdError, status: number): void {
     const kind = classify(error, status);
     if (kind === "conclusive" || kind === "final") {
-      this.#report(flight, error);
+      this.#record(flight, error);
       this.#fail(error);
       if (kind === "conclusive") this.mayTakeEffect = false;
       if (error.code === "request_expired") this.#network.cluster.recordFailure(flight.index);
@@ -200,45 +218,64 @@ export class Exchange<T> {
     // A new connection may have a newer certificate. Behind a load balancer, it may also reach another node.
     const isOnlyEndpoint = this.#network.endpoints.length === 1;
     if (kind === "endpoint" || (status >= 500 && isOnlyEndpoint)) flight.endpoint.closeIdleConnections();
-    const { address } = flight.endpoint;
+    const { address, isURL } = flight.endpoint;
     if (error.code === "unreachable" || error.code === "outcome_unknown") {
       // The node's advice is for callers that retry by hand.
-      this.#retry(flight, new LeaseholdError("unreachable", `${address} has no answer from a leader`), true);
+      this.#retry(flight, new UnreachableError("no_leader", `${address} has no answer from a leader`));
+    } else if (error.code === "tls_required") {
+      this.#retry(flight, new LeaseholdError(error.code, `${address} requires TLS; ${tlsAdvice(isURL)}`));
     } else {
       this.#retry(flight, error);
     }
   }
 
-  #report({ endpoint }: Flight, { code, message }: LeaseholdError, isLeaderless = false): void {
-    const other = code === "unreachable" ? code : "unconfirmed";
-    const cause = isLeaderless || code === "not_ready" ? "no_leader" : other;
-    this.#options.onFailure?.({ cause, node: endpoint.address, error: message });
+  #record({ endpoint }: Flight, error: LeaseholdError, isPremature = false): void {
+    const failure = { node: endpoint.address, error, isPremature };
+    this.#failures.record(failure);
+    this.#options.onFailure?.(failure);
   }
 
-  #retry(flight: Flight, error: LeaseholdError, isLeaderless = false): void {
-    this.#report(flight, error, isLeaderless);
+  /** Returns the most telling error of all endpoints. */
+  #explain(): LeaseholdError {
+    const error = this.#failures.mostTelling?.error;
+    if (!error) return new LeaseholdError("unreachable", "the timeout ended before the first attempt");
+    const isSetting = error.errorClass === "access" && error.code !== "unauthenticated";
+    // The setting may be right for the other endpoints, so a standby must keep waiting.
+    if (!isSetting || this.#isUnanimous(error)) return error;
+    return new LeaseholdError("unreachable", error.message, { cause: error });
+  }
+
+  #isUnanimous(error: LeaseholdError): boolean {
+    return this.#failures.count(kindOf(error)) === new Set(this.#network.endpoints.map(({ address }) => address)).size;
+  }
+
+  /** Returns the error of a mistake in the endpoints, if the failure is one and all endpoints share it (rule 19). */
+  #findMistake({ endpoint }: Flight, error: LeaseholdError): LeaseholdError | undefined {
+    const kind = kindOf(error);
+    // Endpoints that have once led to a node only have an outage.
+    if (this.#network.cluster.hasAnswered || !this.#isUnanimous(error)) return;
+    if (kind === "wrong_port") return new LeaseholdError("usage", error.message);
+    if (kind === "other_version") return new LeaseholdError("not_supported", error.message);
+    if (kind !== "refused" || !endpoint.isDefault) return;
+    return new LeaseholdError("unreachable", `connection refused: ${DEFAULT_ENDPOINT_ADVICE}`);
+  }
+
+  #retry(flight: Flight, error: LeaseholdError): void {
+    this.#record(flight, error);
     const { clock, cluster, endpoints } = this.#network;
     cluster.recordFailure(flight.index);
-    const { cause } = error.details;
-    if (cause === "wrong_port" || cause === "not_listening") this.#mistakes.add(flight.index);
-    // Endpoints that have once led to the cluster only have an outage.
-    if (this.#mistakes.size === endpoints.length && cluster.id === undefined) {
-      this.#fail(new LeaseholdError(cause === "wrong_port" ? "usage" : error.code, error.message));
-      return;
-    }
     const isRefusal = classify(error) === "endpoint";
     // An old connection may have presented a certificate that has been replaced since.
     const isStale = error.code === "unauthenticated" && flight.attempt.isReused;
     if (isRefusal && !isStale) this.#refusals.add(flight.index);
     else this.#refusals.delete(flight.index);
-    if (this.#refusals.size === endpoints.length) {
-      this.#fail(error);
+    const ending = this.#refusals.size === endpoints.length ? this.#explain() : this.#findMistake(flight, error);
+    if (ending) {
+      this.#fail(ending);
       return;
     }
-    // An outage of some endpoints explains a timeout better than the refusal of another.
-    if (!isRefusal || !this.#lastError || classify(this.#lastError) !== "transient") this.#lastError = error;
     if (flight !== this.#latest) return;
-    const rounds = ++this.#failures / endpoints.length;
+    const rounds = ++this.#failedAttempts / endpoints.length;
     if (Number.isInteger(rounds)) this.#schedule(clock.now() + backoff(rounds, 50, this.#options.silenceMs));
     else this.#startAttempt();
   }

@@ -127,6 +127,7 @@ export class PartitionWorker {
     const { ttlMs, worker } = this.#options;
     // A silent node is noticed only after the wait, so a short TTL gets a short wait.
     const holdMs = Math.max(1000, Math.min(20_000, ttlMs / 3));
+    const log = this.#session.standbyLog(this.#group, `cannot read the assignment of ${this.#group}`);
     let minIndex = claimIndex(registration.claimID);
     let rollCall: string | undefined;
     let version: string | undefined;
@@ -145,6 +146,7 @@ export class PartitionWorker {
           parse: parseAssignment,
         });
         failures = 0;
+        log.recordSuccess();
         if (value.index >= minIndex && value.version !== version && !signal.aborted) {
           [minIndex, version] = [value.index, value.version];
           if (value.rollCall && value.rollCall !== rollCall) this.#answerRollCall(registration);
@@ -157,7 +159,7 @@ export class PartitionWorker {
       } catch (error) {
         if (signal.aborted) return;
         if (endsStandby(error, true)) return this.#fail(error);
-        this.#session.warn("request_failed", this.#group, `cannot read the assignment of ${this.#group}`, error);
+        log.recordFailure(error);
         await pause(clock, backoff(++failures, 100, 2000), signal);
       }
     }

@@ -21,18 +21,20 @@ export async function stayRegistered(
   signal: AbortSignal,
   whileRegistered: (lease: Lease) => Promise<void>,
 ): Promise<void> {
+  const log = session.standbyLog(name, `cannot register in ${name}`);
   let wasRegistered = false;
   let failures = 0;
   while (!signal.aborted) {
     try {
       await holdOne(session, name, { ...options, capacity: "unlimited", waitMs: 0 }, signal, (lease) => {
         [wasRegistered, failures] = [true, 0];
+        log.recordSuccess();
         return whileRegistered(lease);
       });
     } catch (error) {
       if (signal.aborted) return;
       if (endsStandby(error, wasRegistered) && (!wasRegistered || options.worker)) throw error;
-      if (!(error instanceof LeaseLostError)) session.warn("request_failed", name, `cannot register in ${name}`, error);
+      if (!(error instanceof LeaseLostError)) log.recordFailure(error);
       await pause(session.clock, backoff(++failures, 100, MAX_PAUSE_MS), signal);
     }
   }

@@ -1,5 +1,6 @@
 import type { Cancel } from "./clock.js";
-import { type FailedAttempt, LeaseholdError } from "./errors.js";
+import { LeaseholdError } from "./errors.js";
+import type { Failure } from "./failures.js";
 import { Heap } from "./heap.js";
 import { backoff, codeOf, endReason, silenceFor } from "./policy.js";
 import type { Requests } from "./requests.js";
@@ -124,8 +125,8 @@ export class Renewer {
       tenure.recordFailure();
       this.#schedule(tenure, now + pauseMs, now + pauseMs);
     };
-    const onFailure = (attempt: FailedAttempt) => {
-      for (const tenure of batch) tenure.recordFailure(attempt);
+    const onFailure = (failure: Failure) => {
+      for (const tenure of batch) tenure.recordFailure(failure);
     };
     const beforeAttempt = () => {
       if (!batch.some((tenure) => tenure.isHeld())) throw new LeaseholdError("stopped", "the leases have ended");

@@ -12,7 +12,7 @@ import { Survey } from "./survey.js";
 /** The most requests of one lane that are in flight together. */
 const LANE_WIDTH = 64;
 
-export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadline" | "silenceMs"> {
+export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadline" | "silenceMs" | "isChange"> {
   readonly method: "GET" | "POST" | "PUT" | "DELETE";
   readonly path: string;
   readonly headers?: Record<string, string>;
@@ -49,6 +49,7 @@ export class Requests implements Network {
   readonly timeoutMs: number;
   /** Whether the client may move to a cluster that has replaced its own. */
   mayChangeCluster = () => true;
+  onNodeWarning: (text: string) => void = doNothing;
   readonly #lanes: Record<string, Lane>;
   readonly #survey: Survey;
   #instance = new Instance();
@@ -166,7 +167,7 @@ export class Requests implements Network {
     const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure } = request;
     const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
     const options = { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, isProbe, onFailure };
-    return new Exchange(this, options);
+    return new Exchange(this, { ...options, isChange: request.change !== undefined });
   }
 
   /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */

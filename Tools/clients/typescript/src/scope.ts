@@ -238,6 +238,7 @@ export async function withScope<T>(
 ): Promise<T> {
   const { clock } = session;
   const call = { waitUntil: clock.now() + options.waitMs, wasAccepted: options.wasAccepted ?? false };
+  const log = session.standbyLog(names[0] as string, `waiting for ${names.join(", ")}`);
   for (let failures = 1; ; failures++) {
     const scope = new Scope(session, options, signal);
     try {
@@ -248,7 +249,7 @@ export async function withScope<T>(
       signal.throwIfAborted();
       if (endsStandby(error, call.wasAccepted) || clock.now() >= call.waitUntil) throw error;
       // A lease was lost, or its record could not be read.
-      if (!scope.loss) session.warn("request_failed", names[0] as string, `waiting for ${names.join(", ")}`, error);
+      if (!scope.loss) log.recordFailure(error);
       await pause(clock, backoff(failures, 100, 2000), signal);
       continue;
     }

@@ -18,6 +18,18 @@ export const CLEANUP_WAIT_MS = 800;
 const CLEANUP_SILENCE_MS = 250;
 const MAX_CLEANUP_MS = 60_000;
 const MAX_QUEUED_WARNINGS = 100;
+/** How soon a standby warns again: of another code, and of the same one. */
+const NEW_CAUSE_INTERVAL_MS = 10_000;
+const SAME_CAUSE_INTERVAL_MS = 60_000;
+const NODE_WARNING_INTERVAL_MS = 3_600_000;
+const MAX_NODE_WARNING_LENGTH = 500;
+
+/** The warnings of a loop that retries through an outage. */
+export interface StandbyLog {
+  recordFailure(error: unknown): void;
+  /** Lets the next failure warn at once. */
+  recordSuccess(): void;
+}
 
 export interface SessionOptions {
   readonly timeoutMs: number;
@@ -36,6 +48,7 @@ export class Session {
   readonly #onWarning: SessionOptions["onWarning"];
   readonly #cleanups = new Set<Promise<unknown>>();
   #queuedWarnings = 0;
+  #nodeWarnedAt = -Infinity;
 
   constructor(clock: Clock, endpoints: readonly Endpoint[], options: SessionOptions) {
     this.clock = clock;
@@ -45,6 +58,7 @@ export class Session {
     this.waiters = new Waiters(this.requests);
     this.queues = new LocalQueues(clock);
     this.requests.mayChangeCluster = () => this.renewer.isEmpty;
+    this.requests.onNodeWarning = (text) => this.#passOnWarning(text);
     this.#onWarning = options.onWarning;
   }
 
@@ -58,6 +72,28 @@ export class Session {
       const message = [context, error === undefined ? "" : messageOf(error)].filter(Boolean).join(": ");
       Promise.resolve({ kind, leaseName, message, error }).then(handler).catch(doNothing);
     });
+  }
+
+  /** Returns a log with a bounded rate. */
+  standbyLog(leaseName: string, context: string): StandbyLog {
+    let last: { at: number; code: string | undefined } | undefined;
+    return {
+      recordFailure: (error) => {
+        const [at, code] = [this.clock.now(), codeOf(error)];
+        if (last && at - last.at < (code === last.code ? SAME_CAUSE_INTERVAL_MS : NEW_CAUSE_INTERVAL_MS)) return;
+        last = { at, code };
+        this.warn("request_failed", leaseName, context, error);
+      },
+      recordSuccess() {
+        last = undefined;
+      },
+    };
+  }
+
+  #passOnWarning(text: string): void {
+    if (this.clock.now() - this.#nodeWarnedAt < NODE_WARNING_INTERVAL_MS) return;
+    this.#nodeWarnedAt = this.clock.now();
+    this.warn("request_failed", "", text.slice(0, MAX_NODE_WARNING_LENGTH).replace(/[^ -~]/g, "?"), undefined);
   }
 
   warnOfFailure(name: string, error: unknown): void {

@@ -10,12 +10,16 @@ const HTTP_PORT_OFFSET = 200;
 const MAX_PORT = 65_535;
 const DEFAULT_ENDPOINTS = "127.0.0.1:7401,127.0.0.1:7402,127.0.0.1:7403";
 const NODE = /^([\w.-]{1,253}|\[\w*:[\w.:%-]*\])(?::([1-9]\d{0,4}))?(?::([1-9]\d{0,4}))?$/;
+/** The variables of Leasehold, and those that Kubernetes sets for a service whose name begins with `leasehold`. */
+const KNOWN_VARIABLE = /^LEASEHOLD_(TLS$|CREDENTIAL_FILE$|OPENSSL$|SERVE_)|_(PORT|SERVICE)(_|$)/;
 
 export interface Settings {
   /** Each path ends with a slash. */
   readonly endpoints: readonly URL[];
   /** Whether neither the program nor its environment names endpoints. */
   readonly hasDefaultEndpoints: boolean;
+  /** Whether the user wrote the endpoints as URLs. */
+  readonly hasURLs: boolean;
   /** For each entry `HOST:PORT`, the URL with that port. The user may have given the HTTP port by mistake. */
   readonly asWritten?: ReadonlyMap<URL, URL>;
   readonly tls: string | undefined;
@@ -30,7 +34,9 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
     throw new TypeError("a credential was given as a path; save it in a file, and name that file");
   }
   const given = options.endpoints ?? (environment.LEASEHOLD_ENDPOINTS || undefined);
+  if (given === undefined) checkVariables(environment);
   const addresses = httpURLs(given ?? DEFAULT_ENDPOINTS, tls ? "https" : "http");
+  const hasURLs = addresses.some(({ isURL }) => isURL);
   if (addresses.length < 1 || addresses.length > MAX_ENDPOINTS) {
     throw new RangeError(`a client needs 1 to ${MAX_ENDPOINTS} endpoints that serve HTTP, not ${addresses.length}`);
   }
@@ -44,13 +50,30 @@ export function resolveSettings(options: ClientOptions, environment: Record<stri
   if (tls && plain) throw new TypeError(`${plain} would not use the TLS folder; use https://, or name no TLS folder`);
   const exposed = endpoints.find((url) => url.protocol === "http:" && !isLoopback(url.hostname));
   if (credentialFile && exposed) {
-    throw new LeaseholdError("tls_required", `the credential would be sent to ${exposed} unencrypted; use https://`);
+    throw new LeaseholdError(
+      "tls_required",
+      `the credential would be sent to ${exposed} unencrypted; ${tlsAdvice(hasURLs)}`,
+    );
   }
-  return { endpoints, hasDefaultEndpoints: given === undefined, asWritten, tls, credentialFile };
+  return { endpoints, hasDefaultEndpoints: given === undefined, hasURLs, asWritten, tls, credentialFile };
+}
+
+/** A mistyped variable must not select the default cluster. */
+function checkVariables(environment: Record<string, string | undefined>): void {
+  const isUnknown = (name: string) => name.startsWith("LEASEHOLD_") && environment[name] && !KNOWN_VARIABLE.test(name);
+  const [unknown] = Object.keys(environment).filter(isUnknown).sort();
+  if (!unknown) return;
+  const advice = "name your nodes in LEASEHOLD_ENDPOINTS, or set it to 127.0.0.1 for the cluster of leasehold dev";
+  throw new LeaseholdError("usage", `unknown variable ${unknown}, and LEASEHOLD_ENDPOINTS is not set: ${advice}`);
+}
+
+export function tlsAdvice(isURL: boolean): string {
+  return `${isURL ? "use https://, and " : ""}set LEASEHOLD_TLS to a certificate folder`;
 }
 
 interface Address {
   readonly url: string;
+  readonly isURL?: boolean;
   readonly asWritten?: string | undefined;
 }
 
@@ -60,7 +83,7 @@ function httpURLs(list: string | readonly string[], scheme: string): Address[] {
   const nodes: Address[] = [];
   for (const text of [list].flat().flatMap((part) => part.split(","))) {
     const entry = text.trim();
-    if (/^https?:\/\//i.test(entry)) urls.push({ url: entry });
+    if (/^https?:\/\//i.test(entry)) urls.push({ url: entry, isURL: true });
     else if (!/^unix:./.test(entry)) nodes.push(nodeAddress(entry, scheme));
   }
   return urls.length > 0 ? urls : nodes;

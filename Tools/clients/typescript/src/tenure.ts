@@ -1,6 +1,7 @@
 import type { Cancel, Clock } from "./clock.js";
 import type { LossReason } from "./codes.js";
-import { CAUSES, type FailedAttempt, LeaseLostError } from "./errors.js";
+import { type FailedAttempt, LeaseLostError } from "./errors.js";
+import { type Failure, Failures } from "./failures.js";
 
 /** A claim that the cluster has accepted. */
 export interface Claim {
@@ -25,7 +26,7 @@ export class Tenure {
   /** When the renewal was due, and then when an attempt last failed. */
   #activeAt = Infinity;
   #longestGapMs = 0;
-  #lastAttempt: FailedAttempt | undefined;
+  #failures: Failures | undefined;
   /** Set when the holder gives the lease up. */
   #finishedAs: LossReason | undefined;
   #cancelTimer: Cancel;
@@ -58,23 +59,23 @@ export class Tenure {
 
   /** Forgets the failures before a successful renewal. */
   expectRenewal(dueAt: number): void {
-    [this.#activeAt, this.#longestGapMs, this.#lastAttempt] = [dueAt, 0, undefined];
+    [this.#activeAt, this.#longestGapMs, this.#failures] = [dueAt, 0, undefined];
   }
 
-  /** Records a failure to renew (rule 24). The answer of a node counts until that node is unreachable too. */
-  recordFailure(attempt?: FailedAttempt): void {
-    const [now, last] = [this.#clock.now(), this.#lastAttempt];
+  /** Records a failure to renew (rule 24). */
+  recordFailure(failure?: Failure): void {
+    const now = this.#clock.now();
     [this.#longestGapMs, this.#activeAt] = [Math.max(this.#longestGapMs, now - this.#activeAt), now];
-    if (attempt && (!last || last.node === attempt.node || CAUSES[attempt.cause].rank >= CAUSES[last.cause].rank)) {
-      this.#lastAttempt = attempt;
-    }
+    if (!failure) return;
+    this.#failures ??= new Failures();
+    this.#failures.record(failure);
   }
 
   /** A running client makes an attempt in each tenth of the TTL, so a gap of a third is a pause. */
   #expire(): void {
     this.recordFailure();
     if (this.#longestGapMs >= this.claim.ttlMs / 3) this.lose("process_paused");
-    else this.lose("expired_locally", this.#lastAttempt);
+    else this.lose("expired_locally", this.#failures?.explainLoss());
   }
 
   lose(reason: LossReason, lastAttempt?: FailedAttempt): void {

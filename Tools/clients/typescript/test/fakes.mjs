@@ -1,7 +1,7 @@
 // A clock and endpoints that the tests control.
 
 import { setImmediate } from "node:timers/promises";
-import { LeaseholdError } from "../dist/errors.js";
+import { UnreachableError } from "../dist/failures.js";
 import { Heap } from "../dist/heap.js";
 import { Session } from "../dist/session.js";
 
@@ -45,7 +45,7 @@ export const REFUSED = Symbol("refused");
 const CLASSES = {
   access: ["denied", "host_unknown", "tls_required", "unauthenticated"],
   busy: ["disk_low", "held", "request_expired"],
-  unavailable: ["not_ready", "unreachable"],
+  unavailable: ["no_quorum", "not_ready", "overloaded", "unreachable"],
   ended: ["lost"],
 };
 
@@ -88,10 +88,10 @@ export function fakeSession(answer = healthy, { nodes = [0, 1, 2], clusterAt = (
       if (address) surveyed.push(node);
       const attempt = { node, path, headers, body: typeof body === "string" && JSON.parse(body), at: clock.now() };
       if (path !== "cluster") sent.push(attempt);
-      const report = (keys) => (keys === SILENT ? keys : { cluster: "c1", log_time: "7", ...keys });
+      const report = (keys) => (keys === SILENT || keys === REFUSED ? keys : { cluster: "c1", log_time: "7", ...keys });
       const result = path === "cluster" ? report(clusterAt(node)) : answer(attempt);
       const response = Promise.resolve(result).then((value) => {
-        if (value === REFUSED) throw new LeaseholdError("unreachable", "refused");
+        if (value === REFUSED) throw new UnreachableError("refused", "refused");
         const { status = 200, headers = {}, stream, ...json } = value;
         return { status, headers, stream, body: Buffer.from(JSON.stringify(json)) };
       });

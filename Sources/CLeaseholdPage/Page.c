@@ -14,6 +14,6 @@ const size_t leasehold_page_size = sizeof page;
 // Tools/scripts/live-page/policy updates the hashes.
 const char *const leasehold_page_policy =
     "default-src 'none'; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-    "script-src 'sha256-KE9BadjEEp3/IcYUPW8LsB+bl08Gn5C12/hpVIN8Keo='; "
-    "style-src 'sha256-5yeEwmzKXZoloj0rfQBUqLyasdpayIMzqGEEc2Ylt00='; "
+    "script-src 'sha256-WRnuqMbaz7bZnDdusovVyOFlDhRX2+gqxXEoyts7VUU='; "
+    "style-src 'sha256-Qz0FyK6/jA5cUvVZ5bNysdfz4w45VMYs031I+S2ZT+k='; "
     "require-trusted-types-for 'script'; trusted-types 'none'";

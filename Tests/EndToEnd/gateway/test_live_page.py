@@ -1,12 +1,14 @@
 """The live page in a real browser. It needs Chromium, and packages from PyPI, so `Tools/scripts/nightly` runs it."""
 
+import re
 import subprocess
 import time
 
 import pytest
 
 from harness.access import new_credential, set_rules
-from harness.gateway import API, Caller, SecureCluster, followers, start_http
+from harness.cluster import Cluster
+from harness.gateway import API, Caller, SecureCluster, followers, reachable, start_http
 from harness.ports import free_base
 from harness.processes import next_level_program
 from harness.proxy import PREFIX, Proxy
@@ -261,6 +263,61 @@ def test_page_shows_a_lost_leader_a_lost_majority_and_their_return(cluster, node
     assert page.locator("#events li").count() <= 180, "events on the page"
 
 
+def test_page_names_init_before_the_cluster_is_founded(stage, browser):
+    cluster, page = Cluster(stage, "new", http=True), new_page(browser)
+    for node in cluster.nodes.values():
+        node.start()
+    wait_for(lambda: reachable(cluster.nodes[1].http_address), 30, "the node to listen")
+    page.goto(url(cluster.nodes[1]))
+    shows(page, "#notice", "leasehold init")
+    shows(page, "#health", "Not ready")
+    for words in ("does not answer", "Nobody holds a lease", "old data"):
+        assert words not in text(page, "body")
+    cluster.init()
+    shows(page, "#health", "Healthy")
+    shows(page, "#leases", "Nobody holds a lease")
+    assert page.locator("#notice").is_hidden()
+
+
+def test_page_keeps_its_data_without_a_majority_and_marks_it_as_old(cluster, node, page, browser):
+    page.locator(".row:visible", has_text="nightly").click()
+    caller, worker = Caller(node.http_address), {"worker": "1", "partition_count": 2, "ttl": "1h", "holder": "owner"}
+    caller.post("acquire", name="orders/workers", capacity="unlimited", **worker)
+    caller.post("acquire", name="orders/0", **worker)
+    caller.post("release", name="cron/a", claim=caller.post("acquire", name="cron/a", occurrence="1")["claim"])
+    caller.post("acquire", 202, name="jobs/nightly", ttl="1h", holder="standby", wait="forever", block=False)
+    kept = {"#group-rows": "owner", "#job-rows": "cron/a", "#detail-body": "standby", "#rows": "nightly"}
+    for place, words in kept.items():
+        shows(page, place, words)
+    assert page.locator(".old:visible").count() == 0, "marks in a healthy cluster"
+
+    others = [other for other in cluster.running if other is not node]
+    for other in others:
+        other.kill()
+    outage = wait_for(lambda: caller.get(f"{API}cluster").get("outage"), 20, "the node to name the outage")
+    shows(page, "#notice", outage[1:])
+    # Each section has tried to read again by then.
+    wait_for(lambda: re.search(r"from \d\d s ago", text(page, "#leases-age")), 40, "an age of 10 s")
+    for place, words in kept.items():
+        assert words in text(page, place)
+    for section in ("groups", "jobs", "detail"):
+        shows(page, f"#{section}-age", "old data, from")
+    assert page.locator("#nodes-age").is_hidden(), "the status of the nodes is current"
+    assert set(page.locator(".row:visible:not(.free) .time").all_inner_texts()) == {"unknown"}
+    assert text(page, "#detail-body").count("time left unknown") == 2, "times of the holder and the waiter"
+
+    late = new_page(browser)
+    late.goto(url(node))
+    shows(late, "#rows", "unknown")
+    shows(late, "#leases-age", "old data, from")
+
+    for other in others:
+        other.start()
+    shows(page, "#health", "Healthy")
+    wait_for(lambda: page.locator(".old:visible").count() == 0, 20, "the marks to disappear")
+    wait_for(lambda: "unknown" not in text(page, "#main"), 20, "the times to return")
+
+
 def test_page_lists_problems_until_they_end(node, page):
     with open(node.config, "a", encoding="utf-8") as file:
         file.write("<b>typo</b> = 1\n")
@@ -277,6 +334,8 @@ def test_page_links_to_other_nodes_while_its_own_is_down_and_then_continues(clus
     shows(page, "#health", "Disconnected")
     assert page.locator("#notice a").count() == 2, "links to the other nodes"
     shows(page, "#events", "lost its connection")
+    for section in ("nodes", "leases"):
+        shows(page, f"#{section}-age", "old data, from")
     node.start()
     shows(page, "#events", "connected again")
     shows(page, "#health", "Healthy")

@@ -231,7 +231,8 @@ let tests: [Target] = [
     .testTarget(
         name: "LeaseholdCommandTests",
         dependencies: everyPureTarget + [
-            "CommandLineToolkit", "LeaseholdReports", "LeaseholdSystem", "LeaseholdCommand",
+            "CommandLineToolkit", "LeaseholdReports", "LeaseholdHTTP", "LeaseholdSystem", "Leasehold",
+            "LeaseholdCommand",
         ],
         swiftSettings: forTests),
     .testTarget(

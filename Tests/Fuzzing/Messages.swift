@@ -223,7 +223,7 @@ extension MessageKind {
         } decode: {
             let refusal = try Refusal(decoding: $0.span.bytes)
             // No node sends a code that it does not know.
-            guard refusal.unrecognizedClass == nil else { throw ByteDecodingError.unsupported }
+            guard refusal.code != .unrecognized else { throw ByteDecodingError.unsupported }
             return refusal
         },
         MessageKind([leader, .none]) { hint in

@@ -112,4 +112,43 @@ import Testing
         #expect(
             rights.rules == [RightsRule(identity: "client/b", right: .hold, prefix: "")] && rights.areOpenWithoutTLS)
     }
+
+    /// Claim 2 holds the lease. Claim 3 waits with credential 1, which ends after five seconds, and claim 4 without one.
+    private func queue() throws -> TestLog {
+        var log = log()
+        log.wallOffset = .zero
+        _ = change(.create(try hash(1), identity: "client/worker", note: "", ttl: .seconds(5)), &log)
+        for client in 1...3 as ClosedRange<UInt64> {
+            var command = Command(
+                log.header(client), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(60), wait: .forever)))
+            command.credential = CredentialID(client == 2 ? 1 : 0)
+            log.apply(command)
+        }
+        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+        return log
+    }
+
+    @Test(arguments: [false, true], [false, true])
+    func waiterWhoseCredentialHasEndedIsSkippedUnlessItHasRenewedSince(isRevoked: Bool, renews: Bool) throws {
+        var log = try queue()
+        log.renew(3)
+        if isRevoked { _ = change(.revoke(CredentialID(1)), &log) } else { log.pulse(after: .seconds(7)) }
+        if renews { log.renew(3) }
+        log.release(2)
+        #expect(log.events == ["released a 2"] + (renews ? ["granted a 3"] : ["revoked a 3", "granted a 4"]))
+        #expect(log.violations == [])
+    }
+
+    @Test(arguments: [false, true]) func retryWithAnotherCredentialIsTheSameRequest(wantsRecord: Bool) throws {
+        var log = try queue()
+        var acquire = Acquire(name: "a", holder: "h", ttl: .seconds(60), wait: .forever)
+        acquire.wantsRecord = wantsRecord
+        var (command, bytes) = (Command(log.header(9), .acquire(acquire)), [UInt8]())
+        command.encode(into: &bytes)
+        let first = log.apply(bytes: bytes)
+        let retry = Command.adding(CredentialID(1), to: bytes.span.bytes) ?? []
+        command.credential = CredentialID(1)
+        #expect(try Command(decoding: retry.span.bytes) == command)
+        #expect(first == queued(5, at: 3) && log.apply(bytes: retry) == first)
+    }
 }

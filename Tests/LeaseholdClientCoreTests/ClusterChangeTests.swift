@@ -133,14 +133,15 @@ struct ClusterChangeTests {
 
     /// A node that waits to join belongs to no cluster. The error is the missing leader.
     @Test(arguments: [
-        ([Node.uninitialized, .down, .down], nil), ([.uninitialized, .uninitialized, .uninitialized], nil),
-        ([.names(other), .uninitialized, .down], ConnectionErrorCode.wrongCluster),
+        ([Node.uninitialized, .down, .down], .unreachable),
+        ([.uninitialized, .uninitialized, .uninitialized], .unreachable),
+        ([.names(other), .uninitialized, .down], ErrorCode.wrongCluster),
     ])
-    func uninitializedNodeDoesNotNameAnotherCluster(nodes: [Node], reason: ConnectionErrorCode?) throws {
+    func uninitializedNodeDoesNotNameAnotherCluster(nodes: [Node], reason: ErrorCode) throws {
         var world = client(nodes)
         _ = try world.harness.core.get(name: "a", timeout: .seconds(5), now: world.harness.now)
         world.run(.seconds(6))
-        #expect(world.harness.results.map(\.result) == [.notDone(.unreachable(reason))])
+        #expect(world.harness.results.map(\.result.unreachableCode) == [reason])
     }
 
     @Test func configuredClusterIsNeverReplaced() throws {
@@ -151,7 +152,7 @@ struct ClusterChangeTests {
         world.run(.seconds(120))
         #expect(world.harness.core.clusterID == ClientHarness.cluster && world.harness.clusterChanges.isEmpty)
         #expect(world.hellos.allSatisfy { $0.cluster == ClientHarness.cluster })
-        #expect(world.harness.results.map(\.result) == [.notDone(.unreachable(.wrongCluster))])
+        #expect(world.harness.results.map(\.result.unreachableCode) == [.wrongCluster])
     }
 
     @Test func contactWithTheOldClusterRestartsTheWait() {
@@ -235,7 +236,7 @@ struct ClusterChangeTests {
         }
         #expect(result(lost) == .unknown)
         for request in [renew, release, update] { #expect(result(request) == .notDone(.declined(.ended(.restored)))) }
-        #expect(result(settings) == .notDone(.unreachable(.wrongCluster)))
+        #expect(result(settings)?.unreachableCode == .wrongCluster)
         // The others continue, and no cancel of an old acquire is sent to the new cluster.
         let sent = world.harness.takeRequests()
         #expect(result(acquire) == nil && result(get) == nil)

@@ -44,7 +44,7 @@ struct ClusterSurveyTests {
         try begin()
         try answer("n2:7402", cluster: Self.other, leader: leader)
         try answer("n3:7403")
-        #expect(harness.results.map(\.result) == (leader == nil ? [] : [.notDone(.unreachable(.wrongCluster))]))
+        #expect(harness.results.map(\.result.unreachableCode) == (leader == nil ? [] : [.wrongCluster]))
         #expect(harness.requests.count == (leader == nil ? 1 : 0))
     }
 
@@ -53,7 +53,7 @@ struct ClusterSurveyTests {
         try begin()
         try answer("10.0.0.2:7401", cluster: Self.other)
         harness.run(.milliseconds(100))
-        #expect(harness.results.map(\.result) == [.notDone(.unreachable(.wrongCluster))] && harness.requests.isEmpty)
+        #expect(harness.results.map(\.result.unreachableCode) == [.wrongCluster] && harness.requests.isEmpty)
     }
 
     @Test mutating func renewalDoesNotWaitForTheSurvey() throws {

@@ -132,7 +132,7 @@ struct ForwardingTests {
         let request = try #require(harness.takeRequests().first)
         harness.notLeader(request, nil)
         _ = refuseDials(&harness, for: .seconds(2))
-        #expect(harness.results.map(\.result) == [.notDone(.unreachable(nil))])
+        #expect(harness.results.map(\.result.unreachableCode) == [.unreachable])
     }
 
     /// The follower and the leader may delay the request.
@@ -203,10 +203,10 @@ struct ForwardingTests {
         let refused = harness.accept("balancer:7401")
         harness.receive(try #require(refused), refusal)
         harness.run(.milliseconds(500))
-        #expect(harness.core.connectionError?.code == .notReady)
+        #expect(harness.core.lastFailure?.cause == .notReady)
         let accepted = harness.accept("balancer:7401")
         harness.welcome(try #require(accepted), node: 1, leader: 1)
-        #expect(harness.core.connectionError == nil)
+        #expect(harness.core.lastFailure?.cause != .notReady)
     }
 
     /// Each attempt costs the node a handshake, and an outage can be long.

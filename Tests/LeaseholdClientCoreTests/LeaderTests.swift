@@ -119,7 +119,7 @@ struct LeaderTests {
         // During an election, the client sends a few pings instead of twenty requests to each node.
         #expect(harness.requests.isEmpty && pings > 10 && pings < 200)
         #expect(harness.results.count == 20)
-        for (_, result) in harness.results { #expect(result == .notDone(.unreachable(nil))) }
+        for (_, result) in harness.results { #expect(result.unreachableCode == .unreachable) }
     }
 
     /// Nodes must not be kept from electing a leader by thousands of requests that they have to refuse.
@@ -273,7 +273,7 @@ struct LeaderTests {
         harness.welcome(try #require(connection), node: 1, leader: 1)
         #expect(harness.closed == [connection] && harness.requests.isEmpty)
         harness.run(.seconds(2))
-        #expect(harness.results.map(\.result) == [.notDone(.unreachable(.wrongCluster))])
+        #expect(harness.results.map(\.result.unreachableCode) == [.wrongCluster])
     }
 
     @Test func invalidBytesCloseTheConnectionAndTheRequestIsRetried() throws {

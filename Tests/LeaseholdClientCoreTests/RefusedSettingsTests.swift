@@ -13,7 +13,7 @@ struct RefusedSettingsTests {
     /// Fails every dial for some time, or until a further request has completed.
     private func failDials(
         _ harness: inout ClientHarness, for time: Nanoseconds,
-        with refusal: (_ address: String) -> SettingsRefusal? = { _ in .tlsNotSpoken }
+        with refusal: (_ address: String) -> EndpointFailure.Cause? = { _ in .tlsNotSpoken }
     ) {
         let (end, resultCount) = (harness.now + time, harness.results.count)
         while harness.now < end, harness.results.count == resultCount {
@@ -21,7 +21,7 @@ struct RefusedSettingsTests {
                 harness.run(.milliseconds(5))
                 continue
             }
-            harness.core.dialFailed(dial.id, refusal: refusal(dial.address), now: harness.now)
+            harness.core.dialFailed(dial.id, EndpointFailure(refusal(dial.address) ?? .closed, "why"), now: harness.now)
             harness.turn()
         }
     }
@@ -30,11 +30,13 @@ struct RefusedSettingsTests {
         var harness = makeHarness()
         _ = try harness.acquire(wait: .forever)
         failDials(&harness, for: .milliseconds(300))
-        #expect(harness.results.map(\.result) == [.notDone(.unreachable(nil))])
-        #expect(harness.core.settingsRefusal == .tlsNotSpoken && !harness.core.wasAccepted)
+        #expect(harness.results.map(\.result.unreachableCode) == [.tlsNotSpoken])
+        #expect(harness.core.settingsRefusal?.code == .tlsNotSpoken && !harness.core.wasAccepted)
     }
 
-    @Test(arguments: [ConnectionErrorCode.tlsRequired, .authentication, .notReady, .tooManyConnections])
+    @Test(arguments: [
+        ConnectionErrorCode.tlsRequired, .authentication, .protocolUnsupported, .notReady, .tooManyConnections,
+    ])
     func onlySomeErrorsOfANodeAreAboutTheSettings(code: ConnectionErrorCode) throws {
         var harness = makeHarness(["n1:7401"])
         _ = try harness.acquire()
@@ -46,10 +48,11 @@ struct RefusedSettingsTests {
             harness.receive(try #require(accepted), bytes)
             harness.run(.milliseconds(200))
         }
-        let expected: [ConnectionErrorCode: SettingsRefusal] = [
-            .tlsRequired: .tlsRequired("why"), .authentication: .unauthenticated("why"),
+        let expected: [ConnectionErrorCode: ErrorCode] = [
+            .tlsRequired: .tlsRequired, .authentication: .unauthenticated, .protocolUnsupported: .notSupported,
         ]
-        #expect(harness.core.settingsRefusal == expected[code] && harness.results.isEmpty == (expected[code] == nil))
+        #expect(
+            harness.core.settingsRefusal?.code == expected[code] && harness.results.isEmpty == (expected[code] == nil))
     }
 
     @Test func endpointThatIsDownMayAcceptLater() throws {
@@ -57,6 +60,9 @@ struct RefusedSettingsTests {
         _ = try harness.acquire()
         failDials(&harness, for: .seconds(9)) { $0 == "n2:7402" ? nil : .tlsNotSpoken }
         #expect(harness.results.isEmpty && harness.core.settingsRefusal == nil)
+        // The message names the mistake, and the code lets the caller try again.
+        let reason = harness.core.unreachableReason
+        #expect(reason.code == .unreachable && reason.message.contains("LEASEHOLD_TLS"))
     }
 
     @Test func laterRequestTriesTheSettingsAgain() throws {
@@ -68,17 +74,17 @@ struct RefusedSettingsTests {
         _ = try harness.acquire()
         // One node still refuses, and the old refusals of the others do not count.
         let refused = harness.dials.removeLast()
-        harness.core.dialFailed(refused.id, refusal: .tlsNotSpoken, now: harness.now)
+        harness.core.dialFailed(refused.id, EndpointFailure(.tlsNotSpoken, "why"), now: harness.now)
         _ = harness.lead()
         #expect(harness.results.count == 1 && harness.takeRequests().count == 1)
     }
 
     @Test(arguments: [
-        (SettingsRefusal.notListening, true, false, true), (.notListening, false, false, false),
+        (EndpointFailure.Cause.notListening, true, false, true), (.notListening, false, false, false),
         (.notListening, true, true, false), (.wrongPort, false, false, true), (.wrongPort, false, true, false),
     ])
     func endpointsAreWrongOnlyBeforeTheFirstContact(
-        refusal: SettingsRefusal, areDefault: Bool, wasReached: Bool, fails: Bool
+        refusal: EndpointFailure.Cause, areDefault: Bool, wasReached: Bool, fails: Bool
     ) throws {
         var harness = ClientHarness {
             ($0.failsWhenRefused, $0.connectsEagerly, $0.hasDefaultEndpoints) = (true, true, areDefault)
@@ -92,12 +98,12 @@ struct RefusedSettingsTests {
         #expect(harness.results.isEmpty != fails)
     }
 
-    @Test(arguments: [SettingsRefusal.notListening, .wrongPort], ClientHarness.addresses)
-    func otherEndpointsDoNotHideTheReasonOfANode(other: SettingsRefusal, node: String) throws {
+    @Test(arguments: [EndpointFailure.Cause.notListening, .wrongPort], ClientHarness.addresses)
+    func otherEndpointsDoNotHideTheReasonOfANode(other: EndpointFailure.Cause, node: String) throws {
         var harness = ClientHarness { ($0.failsWhenRefused, $0.hasDefaultEndpoints) = (true, true) }
         _ = try harness.acquire()
-        failDials(&harness, for: .seconds(1)) { $0 == node ? .tlsRequired("why") : other }
-        #expect(harness.results.count == 1 && harness.core.settingsRefusal == .tlsRequired("why"))
+        failDials(&harness, for: .seconds(1)) { $0 == node ? .tlsRequired : other }
+        #expect(harness.results.count == 1 && harness.core.settingsRefusal?.code == .tlsRequired)
     }
 
     @Test func settingsThatHaveWorkedGetTimeForAReplacement() throws {

@@ -200,7 +200,7 @@ struct RequestTests {
         #expect(harness.requests.count == 2)
         harness.run(.seconds(1))
         for (request, result) in harness.results {
-            #expect(result == (request == release ? .unknown : .notDone(.unreachable(nil))))
+            #expect(request == release ? result == .unknown : result.unreachableCode == .unreachable)
         }
         #expect(Set(harness.results.map(\.request)) == [release, read])
     }
@@ -209,7 +209,7 @@ struct RequestTests {
         var harness = ClientHarness()
         _ = try harness.acquire(timeout: .seconds(2))
         harness.run(.seconds(3))
-        #expect(harness.results.map(\.result) == [.notDone(.unreachable(nil))])
+        #expect(harness.results.map(\.result.unreachableCode) == [.unreachable])
         #expect(harness.requests.isEmpty)
         #expect(harness.core.deadline == .never)
     }
@@ -567,7 +567,7 @@ struct RequestTests {
         let dial = try #require(harness.dials.first { $0.address == "n9:7409" })
         harness.core.dialFailed(dial.id, now: harness.now)
         harness.turn()
-        #expect(harness.results.map(\.result) == [.notDone(.unreachable(nil))])
+        #expect(harness.results.map(\.result.unreachableCode) == [.unreachable])
     }
 
     @Test func statusIsRequestedFromTheGivenNode() throws {

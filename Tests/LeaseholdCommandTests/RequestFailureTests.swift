@@ -1,35 +1,64 @@
 import CommandLineToolkit
 import LeaseModel
+import Leasehold
 import LeaseholdBase
 import LeaseholdClientCore
 import LeaseholdCommand
+import LeaseholdHTTP
+import LeaseholdReports
 import LeaseholdSystem
 import LeaseholdWire
 import Testing
 
 struct RequestFailureTests {
-    static let endpoints: [Endpoint] = [.internet(host: "127.0.0.1", port: 7401), .internet(host: "::1", port: 7402)]
+    func failure(_ reason: NotDone) -> CommandError { CommandError(reason) }
 
-    func failure(_ reason: NotDone) -> CommandError {
-        CommandError(reason, endpoints: Self.endpoints, timeout: .seconds(10))
+    /// Checks that the command line, HTTP and the Swift library report the same code and class.
+    private func expectAgreement(
+        on reason: NotDone, _ code: ErrorCode, _ errorClass: ErrorClass, overHTTP: ErrorCode? = nil
+    ) {
+        let (command, http, library) = (CommandError(reason), HTTPError(reason).report, LeaseholdError(reason))
+        #expect(command.code == code && command.errorClass == errorClass, "command line: \(reason)")
+        #expect(library.errorCode == code && library.errorClass.core == errorClass, "Swift: \(reason)")
+        #expect(
+            http.code == overHTTP ?? code && http.errorClass == overHTTP?.errorClass ?? errorClass, "HTTP: \(reason)")
     }
 
-    @Test(arguments: [
-        (LeaseError.nameInvalid, ErrorCode.nameInvalid), (.holderInvalid, .nameInvalid),
-        (.valueTooLong, .tooLarge), (.ttlOutOfRange(minimum: .zero, maximum: .seconds(1)), .ttlOutOfRange),
-        (.capacityMismatch, .capacityMismatch), (.notSupported, .notSupported),
-        (
-            .held(LeaseError.CurrentHolder(name: "a", holder: "b", token: FencingToken(1), remaining: .seconds(1))),
-            .held
-        ), (.claimUnknown, .claimUnknown), (.ended(.expired), .lost), (.requestExpired, .requestExpired),
-        (.requestReused, .internal), (.overloaded, .overloaded), (.malformed, .usage), (.settingInvalid, .usage),
-    ])
-    func errorsOfTheClusterKeepTheirCode(error: LeaseError, code: ErrorCode) {
-        #expect(CommandError(error).code == code)
-        // The codes of the cluster and the command line are the same if both have one.
-        if error.errorCode.traits.exitStatus != nil { #expect(code == error.errorCode) }
-        #expect(failure(.declined(error)).code == code)
-        #expect(CommandError(SubmissionError.invalid(error)).code == code)
+    @Test func everyErrorOfTheStateMachineHasOneCode() throws {
+        var known = 0
+        for number in UInt8.min...UInt8.max {
+            // These details are valid for most errors. Others need a first byte that is not zero, or a text.
+            let candidates = [[0], [1], [1, 0, 120]].map {
+                [number, 1, 99, 0, 0, 0] + ($0 + [UInt8](repeating: 0, count: 99)).prefix(99)
+            }
+            let decoded = candidates.compactMap { bytes in
+                var reader = ByteReader(bytes.span.bytes)
+                return try? LeaseError(decoding: &reader)
+            }
+            let error = try #require(decoded.first, "error \(number)")
+            expectAgreement(on: .declined(error), error.errorCode, error.errorClass)
+            if error.errorCode != .unrecognized { known += 1 }
+        }
+        #expect(known >= 30)
+    }
+
+    @Test(arguments: ErrorCode.allCases) func everyRefusalHasOneCode(code: ErrorCode) {
+        let reason = NotDone.refused(Refusal(code, message: "the cause"))
+        expectAgreement(on: reason, code, code.errorClass)
+        #expect(failure(reason).message.contains("the cause") && !failure(reason).message.contains("no leader"))
+    }
+
+    @Test(arguments: ConnectionErrorCode.allCases) func everyConnectionErrorHasOneCode(code: ConnectionErrorCode) {
+        let failure = EndpointFailure(ConnectionErrorMessage(code: code, message: "the cause"), at: "n1:7401")
+        let refusal = Refusal([failure], endpointCount: 1, areDefault: false)
+        // The caller of a gateway cannot correct the endpoints of that gateway.
+        let isAboutEndpoints = refusal.code == .usage || refusal.code == .wrongCluster
+        expectAgreement(
+            on: .unreachable(refusal), refusal.code, refusal.errorClass, overHTTP: isAboutEndpoints ? .unreachable : nil
+        )
+        #expect(
+            refusal.message.hasPrefix("n1:7401: ") && (refusal.code == .usage || refusal.message.contains("the cause")))
+        #expect((refusal.code == .notSupported) == (code == .protocolUnsupported))
     }
 
     @Test(arguments: ErrorClass.allCases) func errorsOfANewerNodeKeepTheirClass(errorClass: ErrorClass) throws {
@@ -37,7 +66,7 @@ struct RequestFailureTests {
         var reader = ByteReader(error.span.bytes)
         let declined = try LeaseError(decoding: &reader)
         try reader.expectEnd()
-        let refusal: [UInt8] = [200, 0, 0, 0, 0, 0, 0, 0, 0, errorClass.rawValue, 0, 0]
+        let refusal: [UInt8] = [1, 120, errorClass.rawValue, 0, 0, 0, 0, 0, 0, 0, 0, 0]
         let refused = try Refusal(decoding: refusal.span.bytes)
         for found in [failure(.declined(declined)), failure(.refused(refused))] {
             #expect(found.code == .unrecognized && found.json["class"]?.stringValue == errorClass.name)
@@ -54,7 +83,7 @@ struct RequestFailureTests {
             #", "name": "jobs/a", "holder": "h:1", "token": "18446744073709551615", "remaining_ms": 12000}"#
         #expect(failure.json.text.hasSuffix(keys))
         #expect(failure.message.contains("held by h:1 under token 18446744073709551615 for another 12s"))
-        #expect(failure.code.exitStatus == 75)
+        #expect(failure.code.exitStatus == 75 && failure.message.contains("--wait"))
     }
 
     @Test func endedErrorsContainTheReason() {
@@ -63,40 +92,8 @@ struct RequestFailureTests {
         #expect(failure.code.exitStatus == 79)
     }
 
-    @Test func refusalsHaveACode() {
-        let expected: [RefusalCode: ErrorCode] = [
-            .overloaded: .overloaded, .diskLow: .diskLow, .notReady: .unreachable, .shuttingDown: .unreachable,
-            .deadlinePassed: .unreachable, .denied: .denied, .notSupported: .notSupported, .malformed: .malformed,
-            .internalError: .internal, .memberUnknown: .notFound, .transferFailed: .outcomeUnknown,
-            .losesQuorum: .forceRequired, .notCaughtUp: .inProgress, .changeInProgress: .inProgress,
-            .memberRefused: .usage, .snapshotGone: .backupInterrupted, .snapshotInProgress: .inProgress,
-            .levelUnsupported: .notSupported, .tooManyWatches: .overloaded, .unauthenticated: .unauthenticated,
-        ]
-        for code in RefusalCode.allCases { #expect(failure(.refused(Refusal(code))).code == expected[code], "\(code)") }
-    }
-
-    @Test func unreachableErrorsContainTheEndpoints() {
-        let nobody = failure(.unreachable(nil))
-        #expect(nobody.code == .unreachable)
-        #expect(nobody.message.contains("within 10s at 127.0.0.1:7401,[::1]:7402"))
-        #expect(failure(.unreachable(.wrongCluster)).code == .wrongCluster)
-        #expect(failure(.unreachable(.protocolUnsupported)).code == .notSupported)
-        #expect(failure(.unreachable(.authentication)).code == .unauthenticated)
-        #expect(failure(.unreachable(.slowReader)).message.contains("slow_reader"))
-        #expect(failure(.abandoned).code == .unreachable)
-    }
-
-    @Test func refusalsKeepTheirCauseAndDoNotBlameTheLeader() {
-        for code in RefusalCode.allCases {
-            let message = failure(.refused(Refusal(code, message: "the cause"))).message
-            #expect(message.contains("the cause") && !message.contains("no leader"), "\(code)")
-        }
-        #expect(!failure(.abandoned).message.contains("no leader"))
-        #expect(!failure(.refused(Refusal(.overloaded))).message.contains("is overloaded"))
-    }
-
     @Test func failedTransfersMayStillComplete() {
-        let late = failure(.refused(Refusal(.transferFailed, message: "the other node has not taken over in time")))
+        let late = failure(.refused(Refusal(.outcomeUnknown, message: "the other node has not taken over in time")))
         #expect(late.code.exitStatus == 76)
         #expect(late.message.contains("may still complete") && !late.message.contains("nothing was done"))
     }

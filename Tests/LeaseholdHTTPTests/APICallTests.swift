@@ -73,7 +73,7 @@ import Testing
     @Test func failedRenewalOfAWaiterWithAKeyLeavesTheOutcomeUnknown() {
         var driver = keyedAcquire()
         driver.answer(acquired(.waiting(position: 1), until: .zero), after: .zero)
-        driver.answer(.notDone(.unreachable(nil)), after: .seconds(10))
+        driver.answer(.notDone(.unreachable(Refusal(.unreachable))), after: .seconds(10))
         #expect(driver.status == 504 && driver.text.contains("same Idempotency-Key"))
     }
 
@@ -87,8 +87,9 @@ import Testing
                 )),
             409, "held"
         ), (.done(.outcome(.refused(.denied(identity: "", .hold, name: "a")))), 403, "denied"),
-        (.notDone(.unreachable(nil)), 503, "unreachable"), (.unknown, 504, "outcome_unknown"),
-        (.notDone(.unreachable(.wrongCluster)), 503, "unreachable"),
+        (.notDone(.unreachable(Refusal(.unreachable))), 503, "unreachable"), (.unknown, 504, "outcome_unknown"),
+        (.notDone(.unreachable(Refusal(.wrongCluster))), 503, "unreachable"),
+        (.notDone(.unreachable(Refusal(.noQuorum))), 503, "no_quorum"),
         (.notDone(.declined(.nameInvalid)), 400, "name_invalid"), (.done(.outcome(.settingsChanged)), 500, "internal"),
     ])
     mutating func failuresHaveTheirStatus(result: RequestResult, status: Int, code: String) {

@@ -110,7 +110,7 @@ struct ClientMultiplexerTests {
         scene.send(on: scene.channels[7], ConnectionErrorMessage(code: .authentication, message: "no").encodeFrame)
         try scene.turn()
         #expect(scene.clients.usedClients == [7] && scene.closeCount == 0)
-        #expect(scene.clients.cores.indices.filter { scene.clients.cores[$0].connectionError != nil } == [7])
+        #expect(scene.clients.cores.indices.filter { scene.clients.cores[$0].identityRefusal != nil } == [7])
     }
 
     @Test func refusalOfTheGatewayIsNoRefusalOfItsCallers() throws {
@@ -118,7 +118,7 @@ struct ClientMultiplexerTests {
         for _ in 0..<3 { try scene.answer() }
         scene.send(on: nil, ConnectionErrorMessage(code: .authentication, message: "blocked").encodeFrame)
         try scene.turn()
-        #expect(scene.closeCount == 1 && scene.clients.cores.allSatisfy { $0.connectionError == nil })
+        #expect(scene.closeCount == 1 && scene.clients.cores.allSatisfy { $0.identityRefusal == nil })
     }
 
     @Test func onePingAndOneNoticeServeAllClients() throws {

@@ -90,7 +90,7 @@ import Testing
         #expect(driver.call.channel.timer == CallDriver.start + .seconds(5))
         driver.handle(.timer, after: .seconds(5))
         guard isAnswered else {
-            driver.answer(.notDone(.unreachable(nil)), after: .seconds(8))
+            driver.answer(.notDone(.unreachable(Refusal(.unreachable))), after: .seconds(8))
             return #expect(driver.status == 500)
         }
         // The read proves the state at the time of its sending, not of its answer.

@@ -12,7 +12,7 @@ struct DiskProblemTests {
         #expect(detector.problems.map(\.code) == [.diskHung])
         for id in ids { detector.end(id) }
         let lines = detector.tick() + detector.tick()
-        #expect(lines.map(\.event) == ["disk_resumed"] && detector.problems.isEmpty)
+        #expect(lines.map(\.event) == ["problem_ended"] && detector.problems.isEmpty)
     }
 
     @Test func busyDiskDoesNotCountAsHung() {

@@ -46,10 +46,12 @@ struct IdentityTests {
         #expect(open(limit + 1, as: worker) == limit)
         #expect(open(1, as: other) == 1)
         // Clients without an identity have no limit of their own. The node has a client, too.
-        let rest = 1_000 - ReplicaLimits.reservedConnections - limit - 2
+        let rest = 1_000 - ReplicaLimits.reservedConnections(of: 1_000) - limit - 2
         #expect(open(rest, as: .anonymous) == rest)
         #expect(open(1, as: other) == 0)
-        #expect(open(ReplicaLimits.reservedConnections + 1, as: administrator) == ReplicaLimits.reservedConnections)
+        #expect(
+            open(ReplicaLimits.reservedConnections(of: 1_000) + 1, as: administrator)
+                == ReplicaLimits.reservedConnections(of: 1_000))
     }
 
     @Test(arguments: ["", "client/worker"]) func commandMustNameTheIdentityOfItsConnection(own: String) throws {

@@ -1,3 +1,4 @@
+import LeaseModel
 import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
@@ -9,33 +10,57 @@ import Testing
 struct OutageTests {
     private func time(_ seconds: Int64) -> MonotonicTime { MonotonicTime(0) + .seconds(seconds) }
 
-    @Test func outageIsReportedOnceAtEachEnd() {
-        var outage = Outage(reportAfter: .seconds(2))
-        let reports = (0...9).map { second in
-            outage.update(isDown: second >= 1 && second < 8, now: time(Int64(second)))
+    /// The lines of node 1 in three minutes, each with its second.
+    private func lines(about code: ProblemCode, of node: UInt64 = 1, while exists: (Int64) -> Bool) -> [String] {
+        var (log, problem) = (ProblemLog(), Problem(code, "the cause", next: "the step"))
+        problem.node = NodeID(node)
+        return (0..<180).flatMap { second in
+            log.update(exists(second) ? [problem] : [], at: NodeID(1), now: time(second)).map {
+                "\(second) \($0.event) \($0.message)"
+            }
         }
-        #expect(reports[3] == .started(lasted: .seconds(2), unreported: 0))
-        #expect(reports[8] == .ended(lasted: .seconds(7)))
-        #expect(reports.compactMap { $0 }.count == 2)
     }
 
-    @Test func shortOutageIsNotReported() {
-        var outage = Outage(reportAfter: .seconds(2))
-        let reports = (0...40).map { outage.update(isDown: $0 % 4 < 2, now: time($0)) }
-        #expect(reports.allSatisfy { $0 == nil })
+    @Test func problemIsLoggedOnceAtEachEnd() {
+        #expect(
+            lines(about: .nodeUnreachable, of: 2) { (1..<8).contains($0) } == [
+                "3 node_unreachable node 2: the cause; the step",
+                "8 problem_ended node 2: node_unreachable has ended after 7 s",
+            ])
+    }
+
+    @Test func shortOutageAndOwnProblemsOfOtherNodesAreNotLogged() {
+        #expect(lines(about: .noQuorum) { $0 % 4 < 2 } == [] && lines(about: .diskLow, of: 2) { _ in true } == [])
+        #expect(lines(about: .diskLow) { $0 == 0 }.count == 2)
     }
 
     /// A peer that keeps restarting must not flood the log.
-    @Test func flappingIsReportedOncePerInterval() {
-        var outage = Outage(reportAfter: .seconds(2))
-        var reports: [Outage.Report] = []
-        for second in 0..<180 as Range<Int64> {
-            let report = outage.update(isDown: second % 6 < 5, now: time(second))
-            if case .started = report { reports.append(report!) }
+    @Test func flappingIsLoggedOnceAMinute() {
+        #expect(lines(about: .nodeUnreachable, of: 2) { $0 % 6 < 5 }.count == 6)
+    }
+
+    @Test(arguments: [("client/a", true), ("client/stranger", false), ("client/blocked", false)])
+    func onlyLastingRefusalsOfAnIdentityWithRightsAreAProblem(name: String, counts: Bool) throws {
+        var (troubles, rights) = (ClientTroubles(), ClusterRights())
+        _ = rights.setRules(
+            ["client/a", "client/blocked"].map { RightsRule(identity: $0, right: .hold, prefix: "") }, version: 1)
+        let blocked = Array("client/blocked".utf8)
+        _ = rights.setBlocked(blocked.span.bytes, true)
+        let identity = try #require(Identity(name))
+        let seconds = (0..<60 as Range<Int64>).filter { second in
+            if second < 10 { troubles.record(.refused(identity, "why"), rights, now: time(second)) }
+            return troubles.problems(rights, now: time(second)).map(\.cause) == ["it refuses \(name): why"]
         }
-        #expect(reports.count == 3)
-        guard case .started(_, let unreported) = reports.last else { return }
-        #expect(unreported == 9)
+        #expect(seconds == (counts ? Array(5..<40) : []))
+    }
+
+    @Test(arguments: [(60, 15), (3_600, 900), (365 * 86_400, 30 * 86_400)] as [(Int64, Int64)])
+    func warningComesInProportionToTheLifetime(lifetime: Int64, lead: Int64) {
+        let validity = CertificateValidity(from: .zero, until: .zero + .seconds(lifetime))
+        let warnings = [lead, lead - 1].map {
+            validity.warning(about: "credential", of: .anonymous, at: .zero + .seconds(lifetime - $0))
+        }
+        #expect(warnings[0] == nil && warnings[1] != nil)
     }
 
     @Test func followerIsNotReadyWhileItsLeaderSaysThatItLags() throws {

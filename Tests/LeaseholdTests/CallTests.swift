@@ -107,12 +107,13 @@ struct CallTests {
 
     @Test func unreachableClusterReportsNotDone() async throws {
         let client = try LeaseClient(endpoints: ["unix:/tmp/leasehold-test-nobody.sock", "127.0.0.1:1"])
-        await #expect(throws: LeaseholdError.notDone(.unreachable(nil))) {
+        let acquire = await #expect(throws: LeaseholdError.self) {
             _ = try await client.acquire("calls/nobody", ttl: .seconds(15), timeout: .milliseconds(50))
         }
-        await #expect(throws: LeaseholdError.notDone(.unreachable(nil))) {
+        let get = await #expect(throws: LeaseholdError.self) {
             _ = try await client.get("calls/nobody", timeout: .milliseconds(50))
         }
+        #expect(acquire?.code == "unreachable" && get?.code == "unreachable")
         await client.close()
     }
 
@@ -153,7 +154,7 @@ struct CallTests {
         }
         #expect(failures.count == 8)
         #expect(failures.contains(.notDone(.clientLimitReached)))
-        #expect(failures.contains(.notDone(.unreachable(nil))))
+        #expect(failures.contains { $0?.code == "unreachable" })
         await client.close()
     }
 

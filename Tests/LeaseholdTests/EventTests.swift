@@ -13,7 +13,7 @@ struct EventTests {
 
     static let all: [LeaseClient.Event] = [
         .acquired(name: "jobs/a", token: token),
-        .acquireFailed(name: "jobs/a", .notDone(.unreachable(nil)), retryAfter: .milliseconds(1_500)),
+        .acquireFailed(name: "jobs/a", .notDone(.unreachable("no answer")), retryAfter: .milliseconds(1_500)),
         .renewed(name: "jobs/a", token: token, remaining: .seconds(15)),
         .atRisk(name: "jobs/a", token: token, remaining: .seconds(9)),
         .ending(name: "jobs/a", token: token, .revoked(by: "ann", note: "upgrade"), remaining: .seconds(9)),
@@ -22,7 +22,8 @@ struct EventTests {
         .bodyStillRunning(loss), .releaseFailed(name: "jobs/a", token: token, .unknown(.timedOut)),
         .requestCompleted(.get, .microseconds(1_250), nil), .connected(address: "n1:7401"),
         .disconnected(address: "n1:7401"), .connectFailed(address: "n1:7401"), .clusterChanged(from: "1", to: "2"),
-        .eventsDropped(3), .waitingForOwnLease(name: "jobs/a", token: token),
+        .identityExpires("the certificate expires"), .eventsDropped(3),
+        .waitingForOwnLease(name: "jobs/a", token: token),
         .registered(name: "services/a", claimID: Lease.ClaimID(rawValue: 7), token: token, remaining: .seconds(9)),
     ]
 
@@ -52,12 +53,4 @@ struct EventTests {
         #expect(held.description.contains("held by host:1 under token 7 for another 9s unless"))
     }
 
-    @Test func refusedIdentityHasTheReasonOfTheNode() {
-        let blocked = LeaseholdError.NotDoneReason(unreachable: .authentication, message: "client/a is blocked", nil)
-        #expect(blocked == .unauthenticated("client/a is blocked") && "\(blocked)".hasSuffix("client/a is blocked"))
-        #expect(LeaseholdError.NotDoneReason(unreachable: nil, message: "", nil) == .unreachable(nil))
-        #expect(LeaseholdError.NotDoneReason(unreachable: .notReady, message: "", nil).code == "not_ready")
-        let untrusted = LeaseholdError.NotDoneReason(unreachable: nil, message: "", .untrusted("it has expired"))
-        #expect("\(untrusted)".contains("it has expired"))
-    }
 }

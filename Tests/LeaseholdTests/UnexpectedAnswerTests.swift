@@ -25,11 +25,7 @@ struct UnexpectedAnswerTests {
         await client.close()
     }
 
-    @Test func onlyALimitIsReportedAsOverload() {
-        for code in RefusalCode.allCases {
-            let error = LeaseholdError(NotDone.refused(Refusal(code)))
-            #expect((error.code == "overloaded") == (code == .overloaded || code == .tooManyWatches))
-        }
+    @Test func refusalKeepsItsDelay() {
         let error = LeaseholdError(NotDone.refused(Refusal(.notReady, retryAfter: .seconds(1))))
         #expect(error.code == "not_ready" && error.isTransient && error.retryAfter == .seconds(1))
     }

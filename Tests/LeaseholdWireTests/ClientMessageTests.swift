@@ -89,7 +89,10 @@ struct ClientMessageTests {
     }
 
     @Test func notLeaderResponseNamesTheLeader() throws {
-        for hint in [LeaderHint.none, LeaderHint(node: NodeID(3), clientAddress: "[::1]:7403", term: Term(9))] {
+        for hint in [
+            LeaderHint.none, LeaderHint(.noCluster), LeaderHint(.noQuorum(reached: 1, voters: 3)),
+            LeaderHint(node: NodeID(3), clientAddress: "[::1]:7403", term: Term(9)),
+        ] {
             var frame: [UInt8] = []
             hint.encodeFrame(Self.header, into: &frame)
             let body = try body(of: frame, .response)

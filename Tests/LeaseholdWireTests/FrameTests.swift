@@ -113,8 +113,6 @@ struct FrameTests {
     @Test func stableNumbersAreNotReused() {
         #expect(ConnectionErrorCode.allCases.map(\.rawValue) == Array(1...21))
         #expect(Set(ConnectionErrorCode.allCases.map(\.name)).count == ConnectionErrorCode.allCases.count)
-        #expect(RefusalCode.allCases.map(\.rawValue) == Array(1...20))
-        #expect(Set(RefusalCode.allCases.map(\.name)).count == RefusalCode.allCases.count)
         #expect(ResponseKind.allCases.map(\.rawValue) == Array(1...26))
         #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...23))
     }

@@ -95,6 +95,7 @@ struct WatchMessageTests {
                 #expect(mark == expected)
             case .compacted(let watch, let floor):
                 #expect(watch == CorrelationID(6) && floor == .end(of: LogIndex(7)))
+            case .warning: Issue.record("no warning was sent")
             case .granted(let notice): #expect(notice.token == FencingToken(9) && notice.claim == ClaimID(8))
             }
         }

@@ -45,7 +45,7 @@ package struct ClientLoop: ~Copyable {
     private var credential: CredentialFile?
     /// Logs the warning of a node, at most once an hour. It must not block.
     package var warn: (String) -> Void = { StandardStream.error.writeNonblocking("leasehold: \(printable($0))\n") }
-    private var warnings = Throttle(interval: .seconds(3_600))
+    private var nextWarning = MonotonicTime.zero
     /// The sockets.
     package var loop: ConnectionLoop
     /// Ends a long wait on time, even if the machine was suspended: the loss of a lease must be reported at once (trap
@@ -281,7 +281,10 @@ package struct ClientLoop: ~Copyable {
         case .received(let connection):
             guard let owner = owner(of: connection) else { return }
             Self.receive(connection, from: &loop, by: &cores[owner.core], now: now)
-            if let warning = cores[owner.core].warning, warnings.allow(now: now) { warn(warning) }
+            if let warning = cores[owner.core].warning, now >= nextWarning {
+                nextWarning = now + .seconds(3_600)
+                warn(warning)
+            }
             scheduleTurn(of: owner.core)
         // A node refuses the certificate of a client only after the client has completed its handshake.
         case .closed(let connection, .tls(let failure)): handleEnd(of: connection, because: "\(failure)", now: now)

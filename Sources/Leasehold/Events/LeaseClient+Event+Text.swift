@@ -110,7 +110,7 @@ extension LeaseClient.Event: CustomStringConvertible {
             ]
         case .connected(let address), .disconnected(let address), .connectFailed(let address): ["address": address]
         case .clusterChanged(let old, let new): ["from": old, "to": new]
-        case .identityExpires: [:]
+        case .identityExpires(let warning): ["warning": warning]
         case .eventsDropped(let count): ["count": "\(count)"]
         }
     }

@@ -555,7 +555,6 @@ struct ConnectionPool: Sendable {
     mutating func reset(forClusterOf current: Int) {
         (leader, leaderTerm, searchFailures) = (nil, .zero, 0)
         (reportedLeader, reportedTerm, reportedNode) = (nil, .zero, nil)
-
         for index in endpoints.indices {
             (endpoints[index].node, endpoints[index].isLeader, endpoints[index].omitsClusterInHello) = (
                 nil, false, false

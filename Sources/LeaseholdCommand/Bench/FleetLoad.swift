@@ -119,7 +119,7 @@ struct FleetLoad: ~Copyable {
     /// Until when an acquired lease is held. Any other result ends the benchmark, because the fleet would be incomplete.
     private func validityEnd(of result: RequestResult) throws(CommandError) -> MonotonicTime {
         guard case .done(.acquired(let acquired)) = result, acquired.lease != nil else {
-            throw CommandError(failedAcquire: result, plan, endpoints: endpoints)
+            throw CommandError(failedAcquire: result)
         }
         return acquired.heldUntil
     }
@@ -136,10 +136,10 @@ struct FleetLoad: ~Copyable {
 
 extension CommandError {
     /// A benchmark did not get one of the leases that it needs.
-    init(failedAcquire result: RequestResult, _ plan: BenchOptions, endpoints: [Endpoint]) {
+    init(failedAcquire result: RequestResult) {
         switch result {
         case .done(let answer): self = ClientSession.unexpectedAnswerError(answer)
-        case .notDone(let reason): self.init(reason, endpoints: endpoints, timeout: plan.timeout)
+        case .notDone(let reason): self.init(reason)
         case .unknown: self.init(.unreachable, "an acquire was not answered in time; try a longer --timeout")
         }
     }

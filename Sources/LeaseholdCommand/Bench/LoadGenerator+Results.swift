@@ -15,7 +15,7 @@ extension LoadGenerator {
         switch result {
         case .done(let answer): answered(lane, answer, at: now)
         case .notDone(let reason):
-            notDone(lane, CommandError(reason, endpoints: endpoints, timeout: plan.timeout), at: now)
+            notDone(lane, CommandError(reason), at: now)
         case .unknown:
             inFlight += 1
             recordUnknownOutcome(lane)

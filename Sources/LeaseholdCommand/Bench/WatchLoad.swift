@@ -74,7 +74,7 @@ struct WatchLoad: ~Copyable {
                 try turn(until: SystemClocks.monotonic + .milliseconds(5))
             }
         } catch { throw CommandError(error) }
-        if let firstFailure { throw CommandError(failedAcquire: firstFailure, plan, endpoints: endpoints) }
+        if let firstFailure { throw CommandError(failedAcquire: firstFailure) }
         guard claims.count == Self.leaseCount, receivers.areAllServed else {
             throw CommandError(
                 .unreachable,

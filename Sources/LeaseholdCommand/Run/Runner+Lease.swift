@@ -89,7 +89,7 @@ extension Runner {
             }
         let attempt = failure.map {
             JSON.object([
-                ("cause", .string($0.cause.code)), ("node", .string($0.address)), ("error", .string($0.error)),
+                ("cause", .string($0.lossCode)), ("node", .string($0.address)), ("error", .string($0.detail)),
             ])
         }
         return CommandError(

@@ -5,6 +5,15 @@ package import LeaseholdSystem
 package import LeaseholdWire
 
 extension ClusterProbe {
+    /// Like ``ask(_:at:within:)``, for commands.
+    static func askOrFail(_ question: Question, at endpoints: [Endpoint], within timeout: Nanoseconds)
+        throws(CommandError) -> ClusterProbe
+    {
+        do throws(SystemError) { return try ask(question, at: endpoints, within: timeout) } catch {
+            throw CommandError(error)
+        }
+    }
+
     /// Returns the statuses of the nodes at these endpoints and of the nodes that they report, as far as they answer
     /// in time: one per node, sorted by ID.
     package static func statuses(
@@ -67,13 +76,10 @@ extension ClusterProbe {
         throws(CommandError) -> (hasLeader: Bool, first: Endpoint?)
     {
         guard endpoints.count > 1 || endpoints.contains(where: \.isName) else { return (false, nil) }
-        let found: (all: [FoundCluster], withLeaders: [FoundCluster], mistake: CommandError?)
-        do throws(SystemError) {
-            let probe = try ask(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
-            found = (probe.clusters, probe.clustersWithLeaders, probe.mistake(areDefault: areDefault))
-        } catch { throw CommandError(error) }
+        let probe = try askOrFail(.cluster, at: endpoints, within: min(timeout, firstClusterTimeout))
         // One name may lead to a load balancer, and its next node may accept the identity.
-        if endpoints.count > 1, let mistake = found.mistake { throw mistake }
+        if endpoints.count > 1, let mistake = probe.mistake(areDefault: areDefault) { throw mistake }
+        let found = (all: probe.clusters, withLeaders: probe.clustersWithLeaders)
         try requireSingleCluster(found.withLeaders)
         guard let leading = found.withLeaders.first else { return (false, nil) }
         let isMixed = found.all.contains { $0.cluster != leading.cluster && $0.cluster != .uninitialized }

@@ -1,6 +1,6 @@
 package import CommandLineToolkit
 package import LeaseModel
-package import LeaseholdBase
+internal import LeaseholdBase
 package import LeaseholdClientCore
 package import LeaseholdReports
 package import LeaseholdSystem

@@ -54,10 +54,7 @@ package struct NodeHealth: Sendable {
 
     /// Asks the node. Throws if it does not answer.
     init(at address: Endpoint, isDefault: Bool = false, timeout: Nanoseconds) throws(CommandError) {
-        let probe: ClusterProbe
-        do throws(SystemError) { probe = try ClusterProbe.ask(.status, at: [address], within: timeout) } catch {
-            throw CommandError(error)
-        }
+        let probe = try ClusterProbe.askOrFail(.status, at: [address], within: timeout)
         if let mistake = probe.mistake(areDefault: isDefault) { throw mistake }
         status = probe.nodes.first?.status
         guard status != nil || probe.failures.contains(where: { $0.cause > .wrongPort }) else { throw probe.error() }

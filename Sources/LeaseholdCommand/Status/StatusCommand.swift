@@ -56,7 +56,7 @@ extension ClusterStatus {
                 guard refused.isEmpty else { throw .uninitialized(refused, of: endpoints) }
                 throw lastError ?? CommandError(.unreachable, "no node answers")
             }
-            let probe = try probe(endpoints, within: remaining)
+            let probe = try ClusterProbe.askOrFail(.statusOfMembers, at: endpoints, within: remaining)
             if let mistake = probe.mistake(areDefault: arguments.hasDefaultEndpoints) { throw mistake }
             // A node that refuses the connection has said why.
             if probe.nodes.isEmpty, probe.refusals.isEmpty, probe.failures.contains(where: { $0.cause > .notReady }) {
@@ -76,12 +76,6 @@ extension ClusterStatus {
         }
     }
 
-    private static func probe(_ endpoints: [Endpoint], within timeout: Nanoseconds) throws(CommandError) -> ClusterProbe
-    {
-        do throws(SystemError) { return try ClusterProbe.ask(.statusOfMembers, at: endpoints, within: timeout) } catch {
-            throw CommandError(error)
-        }
-    }
 }
 
 extension ClusterProbe {

@@ -1,7 +1,7 @@
 internal import LeaseModel
 package import LeaseholdBase
 package import LeaseholdClientCore
-package import LeaseholdReports
+internal import LeaseholdReports
 internal import LeaseholdWire
 
 /// Performs one HTTP request through a client core, in one or several steps.

@@ -1,5 +1,5 @@
 package import LeaseholdBase
-internal import LeaseholdClientCore
+package import LeaseholdClientCore
 package import LeaseholdReports
 
 /// Why a request fails, with the status of the response.
@@ -24,7 +24,7 @@ package struct HTTPError: Error, Sendable {
     }
 
     /// The request was not done.
-    init(_ reason: NotDone) {
+    package init(_ reason: NotDone) {
         let report = ErrorReport(reason)
         // The endpoints of this server are wrong, not those of its client, which would stop retrying.
         if case .unreachable = reason, report.code == .wrongCluster || report.code == .usage {

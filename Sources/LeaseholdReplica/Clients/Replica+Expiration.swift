@@ -1,6 +1,6 @@
 internal import LeaseModel
 internal import LeaseStateMachine
-package import LeaseholdBase
+internal import LeaseholdBase
 package import LeaseholdWire
 
 /// Warns of certificates and credentials of clients that will soon end.

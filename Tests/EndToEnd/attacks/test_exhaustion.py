@@ -139,7 +139,7 @@ def test_client_gets_a_quarter_of_the_watches_over_any_number_of_connections(clu
             worker = stack.enter_context(connect(node, "client-worker"))
             codes += ask_together(worker, [(wire.WATCH, wire.watch_body(b"jobs/"))] * WATCHES_PER_CONNECTION)
         assert codes.count(None) == WATCHES_PER_NODE // 4, "number of watches of one client"
-        assert set(codes) <= {None, "overloaded", "too_many_watches"}, f"further watches are refused with {set(codes)}"
+        assert set(codes) <= {None, "overloaded"}, f"further watches are refused with {set(codes)}"
         for name in ("client-victim", "admin-ana"):
             other = stack.enter_context(connect(node, name))
             assert ask_together(other, [(wire.WATCH, wire.watch_body(b"secret/"))]) == [None], f"refusal of {name}"

@@ -217,7 +217,7 @@ class Client:
                 if not address:
                     self._pause()
                 continue
-            if answer["kind"] == "unknown" or wire.code_of(answer) in ("not_ready", "shutting_down", "overloaded"):
+            if answer["kind"] == "unknown" or wire.code_of(answer) in ("not_ready", "overloaded"):
                 self._pause()
                 continue
             return answer

@@ -27,8 +27,8 @@ class Error:
     def native_body(self):
         """The kind and the body of a response of the native protocol, or None if that has no such error."""
         class_number, details = _CLASSES.index(self.error_class) + 1, _DETAILS.get(self.code, b"")
-        if number := _REFUSALS.get(self.code):
-            return struct.pack("<BHBIHBH", wire.REFUSED, number, class_number, 0, 0, 0, 0)
+        if self.code in _REFUSALS:
+            return bytes([wire.REFUSED, len(self.code)]) + self.code.encode() + struct.pack("<BIHBH", class_number, 0, 0, 0, 0)
         if number := _ERRORS.get(self.code):
             return struct.pack("<BBBI", wire.DECLINED, number, class_number, len(details)) + details
         return None
@@ -39,8 +39,8 @@ class Error:
 
 
 _CLASSES = ("final", "access", "busy", "unavailable", "unknown", "ended")
-# A node refuses an attempt, and the state machine declines a command. Each has its own numbers.
-_REFUSALS = {code: number for number, code in wire.REFUSALS.items() if code != "denied"}
+# A node refuses an attempt with a code. The state machine declines a command with a number and details.
+_REFUSALS = ("overloaded", "disk_low", "not_ready", "no_quorum", "not_supported", "malformed", "internal", "unauthenticated")
 # `key_reused` needs a request ID of the caller, which only HTTP has.
 _ERRORS = {code: number for number, code in wire.ERRORS.items()} | {
     "too_large": 3,

@@ -47,19 +47,6 @@ CONNECTION_ERRORS = {
     20: "tls_unavailable",
     21: "not_ready",
 }
-REFUSALS = {
-    1: "overloaded",
-    2: "disk_low",
-    3: "not_ready",
-    4: "shutting_down",
-    5: "deadline_passed",
-    6: "denied",
-    7: "not_supported",
-    8: "malformed",
-    9: "internal",
-    19: "too_many_watches",
-    20: "unauthenticated",
-}
 REASONS = {1: "released", 2: "expired", 3: "cancelled", 4: "revoked", 6: "transferred", 7: "restored"}
 ERRORS = {
     1: "name_invalid",
@@ -460,8 +447,8 @@ def read_answer(body):
     elif kind == NOT_LEADER:
         answer["leader"] = _leader(reader)
     elif kind == REFUSED:
-        answer["code"] = REFUSALS.get(reader.number(2), "?")
-        reader.slice(4)
+        answer["code"] = reader.text(1)
+        reader.slice(5)
         answer["message"] = reader.text(2)
     elif kind == DECLINED:
         answer["error"] = read_error(reader)

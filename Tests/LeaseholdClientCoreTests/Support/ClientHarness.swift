@@ -291,3 +291,8 @@ struct ClientHarness {
         }
     }
 }
+
+extension RequestResult {
+    /// The code of a request that no node has served.
+    var unreachableCode: ErrorCode? { if case .notDone(.unreachable(let refusal)) = self { refusal.code } else { nil } }
+}

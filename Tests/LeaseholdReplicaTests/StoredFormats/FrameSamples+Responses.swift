@@ -203,9 +203,11 @@ extension FrameSamples {
         )
         response(.status, [status], body: { $0.encode(into: &$1) }, { try .init(decoding: $0) })
         for kind in [ResponseKind.notLeader, .transferred, .attemptOutcomeUnknown] {
-            response(kind, [leader], frame: { $0.encodeFrame($1, as: kind, into: &$2) }, { try .init(decoding: $0) })
+            response(
+                kind, [leader, .init(.noCluster), .init(.noQuorum(reached: 1, voters: 3))],
+                frame: { $0.encodeFrame($1, as: kind, into: &$2) }, { try .init(decoding: $0) })
         }
-        let refusals = ErrorCode.allCases.enumerated().map {
+        let refusals = [ErrorCode.overloaded, .notReady, .denied].enumerated().map {
             Refusal($1, scope: Refusal.Scope.allCases[$0 % 3], retryAfter: .seconds(1), message: "é")
         }
         response(.refused, refusals, frame: { $0.encodeFrame($1, into: &$2) }, { try .init(decoding: $0) })

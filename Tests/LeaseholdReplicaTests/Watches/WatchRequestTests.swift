@@ -25,7 +25,7 @@ struct WatchRequestTests {
             case .events(let received): try received.forEach(after: .zero) { events.append($0) }
             case .progress(let message): progress.append(message)
             case .compacted: ended += 1
-            case .granted: Issue.record("no claim was waiting")
+            case .granted, .warning: Issue.record("no claim was waiting")
             }
         }
         node.otherFrames.removeAll()

@@ -116,7 +116,7 @@ struct WatchTestBench {
         }
         let body = Array(frame[range])
         switch try ServerPush(decoding: body.span.bytes) {
-        case .granted: Issue.record("no claim was waiting")
+        case .granted, .warning: Issue.record("no claim was waiting")
         case .compacted(let correlation, let floor):
             endedWatches += 1
             arrived[connection.slot, default: 0] += UInt64(frame.count)

@@ -58,6 +58,11 @@ int64_t leasehold_size(int32_t descriptor) {
     return status.st_size;
 }
 
+int32_t leasehold_is_deleted(int32_t descriptor) {
+    struct stat status;
+    return fstat(descriptor, &status) == 0 && status.st_nlink == 0;
+}
+
 int32_t leasehold_is_private(int32_t descriptor) {
     struct stat status;
     return fstat(descriptor, &status) == 0 && (status.st_mode & S_IROTH) == 0;

@@ -132,7 +132,7 @@ import Testing
     func waiterWhoseCredentialHasEndedIsSkippedUnlessItHasRenewedSince(isRevoked: Bool, renews: Bool) throws {
         var log = try queue()
         log.renew(3)
-        if isRevoked { _ = change(.revoke(CredentialID(1)), &log) } else { log.pulse(after: .seconds(7)) }
+        if isRevoked { _ = change(.revoke(CredentialID(1)), &log) } else { log.pulse(after: .seconds(9)) }
         if renews { log.renew(3) }
         log.release(2)
         #expect(log.events == ["released a 2"] + (renews ? ["granted a 3"] : ["revoked a 3", "granted a 4"]))

@@ -107,7 +107,8 @@ struct ClusterProbeTests {
         }
         #expect(failure?.code == .wrongCluster)
         #expect(
-            failure?.message == "the endpoints belong to different clusters: 127.0.0.1:7401, 127.0.0.1:7403 to cluster "
+            failure?.message
+                == "nothing was done: the endpoints belong to different clusters: 127.0.0.1:7401, 127.0.0.1:7403 to cluster "
                 + "\(here); 127.0.0.1:7402 to cluster \(there); give those of one cluster")
     }
 

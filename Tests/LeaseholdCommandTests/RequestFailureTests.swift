@@ -51,8 +51,8 @@ struct RequestFailureTests {
     @Test(arguments: ConnectionErrorCode.allCases) func everyConnectionErrorHasOneCode(code: ConnectionErrorCode) {
         let failure = EndpointFailure(ConnectionErrorMessage(code: code, message: "the cause"), at: "n1:7401")
         let refusal = Refusal([failure], endpointCount: 1, areDefault: false)
-        // The caller of a gateway cannot correct the endpoints of that gateway.
-        let isAboutEndpoints = refusal.code == .usage || refusal.code == .wrongCluster
+        // The caller of a gateway cannot correct the settings of that gateway.
+        let isAboutEndpoints = [.usage, .wrongCluster, .tlsRequired].contains(refusal.code)
         expectAgreement(
             on: .unreachable(refusal), refusal.code, refusal.errorClass, overHTTP: isAboutEndpoints ? .unreachable : nil
         )

@@ -28,7 +28,7 @@ struct IdentityTests {
         return try #require(try node.takeResponses().first)
     }
 
-    @Test(arguments: [(nil, 750), (100, 100)] as [(Int?, Int)])
+    @Test(arguments: [(nil, 702), (100, 100)] as [(Int?, Int)])
     func oneIdentityCannotUseAllConnections(configured: Int?, limit: Int) throws {
         var node = try SingleNode { ($0.maxClientConnections, $0.maxConnectionsPerIdentity) = (1_000, configured) }
         var slot = 10

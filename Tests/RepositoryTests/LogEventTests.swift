@@ -24,7 +24,10 @@ struct LogEventTests {
         let logged = Set(try Self.loggedEvents().keys)
         #expect(logged.count > 40)
         #expect(logged.subtracting(listed).sorted() == [], "missing in the page")
-        #expect(listed.subtracting(logged).subtracting(["info", "warning", "error"]).sorted() == [], "not logged")
+        // The hang detector takes its two events from the codes of problems.
+        #expect(
+            listed.subtracting(logged).subtracting(["info", "warning", "error", "disk_hung", "file_hung"]).sorted()
+                == [], "not logged")
     }
 
     @Test func pageHasTheLevelOfEachWarningAndError() throws {

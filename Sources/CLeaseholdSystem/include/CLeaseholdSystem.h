@@ -166,6 +166,8 @@ int32_t leasehold_sync_data(int32_t descriptor);
 int32_t leasehold_sync(int32_t descriptor);
 int32_t leasehold_truncate(int32_t descriptor, int64_t size);
 int64_t leasehold_size(int32_t descriptor);
+/// Whether an open file has no name any more.
+int32_t leasehold_is_deleted(int32_t descriptor);
 // Returns 1 if only the owner and the group of an open file can read it, else 0.
 int32_t leasehold_is_private(int32_t descriptor);
 // Who controls an entry of a directory.

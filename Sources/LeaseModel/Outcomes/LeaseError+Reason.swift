@@ -51,7 +51,8 @@ extension LeaseError {
             "the records of the cluster or of this identity have reached their limit: delete some"
         case .recordQuotaExceeded(let prefix): "the quota of \(prefix) allows no further record: delete some"
         case .nameReserved:
-            "leases under k8s/ and consul/ are acquired only through the interfaces for Kubernetes and Consul"
+            "leases under \(ReservedNamespace.allCases.map(\.rawValue).joined(separator: " and ")) are acquired only through "
+                + "the interfaces for these systems"
         case .requestExpired: "the cluster no longer remembers requests of that age; send a new one"
         case .requestReused: "the request ID was used before with different content"
         case .malformed: "the cluster could not decode the request"

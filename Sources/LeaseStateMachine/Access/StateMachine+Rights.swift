@@ -110,9 +110,10 @@ extension StateMachine {
     }
 
     /// Whether a waiter has come with a credential that was revoked, or has expired by the date of this entry.
-    func hasEndedCredential(_ slot: ClaimSlot) -> Bool {
+    /// - Parameter time: How long ago it must have expired.
+    func hasEndedCredential(_ slot: ClaimSlot, for time: Nanoseconds = .zero) -> Bool {
         let id = claimStore.details(ofClaim: slot).credential
-        return id.rawValue > 0 && credentials[id].map { $0.expiresAt <= wallTime } ?? true
+        return id.rawValue > 0 && credentials[id].map { $0.expiresAt + time <= wallTime } ?? true
     }
 
     /// Whether a planted bug lets this node apply commands without checking their rights.

@@ -81,8 +81,8 @@ extension StateMachine {
         if row.details == .none || !hasForcedEnd(slot) {
             if hasLostRight(slot) { return renewWithoutRight(slot, into: &output) }
             output.renewalMargins.append(row.deadline - logTime)
-            // This renewal has come with another proof.
-            if row.details != .none, row.phase == .waiting, hasEndedCredential(slot) {
+            // This renewal has come with another proof. Nodes may accept an expired credential for two seconds.
+            if row.details != .none, row.phase == .waiting, hasEndedCredential(slot, for: .seconds(2)) {
                 claimStore.forgetCredential(of: slot)
             }
             if claimStore.awaitsFullTTL(slot) { row.ttl = claimStore.giveFullTTL(to: slot) }

@@ -54,6 +54,9 @@ extension ClientCore {
     }
 
     private mutating func handleDisconnection(_ index: Int, at time: MonotonicTime, _ failure: EndpointFailure?) {
+        // An endpoint that has led to a node only has an outage. Its proxy may answer meanwhile.
+        let isProxy = failure?.cause == .wrongPort && refusals.wasAccepted
+        let failure = isProxy ? EndpointFailure(.closed, "another program answers") : failure
         if let failure { record(failure, at: index) }
         let connection = connections.endpoints[index].connection
         let wasOpen = connections.endpoints[index].openConnection != nil
@@ -72,13 +75,9 @@ extension ClientCore {
         }
     }
 
-    /// Whether a refusal shows a mistake in the settings. Endpoints that have once led to a node only have an outage.
+    /// Whether a refusal shows a mistake in the settings.
     private func isMistake(_ cause: EndpointFailure.Cause) -> Bool {
-        switch cause {
-        case .wrongPort: !refusals.wasAccepted
-        case .notListening: !refusals.wasAccepted && configuration.hasDefaultEndpoints
-        default: cause.isAboutSettings
-        }
+        cause.isAboutSettings || cause == .notListening && !refusals.wasAccepted && configuration.hasDefaultEndpoints
     }
 
     /// Completes the requests that have had no effect. Claims are still renewed and released: their time is limited

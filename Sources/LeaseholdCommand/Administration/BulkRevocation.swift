@@ -45,7 +45,9 @@ struct BulkRevocation: ~Copyable {
             ? "1 holder, of \(first.name)" : "\(claims.count) holders, from \(first.name) to \(last.name)"
         guard arguments.has("force") else {
             throw CommandError(
-                .forceRequired, "nothing was done: this would end \(range); add --force to do it",
+                .forceRequired,
+                "nothing was done: this would end \(range); add --force to do it"
+                    + (uncheckedError.map { ". \($0.message)" } ?? ""),
                 details: [("holder_count", .number(claims.count))])
         }
         if arguments.output.format == .table { Runner.warn("ending \(printable(range))") }
@@ -64,7 +66,7 @@ struct BulkRevocation: ~Copyable {
     private var uncheckedError: CommandError? {
         uncheckedLease.map {
             CommandError(
-                .tooLarge, "\($0) has too many holders to check the identities of all; use --prefix without --identity")
+                .tooLarge, "\($0) has too many holders, so only the first were checked; end others with --claim")
         }
     }
 
@@ -124,14 +126,15 @@ struct BulkRevocation: ~Copyable {
             }
             for case .completed(_, let result) in session.loop.coreEvents.map(\.effect) {
                 inFlight -= 1
-                if let error = record(result) { failure = failure ?? error }
+                // An unknown outcome matters more than a refusal.
+                if let error = record(result), failure == nil || result == .unknown { failure = error }
             }
             let (done, total) = (endedCount + goneCount, claims.count)
             line.update { "ended \(done) of \(total) holders" }
         }
         guard let failure else { return }
         throw CommandError(
-            failure.code, "\(endedCount) of \(claims.count) holders were revoked; for the next one, \(failure.message)",
+            failure.code, "\(endedCount) of \(claims.count) holders were revoked; for others, \(failure.message)",
             details: [("revoked", .number(endedCount))])
     }
 

@@ -43,7 +43,7 @@ package struct ClientSession: ~Copyable {
         do throws(CommandError) {
             survey = try ClusterProbe.requireSingleCluster(at: endpoints, areDefault: areDefault, within: timeout)
         } catch {
-            guard waits, error.errorClass == .unavailable else { throw error }
+            guard waits, error.errorClass == .unavailable, error.code != .wrongCluster else { throw error }
         }
         try self.init(endpoints, timeout, areDefault: areDefault, beginningAt: survey.first)
         if survey.hasLeader { loop.cores[coreIndex].skipSurvey() }

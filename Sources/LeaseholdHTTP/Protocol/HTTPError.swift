@@ -26,8 +26,10 @@ package struct HTTPError: Error, Sendable {
     /// The request was not done.
     package init(_ reason: NotDone) {
         let report = ErrorReport(reason)
-        // The endpoints of this server are wrong, not those of its client, which would stop retrying.
-        if case .unreachable = reason, report.code == .wrongCluster || report.code == .usage {
+        // The settings of this server are wrong, not those of its client, which would stop retrying.
+        if case .unreachable = reason,
+            [.wrongCluster, .usage, .tlsRequired, .tlsNotSpoken, .untrustedNode].contains(report.code)
+        {
             self.init(.unreachable, report.message)
         } else {
             self.init(report)

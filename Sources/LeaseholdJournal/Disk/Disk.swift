@@ -1,3 +1,5 @@
+internal import LeaseholdBase
+
 /// Why a call to a ``Disk`` failed.
 package struct DiskError: Error, Hashable, Sendable {
     /// The reasons that the journal distinguishes.

@@ -118,7 +118,7 @@ extension Replica {
             return false
         }
         if let reason = sessions.credentialClock.admit(credential) {
-            record(.refused(identity, reason))
+            recordRefusal(of: credential, reason)
             refuseIdentity(connection, .authentication, reason)
         } else {
             identify(connection, as: identity, by: .credential(credential.id))
@@ -137,10 +137,10 @@ extension Replica {
         }
         let status = status(of: request.caller)
         if status == .refused, case .credential(let hash) = request.caller,
-            let credential = machine.credentials.credential(withHash: hash), let owner = Identity(credential.identity),
+            let credential = machine.credentials.credential(withHash: hash),
             let reason = sessions.credentialClock.admit(credential)
         {
-            record(.refused(owner, reason))
+            recordRefusal(of: credential, reason)
         }
         if status == .refused || status != .accepted && request.needsRights {
             return addRead(.caller(request.caller), from: requester, as: identity, now: now)
@@ -169,11 +169,13 @@ extension Replica {
     ///
     /// A new leader may not have applied a revocation that an earlier leader has acknowledged. Until it has applied an
     /// entry of its own term, it refuses all requests with a credential. So does a leader that has left a committed
-    /// change of credentials to a later turn.
+    /// change of credentials to a later turn. A credential whose revocation is in flight is refused likewise.
     func refusal(ofCredential id: CredentialID) -> Refusal? {
         guard id.rawValue > 0, raft.isLeader else { return nil }
         let mayLackChange = appliedIndex < min(committedIndex, proposals.lastCredentialChange)
-        guard raft.log.term(at: appliedIndex) == raft.term, !mayLackChange else {
+        guard raft.log.term(at: appliedIndex) == raft.term, !mayLackChange,
+            !proposals.revocations.contains(where: { $0.credential == id && $0.index > appliedIndex })
+        else {
             return Refusal(.notReady, retryAfter: .milliseconds(5))
         }
         if machine.credentials[id] != nil { return nil }

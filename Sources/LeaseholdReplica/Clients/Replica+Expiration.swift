@@ -10,6 +10,14 @@ extension Replica {
         health.clients.record(trouble, machine.rights, now: turn.endedAt)
     }
 
+    /// Reports that a credential was refused because it has expired. After a week, it may be in other hands.
+    mutating func recordRefusal(of credential: Credential, _ reason: String) {
+        guard let owner = Identity(credential.identity),
+            sessions.credentialClock.now - credential.expiresAt < .seconds(7 * 86_400)
+        else { return }
+        record(.refused(owner, reason))
+    }
+
     /// Checks some connections, so that each one has its turn within half of ``ClientTroubles/lifetime``. Called once a
     /// second.
     mutating func checkProofs(now: MonotonicTime) {

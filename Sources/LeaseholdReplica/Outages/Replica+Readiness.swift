@@ -18,12 +18,13 @@ extension Replica {
     /// Why this node cannot serve, if an election does not explain it.
     var outage: LeaderHint.Outage? {
         guard isInitialized else { return .noCluster }
-        // An election may need several timeouts.
-        let patience = max(.zero, configuration.electionTimeout * 4 - NodeReadiness.timeout)
-        let since = max(health.readiness.reachableUntil, health.startedAt + NodeReadiness.timeout)
-        guard raft.leader == nil, turn.endedAt >= since + patience else { return nil }
+        guard raft.leader == nil else { return nil }
         let voters = raft.membership.voters
         let reached = voters.count { $0 == configuration.id || peers.connection(to: $0) != nil }
+        // A majority that is connected may need several elections.
+        let patience = reached > voters.count / 2 ? configuration.electionTimeout * 4 : .zero
+        let since = max(health.readiness.reachableUntil, health.startedAt + NodeReadiness.timeout)
+        guard turn.endedAt >= since + patience else { return nil }
         return .noQuorum(reached: UInt8(clamping: reached), voters: UInt8(clamping: voters.count))
     }
 

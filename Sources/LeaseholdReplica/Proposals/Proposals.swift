@@ -35,6 +35,8 @@ struct Proposals: Sendable {
 
     /// The last entry in which this leader has proposed a change of credentials.
     var lastCredentialChange = LogIndex.zero
+    /// The revocations that this node has appended, until it appends one after they were applied.
+    var revocations: [(credential: CredentialID, index: LogIndex)] = []
 
     private var pending = PendingProposals()
     /// A cache, in which each client replaces another one.

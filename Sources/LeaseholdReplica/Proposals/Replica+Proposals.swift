@@ -98,8 +98,9 @@ extension Replica {
             return
         }
         if machine.isRestored { proposals.holdQuarantine(automation.value.quarantineHold, &raft, now: now) }
-        // A release or a block must not overtake the renewals of an earlier turn.
-        if proposals.renewals.isDeferred { proposeRenewalBatch(now: now) }
+        // A release or a block must not overtake the renewals of an earlier turn. After a revocation, the log has no
+        // renewal that came with that credential.
+        if proposals.renewals.isDeferred || view.kind == .changeCredentials { proposeRenewalBatch(now: now) }
         switch raft.propose(.command, payload: bytes, now: now) {
         case .appended(let index, let term):
             #if PLANTED_BUGS
@@ -114,6 +115,10 @@ extension Replica {
                 proposals.levelRaise.appended(at: index)
             }
             if view.kind == .changeCredentials { proposals.lastCredentialChange = index }
+            if case .changeCredentials(.revoke(let credential)) = view.operation {
+                let applied = appliedIndex
+                proposals.revocations = proposals.revocations.filter { $0.index > applied } + [(credential, index)]
+            }
             return proposals.recordLowestUnanswered(view.header.lowestUnanswered, of: client, owner)
         case .notLeader, .transferring: respondNotLeader(to: requester)
         case .tooManyUncommitted: refuseRequest(requester, with: logFullRefusal())

@@ -87,7 +87,8 @@ extension ErrorCode {
             A lease name and the label of a holder have 1 to 255 bytes of UTF-8 without control characters. Only \
             clients of Kubernetes and Consul acquire names under `k8s/` and `consul/`
             """
-        case .noQuorum: "No majority follows a leader. Start or connect the unreachable nodes"
+        case .noQuorum:
+            "A node has had no leader for longer than an election takes. Start or connect the unreachable nodes"
         case .notFound: "There is no such record, job, node, credential, group or path, or the lease has no holder"
         case .notReady:
             """
@@ -162,7 +163,8 @@ extension ErrorCode {
             `status --check` has found a [problem](../operate/monitoring.md#problems) in a cluster with a leader. \
             Each problem names the next step
             """
-        case .unreachable: "No leader was reached. `leasehold status` shows which nodes answer"
+        case .unreachable:
+            "No leader was reached. The message has the most telling failure. `leasehold status` shows which nodes answer"
         case .unrecognized:
             """
             A newer node has sent an error that this program does not know. It keeps the class that the node has \
@@ -202,8 +204,9 @@ extension ErrorCode {
         case .deadlock: "`name`"
         case .lost: "`reason`, and `remaining_ms` during a grace period; `run` also `by` `note` `last_attempt`"
         case .held: "`name` `holder` `token` `remaining_ms`"
-        case .forceRequired: "for rules: `holder_count` `holders` (`name` `claim` `identity`)"
-        case .noQuorum: "`problems`"
+        case .forceRequired:
+            "for `revoke`: `holder_count`. For rules: `holder_count` `holders` (`name` `claim` `identity`)"
+        case .noQuorum: "`problems` for `status`"
         case .outcomeUnknown: "`name` `request` for an acquire"
         case .partitionCountMismatch: "`partition_count`"
         case .quarantined: "`remaining_ms`"

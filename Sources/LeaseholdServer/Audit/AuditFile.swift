@@ -56,7 +56,7 @@ struct AuditFile: Sendable {
     mutating func append(_ batch: AuditBatch?, reopening: Bool) {
         if let batch { pending = batch }
         // Lines in a deleted file would be lost.
-        if reopening || file?.file.isAt(path) == false { file = nil }
+        if reopening || file?.file.isDeleted == true { file = nil }
         do throws(SystemError) {
             if let file { try writePending(to: file) } else { try writePending(to: try reopen()) }
             (pending.lines, writtenBytes, failure) = ([], 0, nil)

@@ -48,6 +48,9 @@ package struct File: ~Copyable, Sendable {
     /// Whether the path leads to this file. Also true if that cannot be determined.
     package func isAt(_ path: String) -> Bool { unsafe leasehold_is_at(number, path) != 0 }
 
+    /// Whether the file has no name any more.
+    package var isDeleted: Bool { leasehold_is_deleted(number) != 0 }
+
     /// Locks the file against other processes while it is open. Fails with ``Errno/wouldBlock`` if another process
     /// holds the lock.
     package func lock() throws(SystemError) { _ = try syscall(.lock) { leasehold_lock(number) } }

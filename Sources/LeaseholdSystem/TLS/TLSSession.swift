@@ -281,11 +281,14 @@ extension TLSSession {
         return CertificateValidity(from: Certificate.wallTime(from), until: Certificate.wallTime(until))
     }
 
-    /// The owner of the other side's certificate, if that alone has expired. Only for reports.
+    /// The owner of the other side's certificate, if that alone has expired. Only for reports, and only for a week: then
+    /// the key may be in other hands.
     var expiredIdentity: Identity? {
         let (chain, now) = (unsafe chain(leasehold_tls_expired_certificate), SystemClocks.wall)
         // After an expired CA, the signatures below it were not checked.
-        guard !chain.isEmpty, chain.dropFirst().allSatisfy({ $0.validUntil > now }) else { return nil }
+        guard let own = chain.first, now - own.validUntil < .seconds(7 * 86_400),
+            chain.dropFirst().allSatisfy({ $0.validUntil > now })
+        else { return nil }
         return try? Certificate.identity(ofVerified: chain, authorityKeys: context.authorityKeys)
     }
 

@@ -75,7 +75,7 @@ def test_status_check_names_the_leader_of_a_healthy_cluster(cluster, line):
 
 def test_outage_and_recovery_show_in_the_log_and_in_status_check(cluster, line):
     survivor = kill_followers(cluster)
-    for event in ("peer_unreachable", "quorum_lost", "leader_lost"):
+    for event in (" warning node_unreachable ", " error no_quorum "):
         wait_for(lambda: event in survivor.said(), 30, f"{event} in the log of the remaining node")
     line.failure(69, "no_quorum", "status", "--check", keys=["problems"])
     status, output, _ = line.run("status", "-o", "json")
@@ -86,7 +86,7 @@ def test_outage_and_recovery_show_in_the_log_and_in_status_check(cluster, line):
         if node is not survivor:
             node.start()
     cluster.ready()
-    for event in ("peer_reachable", "quorum_restored", "leader_restored"):
+    for event in ("node_unreachable has ended", "no_quorum has ended"):
         wait_for(lambda: event in survivor.said(), 30, f"{event} in the log of the remaining node")
     wait_for(lambda: line.run("status", "--check")[0] == 0, 30, "a quorum in the status")
 

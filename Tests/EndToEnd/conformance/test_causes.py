@@ -345,12 +345,12 @@ def test_rule20_client_warns_before_its_certificate_expires(lab, secure, expirin
 
 
 @pytest.mark.for_run
-def test_rule20_client_warns_in_the_last_tenth_of_its_credential(lab, secure):
+def test_rule20_client_warns_in_the_last_quarter_of_its_credential(lab, secure):
     lab.cluster, file, lifetime = secure, pathlib.Path(lab.stage.directory, "credential"), 50
     began = time.monotonic()
     file.write_text(secure.admin.value(None, "credential", "create", "client/worker", "--ttl", f"{lifetime}s")["secret"])
     driver = lab.start(LEASEHOLD_TLS=secure.trust, LEASEHOLD_CREDENTIAL_FILE=str(file))
     tenure = driver.hold(lab.name, ttl=3).started()
-    tenure.check_held(began + 0.8 * lifetime - time.monotonic())
+    tenure.check_held(began + 0.7 * lifetime - time.monotonic())
     assert not driver.messages, f"the warning is early: {driver.messages}"
     check_warned_once(driver, tenure)

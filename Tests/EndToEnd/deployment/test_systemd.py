@@ -274,7 +274,7 @@ def test_journal_has_the_levels_as_priorities(machines):
     for machine in machines[1:]:
         machine.shell("systemctl stop leasehold")
         assert machine.service("Result") == "success"
-    wait_for(lambda: "error quorum_lost" in machines[0].journal("--priority=err"), 60, "the error", 0.5)
+    wait_for(lambda: "error no_quorum" in machines[0].journal("--priority=err"), 60, "the error", 0.5)
     for priority, level in {3: "error", 4: "warning", 6: "info"}.items():
         lines = machines[0].journal(f"--identifier=leasehold --priority={priority}..{priority}").splitlines()
         assert {line.split()[1] for line in lines} == {level}
@@ -344,7 +344,7 @@ def test_status_and_journal_show_a_stopped_node(machines, operator):
     wait_for(lambda: words(operator.shell(f"{command.strip()} | tee status.log")) == words(shown), 60, "the page's status", 1)
     status, journal = block("operate/troubleshooting.md", "journalctl").splitlines()
     assert "(node_unreachable)" in operator.shell(status)
-    wait_for(lambda: "warning peer_unreachable" in machines[1].shell(journal), 60, "the warning", 0.5)
+    wait_for(lambda: "warning node_unreachable" in machines[1].shell(journal), 60, "the warning", 0.5)
 
 
 def test_node_is_removed_by_hand(machines, operator):

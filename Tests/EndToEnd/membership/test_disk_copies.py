@@ -54,7 +54,7 @@ def test_rolled_back_node_stays_out_of_consensus_and_joins_a_majority_as_a_learn
     earlier_log = peer.said()
     roll_back(node)
     # A peer that still leads would add the node as a learner, and wait 30 s for that process after the restarts.
-    wait_for(lambda: " leader_lost " in peer.said().removeprefix(earlier_log), 30, "a peer without a leader")
+    wait_for(lambda: " no_quorum " in peer.said().removeprefix(earlier_log), 30, "a peer without a leader")
     node.start()
     node.await_log("was rolled back, and the others have no leader")
     assert " disk_rolled_back " in node.said()

@@ -73,7 +73,7 @@ def test_removal_that_would_lose_the_quorum_is_refused(cluster, line):
     dead, *living = cluster.nodes.values()
     dead.kill()
     # Until the leader has noticed the failure, it has no reason to refuse.
-    wait_for(lambda: all("peer_unreachable" in node.said() for node in living), 30, "the remaining nodes to notice the failure")
+    wait_for(lambda: all("node_unreachable" in node.said() for node in living), 30, "the remaining nodes to notice the failure")
 
     def refusal():
         status, _, error = line.run("node", "remove", str(living[0].id), "-o", "json")

@@ -101,7 +101,7 @@ def test_node_grants_leases_and_keeps_their_lines_while_it_cannot_write_a_new_au
     await_problem(node, "audit_failed", path)
     os.rmdir(path)
     node.process.send_signal(signal.SIGHUP)
-    wait_for(lambda: log_lines(node, "audit_resumed"), 20, "a new audit log after SIGHUP")
+    wait_for(lambda: "audit_failed has ended" in node.said(), 20, "a new audit log after SIGHUP")
     cluster.admin.value(None, "acquire", "jobs/rotated", "--ttl", "1h")
     wait_for(lambda: "jobs/rotated" in pathlib.Path(path).read_text(encoding="utf-8"), 20, "a line in the new audit log")
     assert [line["name"] for line in lines_of(node, "grant")] == ["jobs/unwritable", "jobs/rotated"], "audited grants"

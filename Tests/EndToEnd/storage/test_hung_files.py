@@ -30,7 +30,7 @@ def test_node_serves_and_reports_while_certificates_configuration_and_audit_log_
     with hanging_file(f"{cluster.certs}/node-{node.host}/tls.crt"), hanging_file(node.config), hanging_file(audit):
         node.process.send_signal(signal.SIGHUP)
         for purpose in ("the certificates", "the configuration", "the audit log"):
-            node.await_log(f" disk_hung the disk of {purpose}")
+            node.await_log(f" file_hung the disk of {purpose}")
             await_problem(node, "file_hung", purpose)
         await_metric(node, "file_hung")
         check_alive(node)
@@ -53,7 +53,7 @@ def test_hung_data_disk_lowers_the_tolerance(stage, cluster, line, is_idle):
         await_metric(node, "disk_hung")
         check_alive(node)
         line.table("node", "health", node.client_address)
-    node.await_log(" disk_resumed ")
+    node.await_log("_hung has ended")
 
 
 @pytest.mark.nightly
@@ -63,7 +63,7 @@ def test_hang_at_the_start_is_reported(stage):
     with disks.delayed([1], 3600):
         with hanging_file(node.config):
             node.start(before=before)
-            node.await_log(" disk_hung the disk of the configuration")
+            node.await_log(" file_hung the disk of the configuration")
         node.await_log(" disk_hung the disk of the data directory")
         await_metric(node, "disk_hung")
         check_alive(node)
@@ -88,7 +88,7 @@ def test_gateway_serves_while_its_certificates_hang(stage, capfd):
     folder = f"{cluster.certs}/node-127.0.0.2"
     address, _ = start_gateway(stage, cluster, "--tls", folder, tls=cluster.identity)
     with hanging_file(f"{folder}/tls.crt"):
-        wait_for(lambda: " disk_hung " in capfd.readouterr().err, 30, "the line in the log", interval=0.5)
+        wait_for(lambda: " file_hung " in capfd.readouterr().err, 30, "the line in the log", interval=0.5)
         assert reachable(address, tls=cluster.identity)
 
 
@@ -161,7 +161,7 @@ def test_node_serves_and_keeps_its_lines_while_standard_error_hangs(stage, volum
         node.process.send_signal(signal.SIGUSR1)
         await_problem(node, "file_hung", "standard error")
         cluster.client().acquire("meanwhile", 60)
-    node.await_log(" disk_resumed ")
+    node.await_log("_hung has ended")
     assert node.said().index(" signal_ignored ") < node.said().index(" disk_hung ")
     cluster.stop()
 

@@ -126,6 +126,11 @@ struct FrameSamples {
         } matches: {
             if case .granted(let found) = try ServerPush(decoding: $0) { found == grant } else { false }
         }
+        add("push") {
+            ServerPush.encodeFrame(warning: "é", into: &$0)
+        } matches: {
+            if case .warning("é") = try ServerPush(decoding: $0) { true } else { false }
+        }
         addEvent(.ended(.revoked), as: "push")
         tag(at: FrameHeader.byteCount)
         let kinds: [EventKind] =

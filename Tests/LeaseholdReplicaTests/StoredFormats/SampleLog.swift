@@ -30,11 +30,15 @@ struct SampleLog {
 
     /// Returns the index of the entry, which is also the ID of a claim that it creates.
     @discardableResult
-    private mutating func add(_ operation: Command.Operation, as identity: String = client) -> ClaimID {
+    private mutating func add(_ operation: Command.Operation, as identity: String = client, credential: UInt64 = 0)
+        -> ClaimID
+    {
         var header = directory.header()
         // The state keeps the answers to unanswered requests.
         (header.identity, header.lowestUnanswered) = (identity, RequestSequence(1))
-        directory.append(.command, directory.bytes(Command(header, operation)))
+        var command = Command(header, operation)
+        command.credential = CredentialID(credential)
+        directory.append(.command, directory.bytes(command))
         return ClaimID(directory.index)
     }
 
@@ -69,7 +73,9 @@ struct SampleLog {
         add(.update(Update(claim: lock, value: Array("blue".utf8))))
         add(.renew([Renewal(claimID: lock.id, name: lock.name, identity: Self.client)]))
         for wait in [Wait.none, .upTo(.seconds(900)), .forever] { acquire("lock") { $0.wait = wait } }
-        acquire("lock") { ($0.wait, $0.waitingTTL) = (.forever, .seconds(900)) }
+        var waiter = Acquire(name: "lock", holder: "höst", ttl: Self.hour, wait: .forever)
+        waiter.waitingTTL = .seconds(900)
+        add(.acquire(waiter), credential: 7)
         acquire("semaphore") { ($0.capacity, $0.nonce) = (3, 0x0102_0304_0506_0708) }
         acquire("shared") { $0.capacity = Limits.shared }
         var keyed = directory.header()

@@ -153,7 +153,7 @@ struct StoredFormatTests {
         for (kind, offset, values) in fields {
             let samples = commands.filter { $0[1] == kind.rawValue }
             let first = try #require(samples.first)
-            let start = first.count - (try CommandView(first.span.bytes).content.byteCount)
+            let start = first.count - Int(first[2]) - (try CommandView(first.span.bytes).content.byteCount)
             try expectOthersRefused("\(kind)", samples, at: start + offset, among: values, isRefused: stopsTheNode)
         }
     }

@@ -44,12 +44,12 @@ func TestSummaryIsTheMostTellingFailure(t *testing.T) {
 		{unreachableError(rankRefusedConnection, "refused"), ErrUnreachable, false},
 		{unreachableError(rankOtherProgram, "proxy"), ErrUnreachable, false},
 		{unreachableError(rankWrongPort, "port"), ErrUnreachable, false},
+		{fromNode(errNotReady, ClassUnavailable), errNotReady, false},
 		{fromNode(ErrOverloaded, ClassUnavailable), ErrOverloaded, false},
 		{newError(ErrWrongCluster, "cluster"), ErrWrongCluster, true},
 		{version, ErrUnreachable, true},
 		{newError(ErrUntrustedNode, "authority"), ErrUnreachable, true},
 		{fromNode(ErrUnauthenticated, ClassAccess), ErrUnauthenticated, true},
-		{fromNode(errNotReady, ClassUnavailable), errNotReady, false},
 		{fromNode(errNoQuorum, ClassUnavailable), errNoQuorum, false},
 	}
 	for i, high := range order {

@@ -80,13 +80,13 @@ const (
 	rankRefusedConnection
 	rankOtherProgram
 	rankWrongPort
+	rankNotReady
 	rankNodeError
 	rankNoLeader
 	rankWrongCluster
 	rankVersion
 	rankTLS
 	rankUnauthenticated
-	rankNotReady
 	rankNoQuorum
 )
 
@@ -102,7 +102,9 @@ var codeRanks = map[Code]rank{
 }
 
 // isLeaderless reports whether a node has answered, and reaches no leader.
-func (e *Error) isLeaderless() bool { return e.rank == rankNoLeader || e.rank >= rankNotReady }
+func (e *Error) isLeaderless() bool {
+	return e.rank == rankNotReady || e.rank == rankNoLeader || e.rank == rankNoQuorum
+}
 
 // endpointFailures has the latest failure of a request at each endpoint, or nil.
 type endpointFailures []*Error

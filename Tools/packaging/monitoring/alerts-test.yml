@@ -182,6 +182,14 @@ tests:
         exp_samples: [{labels: '{instance="2"}', value: 1}, {labels: '{instance="3"}', value: 1}]
   - interval: 1m
     input_series:
+      - {series: 'leasehold_problems{job="leasehold", code="client_expires"}', values: 0x19 1 0x20}
+    alert_rule_test: [{eval_time: 19m, alertname: LeaseholdClientExpires, exp_alerts: []}]
+    promql_expr_test:
+      - expr: count(ALERTS{alertname="LeaseholdClientExpires", alertstate="firing"})
+        eval_time: 35m
+        exp_samples: [{labels: "{}", value: 1}]
+  - interval: 1m
+    input_series:
       # Node 1 fails once, and node 2 at every retry.
       - {series: 'leasehold_backup_failures_total{instance="1"}', values: 0 1x44}
       - {series: 'leasehold_backup_failures_total{instance="2"}', values: 0 1x14 2x14 3x14}

@@ -18,7 +18,7 @@ groups:
           description: "Read its log and start it. The next failure can stop the cluster."
       # The other codes have alerts of their own.
       - alert: LeaseholdProblem
-        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|backup_failed|state_full"}) > 0
+        expr: max by (job, code) (leasehold_problems{code!~"no_quorum|automation_waiting|certificate_.*|client_expires|backup_failed|state_full"}) > 0
         for: 2m
         labels: {severity: warning}
         annotations:
@@ -54,7 +54,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is more than two minutes behind."
-          description: "Look for apply_stalled and peer_unreachable in its log."
+          description: "leasehold status names the cause."
       - alert: LeaseholdFrequentLeaderChanges
         expr: max by (job) (increase(leasehold_raft_leader_changes_total[15m])) > 5
         for: 1m
@@ -143,6 +143,13 @@ groups:
         annotations:
           summary: "The certificate in --{{ $labels.folder }} of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
           description: "Run leasehold cert renew and copy the folder to the node, or check the tool that renews it."
+      - alert: LeaseholdClientExpires
+        # A scheduled job connects only briefly.
+        expr: max by (job) (max_over_time(leasehold_problems{code="client_expires"}[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate or credential of a client will soon end, and the client will then lose its leases."
+          description: "leasehold status and the log event client_expires name it. Renew the certificate, or create a credential."
       - alert: LeaseholdCertificateRejected
         expr: leasehold_certificate_invalid == 1
         for: 5m

@@ -148,7 +148,7 @@ extension ReferenceModel {
             }
             return .ending(.revoked, validFor: claim.deadline - logTime, note: note)
         }
-        if hasEndedCredential(claims[offset]) { claims[offset].credential = 0 }
+        if hasEndedCredential(claims[offset], seconds: 2) { claims[offset].credential = 0 }
         if claims[offset].scheduledEnd == nil, claims[offset].grant != nil, let ttl = claims[offset].fullTTL.take() {
             claims[offset].ttl = max(claims[offset].ttl, ttl)
         }

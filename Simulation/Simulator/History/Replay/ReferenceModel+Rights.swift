@@ -78,8 +78,8 @@ extension ReferenceModel {
         return .rightsChanged(version: rights.version)
     }
 
-    func hasEndedCredential(_ claim: Claim) -> Bool {
-        let second = wallTime.rawValue / 1_000_000_000
+    func hasEndedCredential(_ claim: Claim, seconds: UInt64 = 0) -> Bool {
+        let second = max(wallTime.rawValue / 1_000_000_000, seconds) - seconds
         return claim.credential > 0 && !credentials.contains { $0.id == claim.credential && second <= $0.lastSecond }
     }
 

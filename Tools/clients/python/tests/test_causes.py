@@ -32,11 +32,11 @@ class ChoiceTests(WorldTest):
             (world.refusing, "unreachable", "refused"),
             (world.proxy(502, b""), "unreachable", "proxy"),
             (of_version("none"), "unreachable", "wrong port"),
+            (world.failing(503, "not_ready"), "not_ready", "says not_ready"),
             (world.failing(429, "overloaded"), "overloaded", "overloaded"),
             (world.of_cluster(Cluster("two")), "wrong_cluster", "another cluster"),
             (of_version("2"), "unreachable", "upgrade"),
             (unconnected("untrusted_node", "ca.crt"), "unreachable", "ca.crt"),
-            (world.failing(503, "not_ready"), "not_ready", "says not_ready"),
             (world.failing(503, "no_quorum"), "no_quorum", "says no_quorum"),
         ]
 

@@ -11,13 +11,13 @@ const KINDS = [
   "refused",
   "other_program",
   "wrong_port",
+  "not_ready",
   "node",
   "no_leader",
   "wrong_cluster",
   "other_version",
   "tls",
   "unauthenticated",
-  "not_ready",
   "no_quorum",
 ] as const;
 

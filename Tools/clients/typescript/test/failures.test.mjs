@@ -24,11 +24,11 @@ test("the most telling error ends a request, at any position", async () => {
   const order = [
     [SILENT, "unreachable", /no answer from node-.*firewall/],
     [REFUSED, "unreachable", /refused/],
+    [refusal(503, "not_ready"), "not_ready", /^not_ready$/],
     [refusal(503, "overloaded"), "overloaded", /overloaded/],
     [refusal(421, "wrong_cluster", { class: "unavailable" }), "wrong_cluster", /wrong_cluster/],
     [refusal(400, "tls_required"), "unreachable", /requires TLS; set LEASEHOLD_TLS/],
     [refusal(401, "unauthenticated"), "unauthenticated", /unauthenticated/],
-    [refusal(503, "not_ready"), "not_ready", /^not_ready$/],
     [noQuorum, "no_quorum", /^no majority$/],
   ];
   for (const [rank, [answer, code, message]] of order.entries()) {

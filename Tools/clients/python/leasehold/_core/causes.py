@@ -16,12 +16,12 @@ _ORDER = (
     ("refused", "not_listening"),
     ("proxy",),
     ("wrong_port",),
+    ("not_ready",),
     ("no_leader",),
     ("wrong_cluster",),
     ("other_version",),
     ("tls_required", "tls_not_spoken", "untrusted_node"),
     ("unauthenticated", "certificate_invalid"),
-    ("not_ready",),
     ("no_quorum",),
 )
 _RANKS = {cause: number for number, causes in enumerate(_ORDER) for cause in causes}
@@ -50,6 +50,9 @@ def explain(errors: Collection[LeaseholdError], endpoint_count: int, has_node_an
         if cause_of(error) == "not_listening":
             advice = "start a cluster with leasehold dev, or name your nodes in LEASEHOLD_ENDPOINTS"
             return LeaseholdError(error.code, f"{error.message}; {advice}", error.details)
+    # All nodes judge an identity alike.
+    if error.code == "unauthenticated":
+        return error
     if error.error_class in ("final", "access") and not (is_unanimous and not any(map(is_transient, errors))):
         # These classes end a wait, but another endpoint may recover.
         return LeaseholdError("unreachable", error.message, {"cause": cause_of(error)})

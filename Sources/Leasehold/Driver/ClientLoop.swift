@@ -326,7 +326,7 @@ extension EndpointFailure {
             case .failed(let error): (.closed, "\(error.code)")
             case .tls(.wrongPort): (.wrongPort, "wrong port")
             case .tls(.notSpoken): (.tlsNotSpoken, "the nodes do not use TLS")
-            case .tls(.required): (.tlsRequired, "\(failure), because others could read it")
+            case .tls(.required): (.tlsRequired, "nothing was sent, because \(failure)")
             case .tls(.untrusted(let reason)):
                 (.untrusted, "the node is not trusted, and nothing was sent to it: \(reason)")
             case .tls(.refused), .tls(.violation): (.closed, "no TLS connection: \(failure)")

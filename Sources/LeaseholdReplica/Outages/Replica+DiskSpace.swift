@@ -46,7 +46,6 @@ extension Replica {
 
     /// Reports a low disk to the peers, and transfers leadership to a voter with free space.
     mutating func checkDiskSpace(now: TimeReading) {
-
         if raft.isYieldingForStall, health.commitStallLog.allow(now: now.monotonic) {
             log(
                 .warning, "leader_stalled",
@@ -64,13 +63,16 @@ extension Replica {
         #if PLANTED_BUGS
         if planted(.fullLeaderRefuses) { return }
         #endif
-        let target = verdict.bestSuccessor(of: raft) { peer in
+        func isEligible(_ peer: PeerProgress) -> Bool {
             // A leader with free space gives way only to a voter that may reach a majority with free space.
             let reached = verdict[peer.id].links.filter { verdict[$0].defect != .diskLow } + [peer.id]
             // A voter that lags would have to catch up first. Until then nothing could be proposed.
             return peer.isCaughtUp && (isLow || raft.membership.isQuorum { reached.contains($0) })
         }
-        guard let target else { return }
+        // A successor with a wrong date would transfer leadership once more.
+        let agreeing = DateComparison(peers, raft.membership, now: now).agreeing
+        let preferred = verdict.bestSuccessor(of: raft) { isEligible($0) && agreeing.contains($0.id) }
+        guard let target = preferred ?? verdict.bestSuccessor(of: raft, where: isEligible) else { return }
         health.diskSpace.transferStarted(now: now.monotonic)
         output.hit(.transferredForDiskSpace)
         log(.info, "disk_transfer", "disks are low; transferring leadership to node \(target), which has free space")

@@ -16,6 +16,8 @@ struct DateComparison: Sendable {
     private(set) var outvoting: [NodeID] = []
     /// Their date minus this node's. Zero without such a majority.
     private(set) var correction = Nanoseconds.zero
+    /// This node, and those that have its date.
+    let agreeing: [NodeID]
     /// Whether a majority, including this node, has its date.
     let isConfirmed: Bool
 
@@ -28,7 +30,7 @@ struct DateComparison: Sendable {
             offsets.filter { $0.offset > offset - Self.tolerance && $0.offset < offset + Self.tolerance }.map(\.id)
         }
         let agreeing = nodes(near: .zero) + [peers.own.node]
-        isConfirmed = membership.isQuorum(agreeing.contains)
+        (self.agreeing, isConfirmed) = (agreeing, membership.isQuorum(agreeing.contains))
         guard !isConfirmed else { return }
         for (_, offset) in offsets where membership.isQuorum(nodes(near: offset).contains) {
             (outvoting, correction) = (nodes(near: offset), offset)

@@ -44,7 +44,7 @@ def test_wrong_port_is_reported_at_once_unless_one_entry_is_good(request, kind, 
     wrong, tls = getattr(cluster.nodes[1], port), cluster.identity or ""
     for command in [*COMMANDS, f"node health {wrong} --timeout 1h"]:
         status, _, error = CommandLine(cluster.binary, wrong, LEASEHOLD_TLS=tls).run(*command.split())
-        assert status == 64 and f"wrong port in {wrong}; give the client port" in error, f"{command}: {error}"
+        assert status == 64 and f"{wrong}: wrong port; give the client port" in error, f"{command}: {error}"
     for command in ("list", "status"):
         CommandLine(cluster.binary, f"{wrong},{cluster.endpoints}", LEASEHOLD_TLS=tls).value(None, *command.split())
 

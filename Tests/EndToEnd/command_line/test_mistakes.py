@@ -34,7 +34,7 @@ def test_variables_of_kubernetes_services_are_ignored(line, monkeypatch):
 
 def test_endpoint_that_accepts_no_connection_is_reported(line):
     error = line.failure(69, "unreachable", "get", "a", "--timeout", "200ms", "--endpoints", "127.0.0.1:9")
-    assert "no endpoint accepted a connection" in error["message"]
+    assert "127.0.0.1:9: connection refused" in error["message"]
 
 
 def test_flags_for_tokens_and_claims_point_to_each_other(line):

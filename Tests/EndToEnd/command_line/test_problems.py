@@ -50,7 +50,7 @@ def test_all_outputs_name_a_stopped_node(cluster, line):
     ):
         assert (node.id, "node_unreachable") in [(one["node"], one["code"]) for one in report["problems"]]
     assert await_metric(other, "node_unreachable")["leasehold_failures_tolerated"] == 0
-    other.await_log(" s: Connection refused")
+    other.await_log(f" cannot reach {node.peer_address}: Connection refused")
 
 
 def test_manual_explains_each_code(cluster):

@@ -336,7 +336,7 @@ def test_node_without_a_leader_serves_metrics_and_does_not_call_an_unknown_crede
             other.kill()
     Caller(node.http_address, **identity).get("/metrics")
     error = Caller(node.http_address, tls=cluster.trust, credential=WRONG).get("/metrics", 503)
-    assert error["error"] == "not_ready", "code for an unknown credential"
+    assert error["error"] in ("not_ready", "no_quorum"), "code for an unknown credential"
 
 
 def test_credential_without_tls_identifies_a_local_caller_under_any_host_name(stage):

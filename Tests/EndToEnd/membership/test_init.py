@@ -23,7 +23,7 @@ def test_init_needs_an_administrator_or_the_configuration_of_a_node(stage, decla
         node.start(plaintext="accept")
     for node in declared.declared:
         node.await_log(ADVICE)
-    assert "leasehold init" in declared.line.failure(69, "unreachable", "status")["message"]
+    assert "leasehold init" in declared.line.failure(69, "not_ready", "status")["message"]
     declared.line.table("cert", "client", declared.certificates, "worker")
     anonymous = CommandLine(stage.binary, declared.nodes[1].client_address)
     anonymous.failure(77, "denied", "init")

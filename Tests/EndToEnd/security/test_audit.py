@@ -136,7 +136,7 @@ def audited(module_stage, certs):
     wait_for(lambda: worker.run("acquire", "jobs/after", "--ttl", "1h")[0] == 0, 30, "a grant by the next leader")
     admin.value(None, "settings", "set", "tenures-per-lease", "32")
     admin.value(None, "rule", "set", write_rules(module_stage, "client/worker hold jobs/\n"))
-    admin.value(None, "rule", "block", "client/eve")
+    assert admin.run("rule", "block", "client/eve")[0] == 76, "a block that the stopped node does not confirm"
     admin.value(None, "rule", "unblock", "client/eve")
     credential = admin.value(None, "credential", "create", "client/cron")["id"]
     rotating = cluster.running[0]

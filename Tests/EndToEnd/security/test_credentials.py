@@ -1,6 +1,7 @@
 """Credentials identify clients that have no certificate."""
 
 import contextlib
+import json
 import os
 import pathlib
 import shutil
@@ -300,8 +301,9 @@ def test_node_that_was_stopped_accepts_a_new_credential_and_refuses_a_revoked_on
     os.kill(follower.pid, signal.SIGSTOP)
     try:
         _, secret = new_credential(admin, "client/new")
-        result = admin.value(None, "credential", "revoke", old, "--timeout", "4s")
-        assert result["unconfirmed_nodes"] == [follower.id], "nodes that have not confirmed the revocation"
+        status, output, _ = admin.run("credential", "revoke", old, "--timeout", "4s", "-o", "json")
+        assert status == 76, "exit status of a revocation that is not confirmed"
+        assert json.loads(output)["unconfirmed_nodes"] == [follower.id], "nodes that have not confirmed the revocation"
     finally:
         os.kill(follower.pid, signal.SIGCONT)
     revoked = client(cluster, old_secret, follower.client_address)

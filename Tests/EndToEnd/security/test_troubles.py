@@ -36,8 +36,7 @@ def problems(cluster):
 
 
 def test_certificates_near_and_past_their_end_are_problems_only_with_rights(stage):
-    cluster, node = start(stage)
-    cluster.admin.value(None, "rule", "add", "client/app-*", "hold")
+    cluster, node = start(stage, rule="client/app-* hold")
     folders = {
         name: identity_until(cluster, name, hours)
         for name, hours in {"app-1": 24, "app-2": 24, "nobody-1": 24, "app-3": -24, "app-4": -24, "nobody-2": -24}.items()
@@ -61,7 +60,6 @@ def test_certificates_near_and_past_their_end_are_problems_only_with_rights(stag
 def test_one_identity_leaves_connections_to_others_at_a_low_limit(stage):
     cluster, node = start(stage, max_clients=88)
     greedy, other = cluster.client_identity("greedy"), cluster.client_identity("other")
-    cluster.admin.value(None, "rule", "add", "client/*", "hold")
     with contextlib.ExitStack() as stack:
         for _ in range(33):
             stack.callback(Connection(node.client_address, tls=greedy).close)
@@ -76,7 +74,6 @@ def test_one_identity_leaves_connections_to_others_at_a_low_limit(stage):
 
 def test_waiter_whose_credential_is_revoked_is_skipped(stage):
     cluster, node = start(stage)
-    cluster.admin.value(None, "rule", "add", "client/*", "hold")
     holder = cluster.admin.value(None, "acquire", "a", "--ttl", "1h")
     trust = pathlib.Path(stage.directory, "trust")
     trust.mkdir()

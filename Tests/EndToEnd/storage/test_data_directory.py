@@ -166,7 +166,7 @@ def test_two_nodes_without_their_data_form_no_new_cluster(cluster, line, leases)
             assert wire.code_of(answer) == "not_ready", f"a node without data belongs to a cluster: {answer}"
         time.sleep(0.1)
     assert len(cluster.running) == 2, "nodes without data that are waiting"
-    line.failure(69, "unreachable", "acquire", "disk/00", "--timeout", "500ms")
+    line.failure(69, "not_ready", "acquire", "disk/00", "--timeout", "500ms")
 
     cluster.nodes[1].start()
     for node in wiped:

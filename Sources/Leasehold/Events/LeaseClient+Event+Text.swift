@@ -54,7 +54,7 @@ extension LeaseClient.Event: CustomStringConvertible {
         case .acquired(let name, let token): "acquired lease '\(name)' with token \(token)"
         case .registered(let name, let claim, _, _): "registered under '\(name)' as claim \(claim)"
         case .acquireFailed(let name, let error, let delay):
-            "could not acquire lease '\(name)', trying again in \(delay): \(error)"
+            "could not acquire lease '\(name)', trying again in \(formatRemaining(Nanoseconds(delay))): \(error)"
         case .renewed(let name, _, let remaining): "renewed lease '\(name)' for \(remaining)"
         case .atRisk(let name, _, let remaining):
             "could not renew lease '\(name)', which is held for another \(remaining); trying again"

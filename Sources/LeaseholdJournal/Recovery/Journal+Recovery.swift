@@ -123,8 +123,8 @@ extension Journal {
         var size = configuration.segmentBytes(holding: segment.end - JournalFormat.segmentHeaderBytes)
         do throws(JournalError) { try writeCopy(copy, of: segment, size: size, on: &disk) } catch {
             guard case .disk(let failure, _, _) = error, failure.reason == .outOfSpace else { throw error }
-            // A full disk must not keep a node from starting and voting.
-            try disk.journalRemove(copy)
+            // A full disk must not keep a node from starting and voting. Without a free inode, there is no copy.
+            try? disk.journalRemove(copy)
             size = min(size, JournalFormat.aligned(segment.end + minFreeSegmentBytes))
             try writeCopy(copy, of: segment, size: size, on: &disk)
         }

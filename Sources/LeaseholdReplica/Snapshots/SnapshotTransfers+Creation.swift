@@ -79,7 +79,7 @@ extension SnapshotTransfers {
     mutating func handleFailure(
         _ failure: JournalFailure, _ machine: inout StateMachine, now: MonotonicTime, _ output: inout TurnOutput
     ) {
-        output.log(.warning, "snapshot_failed", failure.description)
+        if failureLog.allow(now: now) { output.log(.warning, "snapshot_failed", failure.description) }
         abandonCreation(&machine, &output)
         incoming.abandon()
         creation.recordFailure(now: now)

@@ -13,6 +13,8 @@ struct SnapshotTransfers: Sendable {
     var downloads = SnapshotDownloads()
     /// The snapshot from the leader.
     var incoming = IncomingSnapshotState()
+    /// A leader sends its snapshot again at once.
+    var failureLog = Throttle(interval: .seconds(10))
     /// The bytes of the own snapshot that are written in one turn.
     var writtenBytes: [UInt8] = []
     let configuration: ReplicaConfiguration

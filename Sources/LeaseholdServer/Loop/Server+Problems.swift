@@ -12,7 +12,7 @@ extension Server {
             problems.append(Problem(code, cause, next: next))
         }
         if let cause = files.directory.shortage(for: replica.configuration) {
-            add(.diskLow, cause, next: "free some space")
+            add(.diskLow, cause, next: "free some space, or delete files of others")
         }
         if let file = files.directory.missingFile {
             add(

@@ -12,7 +12,8 @@ package enum DirectoryLockError: Error, Hashable, Sendable, CustomStringConverti
     package var description: String {
         switch self {
         case .alreadyLocked(let directory): "\(directory) is in use by another process"
-        case .failed(let directory, let error): "cannot lock \(directory): \(error)"
+        case .failed(let directory, let error):
+            "cannot lock \(directory) with its file \(directory)/lock: \(error); the node's user must own the directory and all its files"
         }
     }
 }

@@ -41,7 +41,8 @@ struct SlowDiskTests {
         #expect(world.run(for: .milliseconds(50)) { client.probe?.isFinished == true })
         #expect(client.probe?.failure == nil && leader.replica?.isLeader == true)
         #expect(world.run(for: .seconds(3)) { world.nodes.contains { $0 !== leader && $0.replica?.isLeader == true } })
-        #expect(world.logLines.count { $0.contains("disk_slow") } == 1 && world.violations == [])
+        world.run(for: .seconds(3))
+        #expect(world.logLines.count { $0.contains("warning disk_slow") } == 1 && world.violations == [])
     }
 
     /// A slow leader transfers to the fast node, which then stays.

@@ -34,7 +34,8 @@ extension LeaseClient {
                 if isDraining { throw .notDone(.stopped) }
                 let delay = Duration(retry.time - now)
                 if retry.isReported {
-                    thread.callbackQueue.warn(ofFailedAcquire: options.name, error, retryAfter: delay, now: now)
+                    thread.callbackQueue.warn(
+                        ofFailedAcquire: options.name, error, retryAfter: delay, isRare: true, now: now)
                 }
                 guard (try? await thread.pause(for: delay)) != nil else { throw .notDone(.cancelled) }
             }

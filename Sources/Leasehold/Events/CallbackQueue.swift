@@ -32,9 +32,15 @@ final class CallbackQueue: Sendable {
         if hasEventHandlers { notify(event) } else { standardError.enqueue(event) }
     }
 
-    /// Reports an acquire that will be repeated. Standard error gets only a few of them, however many calls wait.
-    func warn(ofFailedAcquire name: String, _ error: LeaseholdError, retryAfter delay: Duration, now: MonotonicTime) {
-        guard hasEventHandlers || failedAcquires.withLock({ $0.allow(error.errorCode, now: now) }) else { return }
+    /// Reports an acquire that will be repeated. Standard error gets only a few of them, however many calls wait, and so
+    /// do handlers during an outage.
+    /// - Parameter isRare: Whether the caller limits its reports itself.
+    func warn(
+        ofFailedAcquire name: String, _ error: LeaseholdError, retryAfter delay: Duration, isRare: Bool = false,
+        now: MonotonicTime
+    ) {
+        let isWanted = hasEventHandlers && (isRare || error.errorClass != .unavailable)
+        guard isWanted || failedAcquires.withLock({ $0.allow(error.errorCode, now: now) }) else { return }
         warn(.acquireFailed(name: name, error, retryAfter: delay))
     }
 

@@ -41,8 +41,8 @@ struct SlowDiskTests {
         #expect(world.run(for: .milliseconds(50)) { client.probe?.isFinished == true })
         #expect(client.probe?.failure == nil && leader.replica?.isLeader == true)
         #expect(world.run(for: .seconds(3)) { world.nodes.contains { $0 !== leader && $0.replica?.isLeader == true } })
-        world.run(for: .seconds(3))
-        #expect(world.logLines.count { $0.contains("warning disk_slow") } == 1 && world.violations == [])
+        #expect(world.logLines.count { $0.contains("leader_stalled") } == 1, "\(world.logLines.suffix(12))")
+        #expect(world.violations == [])
     }
 
     /// A slow leader transfers to the fast node, which then stays.

@@ -33,7 +33,7 @@ extension Replica {
         }
     }
 
-    /// Returns whether the proof of a client will soon end. The client is told once on each connection.
+    /// Returns whether the proof of a client will soon end. The client gets one warning on each connection.
     @discardableResult
     mutating func warnIfProofEnds(_ session: Session) -> Bool {
         let credential = session.credential.rawValue > 0 ? machine.credentials[session.credential] : nil

@@ -55,7 +55,7 @@ struct Session: Sendable {
     var pendingHandshake: PendingHandshake?
     /// When the certificate that identifies the client is valid.
     var validity: CertificateValidity?
-    /// Whether the client was told that its proof will soon end.
+    /// Whether the client has got the warning that its proof will soon end.
     var isWarned = false
     /// The IP address from which another node has connected, IPv6 in brackets.
     var sourceHost: String?

@@ -3,7 +3,7 @@ internal import LeaseholdWire
 
 /// Since when and why other nodes are not connected, and what this node has reported about outages.
 struct OutageMonitor: Sendable {
-    /// Whether the clients were told that this node lacks a leader.
+    /// Whether this node has announced to its clients that it lacks a leader.
     var isAnnounced = false
     /// One for each link.
     private(set) var peers: [PeerOutage] = []

@@ -19,7 +19,7 @@ package struct ClientTrouble: Hashable, Sendable {
             identity: identity, problem: Problem(.clientsRefused, "it refuses \(who): \(reason)", next: next))
     }
 
-    /// What the client itself is told.
+    /// The text for the log of the client.
     package var warning: String { "\(problem.cause); \(problem.nextStep)" }
 
     /// How long a connection with a proof that will soon end stays open. Only the next one can show a new proof.

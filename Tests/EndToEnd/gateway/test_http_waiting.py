@@ -215,7 +215,9 @@ def test_node_and_gateway_without_a_leader_are_not_ready_and_end_blocking_acquir
         for waiter in waiters:
             response = waiter.connection.getresponse()
             error = json.load(response)
-            assert (response.status, error["error"]) in ((503, "unreachable"), (503, "no_quorum"), (504, "outcome_unknown")), f"error: {error}"
+            assert (response.status, error["error"]) in ((503, "unreachable"), (503, "no_quorum"), (504, "outcome_unknown")), (
+                f"error: {error}"
+            )
         ended = boot_time() - began
         caller.get("/livez")
     wait_for(lambda: is_ready(True), 20, "the readiness after the outage", 0.1)

@@ -1,6 +1,7 @@
 package leasehold
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/http"
@@ -124,7 +125,7 @@ func (j *errorJSON) toError(status int) *Error {
 	err := &Error{
 		Code: j.Code, Message: j.Message, Name: j.Name, Reason: j.Reason, Holder: j.Holder,
 		Remaining: milliseconds(j.RemainingMS), Class: j.Class.orDefault(status), predecessor: j.Predecessor,
-		rank: max(rankNodeError, codeRanks[j.Code]),
+		rank: cmp.Or(codeRanks[j.Code], rankNodeError),
 	}
 	if j.Code == errAlreadyDone {
 		err.doneBy = &JobRun{j.Holder, j.Token, time.UnixMilli(j.GrantedAtMS), time.UnixMilli(j.EndedAtMS)}

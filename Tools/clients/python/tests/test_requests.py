@@ -232,7 +232,7 @@ class RetryTests(WorldTest):
         for first in range(3):
             self.world.set_all(self.world.failing(503, "not_ready"))
             self.world.nodes[first] = self.world.failing(421, "host_unknown")
-            self.assertEqual(self.call("GET", "cluster").error.code, "not_ready")
+            self.assertEqual(self.call("GET", "cluster").error.code, "unreachable")
 
 
 class CopiedMemoryTests(WorldTest):

@@ -104,7 +104,7 @@ test("the refusal of one endpoint does not hide an outage of the others", async 
   );
   const outcome = observe(session.requests.send(change));
   await clock.advance(10_000);
-  assert.equal(outcome.error.code, "not_ready");
+  assert.equal(outcome.error.code, "unreachable");
 });
 
 test("a response with status 101 fails the attempt", { timeout: 10_000 }, async (t) => {

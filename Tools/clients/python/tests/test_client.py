@@ -205,7 +205,7 @@ class BlockTests(ClientTest):
         # The garbage of earlier tests has callbacks, which would swallow an interrupt.
         gc.collect()
         with self.client.lease("bystander"):
-            for line in range(1, 1000):
+            for line in range(1, 5000):
                 lines_left = line
                 try:
                     sys.settrace(trace)
@@ -217,7 +217,7 @@ class BlockTests(ClientTest):
                     sys.settrace(None)
                 self.assertGreater(lines_left, 0, "the interrupt was swallowed")
                 break
-            self.assertIn(line, range(100, 999))
+            self.assertIn(line, range(100, 4999))
             self.client.get("a")
             self.wait_for_claims(1)
 

@@ -62,4 +62,35 @@ struct ClusterSurveyTests {
         harness.turn()
         #expect(harness.requests.map { $0.command?.kind } == [.renew])
     }
+
+    /// A fleet that starts must not cause more handshakes than it needs connections.
+    @Test(arguments: [["n2:7402", "n3:7403"], ["n2:7402"], []])
+    mutating func connectedMembersAreNotAsked(members: [String]) throws {
+        _ = try harness.acquire()
+        #expect(harness.dials.count == 1)
+        let connection = harness.accept("n1:7401")
+        harness.welcome(try #require(connection), node: 1, leader: 1, connectedMembers: members)
+        #expect(harness.dials.count == 3 - members.count && harness.requests.count == (members.count == 2 ? 1 : 0))
+    }
+
+    @Test mutating func outdatedHelloReplacesNoProbe() throws {
+        _ = try harness.core.renew([Renewal(claimID: ClaimID(10), name: "jobs/b")], now: harness.now)
+        harness.turn()
+        let connection = harness.accept("n1:7401")
+        harness.welcome(try #require(connection), node: 1, leader: 1, connectedMembers: ["n2:7402", "n3:7403"])
+        harness.answer(try #require(harness.takeRequests().first), .renewed, statuses: [.unknown])
+        harness.run(.seconds(2))
+        _ = try harness.acquire()
+        #expect(harness.dials.count == 3 && harness.requests.isEmpty)
+    }
+
+    @Test mutating func probesGetTheTimeOfTheFirstDialToo() throws {
+        _ = try harness.acquire()
+        harness.run(.milliseconds(40))
+        try answer("n1:7401")
+        harness.run(.milliseconds(139))
+        #expect(harness.requests.isEmpty)
+        harness.run(.milliseconds(1))
+        #expect(harness.requests.count == 1)
+    }
 }

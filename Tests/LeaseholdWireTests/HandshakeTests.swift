@@ -77,6 +77,8 @@ struct HandshakeTests {
     @Test func serverHelloRoundTrips() throws {
         for welcome in Self.welcomes {
             var frame: [UInt8] = []
+            var welcome = welcome
+            if welcome.leader.node != nil { welcome.connectedMembers = ["a:7401", "b:7401"] }
             welcome.encodeFrame(into: &frame)
             let body = try body(of: frame, .serverHello)
             let decoded = try ServerHello(decoding: body.span.bytes)

@@ -5,6 +5,9 @@ internal import LeaseholdWire
 ///
 /// A client stays with the first cluster that it reaches. If its endpoints belong to several, clients would spread over
 /// them, and each cluster would grant the same lease. The survey has connections of its own, which end with the hello.
+///
+/// It begins when the client has reached a cluster with a leader, and skips the members to which that node is connected.
+/// So it normally needs no connection. Otherwise a fleet that starts would double its TLS handshakes.
 package struct ClusterSurvey: Sendable {
     private struct Probe: Sendable {
         let id: EndpointID
@@ -15,21 +18,25 @@ package struct ClusterSurvey: Sendable {
     private struct Round: Sendable {
         let startedAt: MonotonicTime
         /// When the open probes are given up.
-        var endsAt: MonotonicTime
+        let endsAt: MonotonicTime
         /// The addresses that were dialed.
         var asked: [String] = []
         /// The nodes that know a leader.
         var clusters: [(address: String, cluster: ClusterID)] = []
-        var probeCount = 0
-        /// Whether the client's own cluster has had a leader during this round.
-        var hasRoute = false
     }
 
-    /// How long other endpoints may take after the first answer.
+    /// The latest hello on one of the client's own connections.
+    private struct Welcome: Sendable {
+        var connectedMembers: [String] = []
+        var receivedAt = MonotonicTime.zero
+        var dialDuration = Nanoseconds.zero
+    }
+
+    /// How much longer than the client's own dial a probe may take.
     package static var timeout: Nanoseconds { .milliseconds(100) }
-    /// How long all may take without any answer.
-    private static var silenceTimeout: Nanoseconds { .seconds(1) }
-    /// After this time, a round that has not passed is repeated.
+    /// How long a round takes at most.
+    private static var maxDuration: Nanoseconds { .seconds(1) }
+    /// After this time, a round that has not passed is repeated, and a hello is outdated.
     private static var lifetime: Nanoseconds { .seconds(2) }
     /// Tells the dials of a survey from those of the endpoints.
     private static var slot: UInt32 { .max }
@@ -44,6 +51,7 @@ package struct ClusterSurvey: Sendable {
     var isWanted = false
     /// The addresses behind names that have several.
     var addresses: [String] = []
+    private var welcome = Welcome()
     private var round: Round?
     private var probes: [Probe] = []
     private var dialCount: UInt32 = 0
@@ -58,51 +66,38 @@ package struct ClusterSurvey: Sendable {
 
     // MARK: Rounds
 
-    /// Begins a round if an acquire waits, dials the addresses that are new, and gives up those that are late.
-    mutating func maintain(_ pool: borrowing ConnectionPool, _ context: inout ClientContext) {
-        if let round, context.now >= round.endsAt || hasPassed { return closeProbes(&context) }
-        guard isWanted, !hasPassed else { return }
-        var current = round ?? Round(startedAt: context.now, endsAt: context.now + Self.silenceTimeout)
-        // The client's own dial may become its connection. Once it has one, only that needs no probe.
-        let hasRoute = pool.hasRoute(now: context.now)
-        let own = pool.endpoints.filter { hasRoute ? $0.openConnection != nil : !$0.isIdle }.map(\.address)
-        for address in pool.configuration.endpoints + addresses
-        where !current.asked.contains(address) && !own.contains(address) && current.asked.count < ClientLimits.endpoints
-        {
-            dialCount &+= 1
-            let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount), address: address)
-            probes.append(probe)
-            current.asked.append(address)
-            current.probeCount += 1
-            context.effects.append(.dial(probe.id, address: address))
-        }
-        round = current
+    /// Records the hello of a node of the client's cluster.
+    mutating func record(_ hello: ServerHello, dialedAt: MonotonicTime, now: MonotonicTime) {
+        guard !hasPassed else { return }
+        welcome = Welcome(connectedMembers: hello.connectedMembers, receivedAt: now, dialDuration: now - dialedAt)
     }
 
     /// Decides whether an acquire may be sent to the client's cluster, which has a leader.
     /// - Returns: Nil while answers are missing.
     mutating func verdict(for own: ClusterID, _ pool: borrowing ConnectionPool, _ context: inout ClientContext) -> Bool?
     {
-        if let round {
-            // Probes that have ended before any answer may have met an outage, and show nothing.
-            let isBlind = !round.hasRoute && round.clusters.isEmpty && probes.count < round.probeCount
-            if isBlind || probes.isEmpty && context.now - round.startedAt >= Self.lifetime {
-                closeProbes(&context)
-                self.round = nil
-            }
-        }
-        maintain(pool, &context)
-        round?.hasRoute = true
-        recordAnswer(now: context.now)
-        guard probes.isEmpty, let round else { return nil }
+        let now = context.now
+        if deadline <= now { closeProbes(&context) }
+        if let round, probes.isEmpty, now - round.startedAt >= Self.lifetime { self.round = nil }
         let connected = pool.endpoints.filter { $0.openConnection != nil }.map(\.address)
-        conflict = Refusal(mixing: [(connected.joined(separator: ", "), own)] + round.clusters)
-        (isWanted, hasPassed) = (false, round.clusters.allSatisfy { $0.cluster == own })
+        let known = connected + (now - welcome.receivedAt < Self.lifetime ? welcome.connectedMembers : [])
+        var current =
+            round ?? Round(startedAt: now, endsAt: now + min(welcome.dialDuration + Self.timeout, Self.maxDuration))
+        for address in pool.configuration.endpoints + addresses
+        where now < current.endsAt && current.asked.count < ClientLimits.endpoints
+            && !current.asked.contains(address) && !known.contains(address)
+        {
+            dialCount &+= 1
+            let probe = Probe(id: EndpointID(slot: Self.slot, dial: dialCount), address: address)
+            probes.append(probe)
+            current.asked.append(address)
+            context.effects.append(.dial(probe.id, address: address))
+        }
+        round = current
+        guard probes.isEmpty else { return nil }
+        conflict = Refusal(mixing: [(connected.joined(separator: ", "), own)] + current.clusters)
+        (isWanted, hasPassed) = (false, current.clusters.allSatisfy { $0.cluster == own })
         return hasPassed
-    }
-
-    private mutating func recordAnswer(now: MonotonicTime) {
-        if let end = round?.endsAt { round?.endsAt = min(end, now + Self.timeout) }
     }
 
     mutating func closeProbes(_ context: inout ClientContext) {
@@ -144,7 +139,6 @@ package struct ClusterSurvey: Sendable {
             guard header.kind == .serverHello, let hello = try? ServerHello(decoding: bytes.extracting(body)) else {
                 break
             }
-            recordAnswer(now: context.now)
             if hello.leader.node != nil, let probe = probes.first(where: { $0.connection == connection }) {
                 round?.clusters.append((probe.address, hello.cluster))
             }

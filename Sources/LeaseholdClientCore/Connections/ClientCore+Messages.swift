@@ -81,6 +81,7 @@ extension ClientCore {
             connections.recordCluster(welcome.cluster, of: index, isOwn: false, now: context.now)
             return
         }
+        survey.record(welcome, dialedAt: connections.endpoints[index].dialedAt, now: context.now)
         connections.open(index, connection, welcome, now: context.now)
         refusals.recordAcceptance(by: index)
         warning = nil

@@ -96,7 +96,7 @@ struct ConnectionPool: Sendable {
     mutating func dial(_ index: Int, _ context: inout ClientContext) {
         guard endpoints[index].isIdle else { return }
         context.counts.dials += 1
-        endpoints[index].dialTimeout = dialTiming.timeout
+        (endpoints[index].dialedAt, endpoints[index].dialTimeout) = (context.now, dialTiming.timeout)
         endpoints[index].dialGeneration &+= 1
         endpoints[index].state = .dialing(since: context.now)
         context.effects.append(.dial(dialID(index), address: endpoints[index].address))

@@ -86,8 +86,6 @@ package struct ClientCore: Sendable {
         if hasOutageReport { failRequestsInOutage() }
         sendRequests()
         maintainQuietConnections()
-        // After the client's own first dial, whose endpoint needs no second connection.
-        if survey.isWanted { survey.maintain(connections, &context) }
         let handledUntil = watchBacklog.first?.arrival.time ?? context.now
         if let endpoint = watches.maintain(handledUntil: handledUntil, &connections, &context) {
             disconnect(endpoint, at: context.now)

@@ -52,6 +52,8 @@ extension Replica {
                 shortestTTL: machine.settings.ttlMinimum, longestTTL: machine.settings.ttlMaximum),
             logTime: appliedLogTime, leader: leaderHint, identity: session.identity.description)
         serverHello.predecessor = raft.membership.predecessor ?? .uninitialized
+        serverHello.connectedMembers =
+            raft.membership.members.filter { peers.connection(to: $0.id) != nil }.map(\.clientAddress)
         output.send(to: connection) { serverHello.encodeFrame(into: &$0) }
         warnIfProofEnds(session)
     }

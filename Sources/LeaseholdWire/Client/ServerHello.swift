@@ -84,6 +84,8 @@ package struct ServerHello: Hashable, Sendable {
     package var identity: String
     /// The cluster from whose backup this one was restored, or uninitialized.
     package var predecessor = ClusterID.uninitialized
+    /// The client addresses of the other members to which the node is connected. At most 255.
+    package var connectedMembers: [String] = []
 
     package init(
         protocolVersion: UInt16 = ProtocolRange.current.newest, cluster: ClusterID,
@@ -117,6 +119,8 @@ package struct ServerHello: Hashable, Sendable {
         leader.encode(into: &bytes)
         bytes.append(shortText: identity)
         bytes.append(cluster: predecessor)
+        bytes.append(UInt8(connectedMembers.count))
+        for address in connectedMembers { bytes.append(shortText: address) }
         bytes.appendNoOptionalFields()
         FrameWriter.finish(at: start, in: &bytes)
     }
@@ -140,6 +144,9 @@ package struct ServerHello: Hashable, Sendable {
         leader = try LeaderHint(decoding: &reader)
         identity = try reader.shortText(upTo: Identity.maxBytes)
         predecessor = try reader.cluster()
+        for _ in 0..<(try reader.byte()) {
+            connectedMembers.append(try reader.shortText(upTo: WireLimits.addressBytes))
+        }
         try reader.skipOptionalFields()
         try reader.expectEnd()
     }

@@ -171,13 +171,14 @@ struct ClientHarness {
     mutating func welcome(
         _ connection: ConnectionID, node: UInt64, leader: UInt64?, term: UInt64 = 1,
         cluster: ClusterID = ClientHarness.cluster, predecessor: ClusterID = .uninitialized,
-        validityRule: ValidityRule = ValidityRule(), logTime: LogTime = LogTime(5_000), identity: String = ""
+        validityRule: ValidityRule = ValidityRule(), logTime: LogTime = LogTime(5_000), identity: String = "",
+        connectedMembers: [String] = []
     ) {
         var bytes: [UInt8] = []
         var hello = ServerHello(
             cluster: cluster, node: NodeID(node), validityRule: validityRule, logTime: logTime,
             leader: ClientHarness.hint(leader, term), identity: identity)
-        hello.predecessor = predecessor
+        (hello.predecessor, hello.connectedMembers) = (predecessor, connectedMembers)
         hello.encodeFrame(into: &bytes)
         receive(connection, bytes)
     }

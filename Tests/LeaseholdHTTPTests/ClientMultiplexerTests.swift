@@ -11,7 +11,7 @@ struct ClientMultiplexerTests {
     private struct Scene {
         typealias Frame = (channel: UInt64?, kind: FrameKind, body: [UInt8])
 
-        var clients = ClientMultiplexer(endpoints: ["node:1"])
+        var clients = ClientMultiplexer(endpoints: ["node:1"], watchedBytesPerTurn: 1)
         var now = MonotonicTime(1_000_000_000)
         var connection = ConnectionID(slot: 0, generation: 1)
         var leader = LeaderHint(node: NodeID(1), clientAddress: "node:1", term: Term(1))
@@ -111,6 +111,51 @@ struct ClientMultiplexerTests {
         try scene.turn()
         #expect(scene.clients.usedClients == [7] && scene.closeCount == 0)
         #expect(scene.clients.cores.indices.filter { scene.clients.cores[$0].identityRefusal != nil } == [7])
+    }
+
+    @Test func identitiesShareOneBudgetForEventsInRoundRobinOrder() throws {
+        var scene = try Scene(identities: 3)
+        for _ in 0..<3 { try scene.answer() }
+        for client in 1...3 {
+            _ = try scene.clients.cores[client].watch(.prefix("a"), now: scene.now)
+            scene.clients.scheduleTurn(of: client)
+        }
+        try scene.turn()
+        for frame in scene.frames where frame.kind == .request {
+            let request = try ClientRequestView(decoding: frame.body.span.bytes)
+            guard request.operation == .watch else { continue }
+            let header = ResponseHeader(
+                correlation: request.correlation, logTime: .zero, minRenewalInterval: .zero, kind: .watchStarted)
+            scene.send(on: frame.channel) {
+                WatchStartedResponse(topic: 4, position: .end(of: LogIndex(10))).encodeFrame(header, into: &$0)
+            }
+        }
+        for client in 1...3 {
+            for index in [LogIndex(11), LogIndex(12)] {
+                scene.send(on: scene.channels[client]) { $0 += Self.frameWithOneEvent(at: index) }
+            }
+        }
+        for client in [1, 2, 3, 1, 2, 3] {
+            #expect(scene.clients.deadline == .zero)
+            try scene.turn()
+            let served = scene.clients.events.filter {
+                if case .watchUpdated(_, .events) = $0.effect { true } else { false }
+            }
+            #expect(served.map(\.client) == [client])
+        }
+        #expect(scene.clients.deadline > scene.now)
+    }
+
+    private static func frameWithOneEvent(at index: LogIndex) -> [UInt8] {
+        var bytes: [UInt8] = []
+        let start = WatchedEvents.beginFrame(topic: 4, after: .end(of: index.previous), in: &bytes)
+        let name = Array("a".utf8)
+        WatchedEvent.encode(
+            .granted, claim: ClaimID(1), token: FencingToken(1), name: name.span.bytes, holder: name.span.bytes,
+            value: RawSpan(),
+            note: nil, at: EventPosition(index: index, ordinal: 0), wallTime: .zero, into: &bytes)
+        WatchedEvents.finishFrame(at: start, through: .end(of: index), in: &bytes)
+        return bytes
     }
 
     @Test func refusalOfTheGatewayIsNoRefusalOfItsCallers() throws {

@@ -67,7 +67,9 @@ final class SimulatedGateway: SimulatedProcess, GatewayDriver {
         (settings.isInNode, settings.isDirect) = (node != nil, world.plan.http?.hasProxies == false)
         let client = settings.makeClient(
             instance: randomSource.next() >> 1 | 1, seed: randomSource.next(), now: reading(at: world.now).monotonic)
-        clients = ClientMultiplexer(endpoints: settings.endpoints)
+        clients = ClientMultiplexer(
+            endpoints: settings.endpoints,
+            watchedBytesPerTurn: processIndex % 3 == 0 ? 1 : HTTPLimits.watchedBytesPerTurn)
         gateway = GatewayCore(settings, client: client, driver: self)
         world.scheduleTurn(self)
     }

@@ -51,8 +51,8 @@ package struct ClientConfiguration: Sendable {
     /// Whether a node counts as lagging while it is behind the position at which a watch has started. A client that
     /// watches for several callers must not assume that: one position from the future would affect all watches.
     package var trustsWatchPositions = true
-    /// After this many bytes of events for all watches together, further frames wait for the next turn. At least 1.
-    /// With a limit, the driver must read its sockets in every turn.
+    /// After this many bytes of events for all watches together, further frames wait for the next turn. With a limit,
+    /// the driver must read its sockets in every turn. With 0, it must call ``ClientCore/deliverWatchEvents(atMost:now:)``.
     package var watchedBytesPerTurn = Int.max
 
     /// Creates a configuration with default values for everything but the endpoints.

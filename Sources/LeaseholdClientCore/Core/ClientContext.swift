@@ -18,8 +18,8 @@ package struct ClientContext: Sendable {
     package internal(set) var renewedClaims: [RenewedClaim] = []
     /// The events that ``WatchUpdate/events(_:)`` refers to.
     var watchedEvents: [WatchedEvent] = []
-    /// The bytes that were read for these events.
-    var watchedBytes = 0
+    /// How many more bytes of events this turn may read. The last frame can exceed it.
+    var watchAllowance = 0
     /// The acquires in ``effects`` that have failed after their claim had been queued.
     var failedWaiters: Set<RequestHandle> = []
 
@@ -44,7 +44,6 @@ package struct ClientContext: Sendable {
         outgoing.removeAll(keepingCapacity: true)
         renewedClaims.removeAll(keepingCapacity: true)
         watchedEvents.removeAll(keepingCapacity: true)
-        watchedBytes = 0
         if !failedWaiters.isEmpty { failedWaiters.removeAll() }
     }
 

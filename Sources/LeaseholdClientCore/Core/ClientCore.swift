@@ -60,6 +60,7 @@ package struct ClientCore: Sendable {
         self.configuration = configuration
         self.instance = instance
         context = ClientContext(seed: seed, now: now)
+        context.watchAllowance = configuration.watchedBytesPerTurn
         cluster = ClusterView(configuration)
         survey = ClusterSurvey(configuration)
         connections = ConnectionPool(configuration, instance: instance, &context.random)
@@ -95,7 +96,7 @@ package struct ClientCore: Sendable {
     }
 
     private var nextDeadline: MonotonicTime {
-        guard watchBacklog.isEmpty else { return context.now }
+        if hasWatchBacklog, configuration.watchedBytesPerTurn > 0 { return context.now }
         var next = Swift.min(requests.nextDeadline, leases.nextDeadline, survey.deadline)
         if hasWork {
             let hasReadyRequests = requests.hasReadyRequests
@@ -127,6 +128,7 @@ package struct ClientCore: Sendable {
     /// Forgets the effects that the driver has performed, and keeps the memory.
     package mutating func clearEffects() {
         context.clearOutput()
+        context.watchAllowance = configuration.watchedBytesPerTurn
         connections.finishSends()
     }
 

@@ -1,4 +1,4 @@
-import LeaseholdBase
+package import LeaseholdBase
 import LeaseholdWire
 
 /// The frames for watches that did not fit into their turn, oldest first.
@@ -46,6 +46,18 @@ extension ClientCore {
         if watchBacklog.isEmpty, try handleWatchFrame(body, arrival) { return }
         context.marks.hit(.watchFrameDeferred)
         try watchBacklog.append(body, arrival)
+    }
+
+    /// Whether events wait for a later turn.
+    package var hasWatchBacklog: Bool { !watchBacklog.isEmpty }
+
+    /// Delivers waiting events, for a driver that shares one budget among many clients. End the turn afterwards.
+    /// - Returns: The bytes that were read. The last frame can exceed the limit.
+    package mutating func deliverWatchEvents(atMost limit: Int, now: MonotonicTime) -> Int {
+        advance(to: now)
+        context.watchAllowance = limit
+        handleWatchBacklog()
+        return limit - exchange(&context.watchAllowance, with: 0)
     }
 
     /// Handles the waiting frames that fit into this turn. Discards those of closed connections.

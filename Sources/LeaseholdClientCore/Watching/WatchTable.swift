@@ -297,8 +297,8 @@ struct WatchTable: Sendable {
             guard let watch = watches[slot], watch.state == .served(topic: events.topic),
                 let position = watch.position, events.from <= position, position < events.through
             else { continue }
-            guard context.watchedBytes < configuration.watchedBytesPerTurn else { return false }
-            context.watchedBytes += events.bytes.byteCount
+            guard context.watchAllowance > 0 else { return false }
+            context.watchAllowance -= events.bytes.byteCount
             let start = context.watchedEvents.count
             try events.forEach(after: position) { context.watchedEvents.append($0) }
             watches[slot]?.position = events.through

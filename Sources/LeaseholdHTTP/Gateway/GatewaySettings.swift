@@ -30,8 +30,8 @@ package struct GatewaySettings: Sendable {
         var client = ClientConfiguration(endpoints: endpoints)
         client.requestTimeout = requestTimeout
         client.trustsWatchPositions = false
-        // Events can grow sixfold in JSON, and others need the thread too.
-        client.watchedBytesPerTurn = HTTPLimits.workPerTurn / 8
+        // The multiplexer has one budget for all clients.
+        client.watchedBytesPerTurn = 0
         client.prefersLeader = true
         client.surveysEndpoints = true
         client.failsDuringOutage = true

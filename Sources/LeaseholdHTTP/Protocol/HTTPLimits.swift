@@ -35,6 +35,9 @@ package enum HTTPLimits {
     /// The work of one turn, in bytes that are parsed or written: 20 ms with the most expensive input. Further requests
     /// wait.
     package static let workPerTurn = 256 << 10
+    /// The bytes of events that one turn reads for the watches of all callers. They can grow sixfold in JSON. Further
+    /// events wait.
+    package static let watchedBytesPerTurn = workPerTurn / 8
     /// The work of a step of a connection, beside its bytes.
     package static let workPerStep = 256
     /// The time from the first byte of a request to its last (``HTTPStatus/requestTimeout``).

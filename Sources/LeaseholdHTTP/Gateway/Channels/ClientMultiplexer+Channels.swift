@@ -160,7 +160,7 @@ extension ClientMultiplexer {
     /// Passes whole frames to the client of a channel.
     private mutating func deliver(_ frames: RawSpan, toChannel slot: Int, _ now: MonotonicTime) {
         _ = cores[channels[slot].client].received(channels[slot].id, frames, now: now)
-        schedule.schedule(channels[slot].client)
+        scheduleAfterInput(channels[slot].client)
     }
 
     // MARK: Frames from nodes

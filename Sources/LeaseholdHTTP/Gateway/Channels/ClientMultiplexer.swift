@@ -33,6 +33,8 @@ package struct ClientMultiplexer {
         let generation: Int
         /// How many effects of the core have been performed in this turn.
         var performedEffects = 0
+        /// Whether the client is in the queue of those whose events wait.
+        var isWatchQueued = false
     }
 
     struct Channel {
@@ -79,9 +81,16 @@ package struct ClientMultiplexer {
     package var surveyAddresses: [String] = []
     private var ownDials: [(tag: UInt64, endpoint: EndpointID)] = []
     private var ownConnections: [ConnectionID] = []
+    /// The clients whose events wait, the next one first.
+    private var watchQueue = Deque<Int>()
+    private let watchedBytesPerTurn: Int
+    /// How many more bytes of events this turn may read.
+    private var watchAllowance = 0
     private static var own: Int { GatewayCore.ownClient }
 
-    package init(endpoints: [String]) { self.endpoints = endpoints }
+    package init(endpoints: [String], watchedBytesPerTurn: Int = HTTPLimits.watchedBytesPerTurn) {
+        (self.endpoints, self.watchedBytesPerTurn) = (endpoints, watchedBytesPerTurn)
+    }
 
     // MARK: Clients
 
@@ -90,8 +99,9 @@ package struct ClientMultiplexer {
     package mutating func start(_ core: ClientCore, at index: Int, as proof: IdentityProof?) {
         precondition((proof == nil) == (index == Self.own), "no caller gets the identity of the gateway")
         if index < cores.count {
-            let generation = clients[index].generation + 1
-            (cores[index], clients[index]) = (core, Client(proof: proof, generation: generation))
+            let old = clients[index]
+            cores[index] = core
+            clients[index] = Client(proof: proof, generation: old.generation + 1, isWatchQueued: old.isWatchQueued)
         } else {
             cores.append(core)
             clients.append(Client(proof: proof, generation: 0))
@@ -106,12 +116,14 @@ package struct ClientMultiplexer {
 
     /// When ``run(now:hasPolled:)`` is due.
     package var deadline: MonotonicTime {
-        carriers.indices.reduce(schedule.deadline) { min($0, carriers[$1].deadline) }
+        guard watchQueue.isEmpty else { return .zero }
+        return carriers.indices.reduce(schedule.deadline) { min($0, carriers[$1].deadline) }
     }
 
     /// Forgets the events of the last turn.
     package mutating func beginTurn(now: MonotonicTime) {
         events.removeAll(keepingCapacity: true)
+        watchAllowance = watchedBytesPerTurn
         for client in usedClients {
             // Calls since the last turn may have had effects at once, for example an abandoned request.
             performEffects(of: client, now)
@@ -127,6 +139,7 @@ package struct ClientMultiplexer {
     /// - Parameter nonce: Draws a number for ``ClientCore/setNonce(_:)``.
     package mutating func run(now: MonotonicTime, hasPolled: Bool, nonce: () -> UInt64 = { 0 }) {
         schedule.scheduleDue(now: now)
+        deliverWatchEvents(now)
         // The second pass sends the hellos of the channels that the first one has asked for.
         for _ in 0..<2 {
             while let client = schedule.takeNext() {
@@ -140,6 +153,22 @@ package struct ClientMultiplexer {
             }
             for carrier in carriers.indices { maintain(carrier, now, hasPolled: hasPolled) }
         }
+    }
+
+    /// Spends the budget of the turn on the clients whose events wait, in round-robin order.
+    private mutating func deliverWatchEvents(_ now: MonotonicTime) {
+        while watchAllowance > 0, let client = watchQueue.popFirst() {
+            watchAllowance -= cores[client].deliverWatchEvents(atMost: watchAllowance, now: now)
+            clients[client].isWatchQueued = false
+            scheduleAfterInput(client)
+        }
+    }
+
+    /// Lets a client that has handled input take part in the turn, and queues it if some of its events wait.
+    mutating func scheduleAfterInput(_ client: Int) {
+        schedule.schedule(client)
+        guard cores[client].hasWatchBacklog, !exchange(&clients[client].isWatchQueued, with: true) else { return }
+        watchQueue.append(client)
     }
 
     /// Forgets the effects that the driver has performed.
@@ -220,7 +249,7 @@ package struct ClientMultiplexer {
     /// Reports the bytes of a connection that were not consumed before, and returns how many are consumed now.
     package mutating func received(_ connection: ConnectionID, _ bytes: RawSpan, now: MonotonicTime) -> Int {
         if let carrier = carrier(using: connection) { return receive(bytes, on: carrier, now) }
-        schedule.schedule(Self.own)
+        defer { scheduleAfterInput(Self.own) }
         return cores[Self.own].received(connection, bytes, now: now)
     }
 

@@ -27,14 +27,14 @@ struct CallDriver {
     }
 
     /// Begins the call of a request such as `GET /v1/kv/a`.
-    init(_ line: String, _ body: String = "") throws {
+    init(_ line: String, _ body: String = "", context: CallContext = context) throws {
         var parser = HTTPRequestParser()
         let text = "\(line) HTTP/1.1\r\nHost: localhost\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)"
         guard case .request(let request) = parser.parse(Array(text.utf8).span.bytes).progress else {
             throw HTTPError(.internal, "the request is not valid")
         }
         let routed = try RoutedRequest(request, caller: "10.0.0.7:5")
-        self.init(routed.makeCall(Self.context), interface: HTTPInterface(request))
+        self.init(routed.makeCall(context), interface: HTTPInterface(request))
     }
 
     var status: Int? { response?.status.rawValue }

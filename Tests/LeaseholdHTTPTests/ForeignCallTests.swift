@@ -48,6 +48,42 @@ import Testing
         #expect(driver.status == 504 && driver.call.channel.pending.isEmpty)
     }
 
+    /// Creates a lease, and begins to replace it over the same connection.
+    private func beginRenewal(version: Int = 10, holder: String = "one", query: String = "") throws -> CallDriver {
+        var first = try CallDriver(Self.create, Self.lease)
+        first.answer([])
+        first.answer(Self.granted, after: .zero)
+        let body = """
+            {"metadata": {"name": "a", "resourceVersion": "\(version)"}, "spec": {"holderIdentity": "\(holder)",
+            "leaseDurationSeconds": 10, "renewTime": "2026-01-01T00:00:00.000000Z"}}
+            """
+        return try CallDriver(
+            "PUT /apis/coordination.k8s.io/v1/namespaces/default/leases/a\(query)", body,
+            context: first.call.channel.context)
+    }
+
+    @Test func renewalOverTheSameConnectionNeedsNoRead() throws {
+        var driver = try beginRenewal()
+        driver.answer(Self.granted, after: .zero)
+        #expect(driver.status == 200 && driver.text.contains("fencing-token") && driver.text.contains("uid"))
+    }
+
+    @Test(arguments: [(11, "one", ""), (10, "two", ""), (10, "one", "?dryRun=All")])
+    func otherWritesBeginWithARead(version: Int, holder: String, query: String) throws {
+        var driver = try beginRenewal(version: version, holder: holder, query: query)
+        driver.answer([])
+        #expect(driver.status == 404)
+    }
+
+    @Test(arguments: [.versionMismatch(current: 12), .claimUnknown, .ended(.revoked)] as [LeaseError])
+    func refusedRenewalWithoutAReadBeginsAgain(error: LeaseError) throws {
+        var driver = try beginRenewal()
+        driver.answer(.done(.outcome(.refused(error))), after: .zero)
+        #expect(driver.status == nil)
+        driver.answer([])
+        #expect(driver.status == 404)
+    }
+
     @Test func deletedLeaseStaysWithItsHolder() throws {
         var driver = try CallDriver(Self.create, Self.lease)
         driver.answer([], holder: RecordPage.Holder(claimID: ClaimID(4), label: "two"))

@@ -69,6 +69,8 @@ package struct CallContext: Sendable {
     /// What holders of Kubernetes leases have written over the caller's connection. A call may change it. Nil if the
     /// connection may carry the requests of several clients.
     package var holderWrites: HolderWrites?
+    /// The last acquire or renewal of a Kubernetes lease over the caller's connection. A call may change it.
+    package var lastRenewal: LastRenewal?
     /// The ID under which the call sends its command, if the caller has chosen one.
     package var callerID: CallerRequestID?
 

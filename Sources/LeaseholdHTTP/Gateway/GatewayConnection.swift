@@ -38,6 +38,7 @@ struct GatewayConnection {
     var isRetired = false
     /// What holders of Kubernetes leases have written over this connection.
     var holderWrites = HolderWrites()
+    var lastRenewal: LastRenewal?
     var parser = HTTPRequestParser(reportsHeaders: true)
     /// The request that waits until its caller can be checked.
     var deferred: Request?

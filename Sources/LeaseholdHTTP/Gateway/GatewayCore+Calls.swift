@@ -20,8 +20,9 @@ extension GatewayCore {
             timeout: settings.requestTimeout)
 
         context.wallTime = driver.wallTime
-        if case .kubernetes(.write) = request, isOfOneClient(http) {
-            context.holderWrites = connections[id.slot].holderWrites
+        if case .kubernetes(.write) = request {
+            context.lastRenewal = connections[id.slot].lastRenewal
+            if isOfOneClient(http) { context.holderWrites = connections[id.slot].holderWrites }
         }
         if request.needsNonce { context.nonce = UInt128(try driver.drawBits()) << 64 | UInt128(try driver.drawBits()) }
         if request.usesWatch { try reserve(1, of: .streams, for: id) }
@@ -143,6 +144,7 @@ extension GatewayCore {
         if let watch = call.channel.watch { clients[client].forget(watch) }
         call.channel.close(&driver[client], now: now)
         if let writes = call.channel.context.holderWrites { connections[id.slot].holderWrites = writes }
+        if let renewal = call.channel.context.lastRenewal { connections[id.slot].lastRenewal = renewal }
         if call.channel.isBlocking { blockingCount -= 1 }
         release(.streams, of: id)
         release(.lists, of: id)

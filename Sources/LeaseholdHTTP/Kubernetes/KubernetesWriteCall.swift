@@ -27,8 +27,27 @@ package struct HolderWrites: Sendable {
     }
 }
 
+/// What the last successful acquire or renewal over one HTTP connection has left.
+///
+/// With it, the next renewal needs no read. It is only a guess, and says nothing about the caller: the write names the
+/// version and the claim, and the cluster refuses it if the record has changed or the claim has ended. Otherwise a read
+/// would have led to the same write.
+package final class LastRenewal: Sendable {
+    fileprivate let version: UInt64
+    fileprivate let claim: ClaimID
+    fileprivate let holder: String
+    fileprivate let uid: String
+    fileprivate let createdAt: MicroTime?
+    fileprivate let renewTime: MicroTime?
+
+    fileprivate init(_ object: LeaseObject, version: UInt64, claim: ClaimID) {
+        (self.version, self.claim, holder, uid) = (version, claim, object.holder, object.uid)
+        (createdAt, renewTime) = (object.createdAt, object.renewTime)
+    }
+}
+
 /// Creates, changes or deletes an object: reads it with its claim, decides, and writes both in one entry if the version
-/// is still the same.
+/// is still the same. A renewal that follows a ``LastRenewal`` skips the read.
 struct KubernetesWriteCall: HTTPCall {
     var channel: CallChannel
     private let request: ObjectWrite
@@ -48,7 +67,9 @@ struct KubernetesWriteCall: HTTPCall {
     mutating func handle(_ event: CallEvent, _ core: inout ClientCore, now: MonotonicTime) throws(HTTPError) -> CallStep
     {
         switch (event, writing.take()) {
-        case (.begin, _): return try read(&core, now)
+        case (.begin, _):
+            guard let (write, object) = renewalWithoutRead() else { return try read(&core, now) }
+            return try send(write, object, &core, now)
         case (.result(let result), nil): return try decide(try channel.records(in: result).page, &core, now)
         case (.result(let result), let writing?): return try finish(writing.write, writing.object, result, &core, now)
         case (.watch, _), (.timer, _), (.leaderLost, _): return .wait
@@ -67,6 +88,23 @@ struct KubernetesWriteCall: HTTPCall {
     }
 
     // MARK: Deciding
+
+    /// The write, if the request only continues the last renewal of its connection.
+    private func renewalWithoutRead() -> (RecordWrite, LeaseObject)? {
+        guard case .replace(let new) = request.change, !request.isDryRun, let last = channel.context.lastRenewal,
+            new.resourceVersion == String(last.version), new.holder == last.holder, new.renewTime != last.renewTime,
+            let seconds = new.durationSeconds, var object = try? validated(new)
+        else { return nil }
+        (object.name, object.namespace, object.uid) = (name.name, name.namespace, last.uid)
+        object.createdAt = last.createdAt
+        let write = RecordWrite(
+            name: name.leaseName, content: object.content(hasClaim: true), version: last.version,
+            claim: .renew(last.claim, ttl: Self.ttl(forSeconds: seconds)))
+        return (write, object)
+    }
+
+    /// A claim lasts a tenth longer than the duration of its lease.
+    private static func ttl(forSeconds seconds: Int32) -> Nanoseconds { .milliseconds(Int64(seconds) * 1_100) }
 
     private mutating func decide(
         _ page: RecordPage, _ core: inout ClientCore, _ now: MonotonicTime
@@ -191,7 +229,7 @@ struct KubernetesWriteCall: HTTPCall {
             guard isNamed else { throw .conflict(name, "its holder needs spec.leaseDurationSeconds to take it back") }
             return .none
         }
-        let ttl = Nanoseconds.milliseconds(Int64(seconds) * 1_100)
+        let ttl = Self.ttl(forSeconds: seconds)
         return holder.map { .renew($0.claimID, ttl: ttl) } ?? .acquire(holder: object.holder, ttl: ttl)
     }
 
@@ -229,6 +267,8 @@ struct KubernetesWriteCall: HTTPCall {
         _ now: MonotonicTime
     ) throws(HTTPError) -> CallStep {
         switch result.refusal {
+        // The guess was wrong.
+        case _? where attempts == 0: return try read(&core, now)
         // The next attempt finds the conflict, or acquires the lease again.
         case .versionMismatch, .ended(.expired), .ended(.released): return try read(&core, now)
         case .held, .ended, .claimUnknown:
@@ -246,6 +286,7 @@ struct KubernetesWriteCall: HTTPCall {
             guard case .holding(let token, _) = status else { throw .conflict(name, "the lease was lost meanwhile") }
             object.token = token
             channel.context.holderWrites?.record(claim, renewTime: object.renewTime)
+            channel.context.lastRenewal = LastRenewal(object, version: version, claim: claim)
         }
         return .respond(response(to: write, object))
     }

@@ -28,20 +28,27 @@ package struct JournalConfiguration: Hashable, Sendable {
 
     /// How much of a snapshot is written and synced in one step, in bytes.
     package var snapshotStepBytes: Int
-    /// The maximum rate for writing snapshots, in bytes per second, so that they slow down neither batches nor clients.
-    /// The default of 16 MiB takes a tenth of a core. On a test machine with two cores and one disk for all nodes, four
-    /// times that rate delayed clients by 10 ms and more. The log usually grows more slowly, except with large values.
+    /// The maximum rate for writing periodic snapshots, in bytes per second. All nodes write them at the same time, and
+    /// nobody waits for them. So they must slow down neither batches nor clients. The log usually grows more slowly,
+    /// except with large values.
     package var snapshotBytesPerSecond: Int
+    /// The maximum rate for a snapshot that a backup or a leader waits for. Only one node writes it, and only one step
+    /// at a time, so a slow disk limits the rate by itself.
+    package var awaitedSnapshotBytesPerSecond: Int
     /// How much log before a snapshot is kept for followers that are slightly behind, in bytes.
     package var retainedTailBytes: Int
 
-    /// Derives all sizes from the disk budget. Segments have 64 MiB or an eighth of the budget, whichever is less. The
+    /// The size of a segment with a large budget. A node that starts after a crash writes its last segment again, and a
+    /// node with a full disk can use only the rest of that segment.
+    package static let defaultSegmentBytes = 16 << 20
+
+    /// Derives all sizes from the disk budget. Segments have 16 MiB or an eighth of the budget, whichever is less. The
     /// reserve is an eighth of the budget.
     /// - Parameter budgetBytes: At least 512 KiB.
     package init(budgetBytes: Int = 8 << 30) {
         let budget = max(budgetBytes, 512 << 10)
         self.budgetBytes = budget
-        self.segmentBytes = min(64 << 20, budget / 8)
+        self.segmentBytes = min(Self.defaultSegmentBytes, budget / 8)
         self.reserveBytes = budget / 8
         self.preallocationStepBytes = 256 << 10
         self.syncMarkerDelay = .milliseconds(5)
@@ -49,6 +56,7 @@ package struct JournalConfiguration: Hashable, Sendable {
         self.indexSpacingBytes = 64 << 10
         self.snapshotStepBytes = 256 << 10
         self.snapshotBytesPerSecond = 16 << 20
+        self.awaitedSnapshotBytesPerSecond = 128 << 20
         self.retainedTailBytes = min(64 << 20, budget / 8)
     }
 

@@ -64,7 +64,7 @@ package struct ReplicaConfiguration: Sendable {
     /// How many bytes of a snapshot one message to a peer contains, at most ``WireLimits/snapshotChunkBytes``.
     package var snapshotChunkBytes = 64 << 10
     /// How many bytes of snapshots are sent in a second, to all receivers together.
-    package var snapshotBytesPerSecond = 32 << 20
+    package var snapshotBytesPerSecond = 128 << 20
     /// How many bytes of log are kept before a snapshot, for followers that are a little behind. By default the journal
     /// decides.
     package var retainedTailBytes: Int?
@@ -93,12 +93,12 @@ package struct ReplicaConfiguration: Sendable {
 
     /// Takes a snapshot after every `bytes` of log, and sizes the journal's files accordingly.
     ///
-    /// A segment has a quarter of that, and so has the log that is kept before a snapshot, each at most 64 MiB.
+    /// The log that is kept before a snapshot has a quarter of that, up to 64 MiB. So has a segment, up to its default.
     /// - Parameter bytes: At least 1 MiB.
     package mutating func takeSnapshots(afterLogBytes bytes: Int) {
         let quarter = min(64 << 20, max(bytes, 1 << 20) / 4)
         snapshots.logBytes = max(bytes, 1 << 20)
-        segmentBytes = quarter
+        segmentBytes = min(quarter, JournalConfiguration.defaultSegmentBytes)
         retainedTailBytes = quarter
         // The log may reach four times the size while a snapshot is sent.
         journalBytesMax = max(journalBytesMax, UInt64(snapshots.logBytes) * 8)

@@ -122,10 +122,10 @@ struct SnapshotTests {
         }
     }
 
-    @Test func snapshotRateIsLimited() throws {
+    @Test(arguments: [false, true]) func snapshotRateIsLimited(isAwaited: Bool) throws {
         var configuration = JournalHarness.configuration()
         configuration.snapshotStepBytes = 1_000
-        configuration.snapshotBytesPerSecond = 10_000
+        configuration[keyPath: isAwaited ? \.awaitedSnapshotBytesPerSecond : \.snapshotBytesPerSecond] = 10_000
         var harness = try JournalHarness.initialized()
         harness.append(5)
         harness.flush()
@@ -134,7 +134,7 @@ struct SnapshotTests {
         harness.journal = try Journal.recover(
             from: &harness.disk, node: JournalHarness.node, configuration: configuration, seed: 1, visitor: &visitor)
         harness.effects = []
-        let began = harness.takeSnapshot(count: 3_500)
+        let began = harness.takeSnapshot(count: 3_500, isAwaited: isAwaited)
         #expect(began)
         harness.performAll()
         // All available data is written at once, but the rename waits for its time.

@@ -67,10 +67,11 @@ extension Journal {
 
     /// How much of the next segment should be preallocated by now, in proportion to the use of the current one.
     ///
-    /// This starts when a quarter of the current segment is used, and ends at three quarters.
+    /// This starts when an eighth of the current segment is used, and ends at three eighths. If it finds the disk full,
+    /// the rest of the segment is left for renewals.
     private var duePreallocationBytes: Int {
         let current = segments[segments.count - 1]
-        return stage == .awaitingSegment ? preallocationTarget : max(0, current.end - current.size / 4) * 2
+        return stage == .awaitingSegment ? preallocationTarget : max(0, current.end - current.size / 8) * 4
     }
 
     /// Preallocates a part of the next segment, if one is due.

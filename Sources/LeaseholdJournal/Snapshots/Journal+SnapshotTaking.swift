@@ -14,9 +14,12 @@ package import LeaseholdBase
 /// 37). A crash therefore leaves the old snapshot with its log, or the new one.
 extension Journal {
     /// Starts a snapshot. All entries that it covers must be durable.
+    /// - Parameter isAwaited: Whether somebody waits for it. Then it is written faster.
     /// - Returns: False if another snapshot is being written or installed, if this one is not newer than the installed
     ///   one (trap 38), or if some of its entries are not durable.
-    package mutating func beginSnapshot(_ header: SnapshotHeader, into effects: inout [DiskEffect]) -> Bool {
+    package mutating func beginSnapshot(
+        _ header: SnapshotHeader, isAwaited: Bool = false, into effects: inout [DiskEffect]
+    ) -> Bool {
         guard failure == nil, !isStopping, snapshotWrite == nil, pendingInstall == nil, cleanupIO.isEmpty,
             header.lastIndex <= min(durableLastIndex, terms.lastIndex),
             header.lastIndex > (latestInstall?.id.lastIndex ?? .zero)
@@ -26,7 +29,8 @@ extension Journal {
             header.cluster == identity.cluster && header.group == identity.group, "the snapshot must be of this cluster"
         )
         let write = SnapshotWrite(
-            file: makeFileID(), writer: SnapshotFileWriter(header), header: header, appendedBytes: appendedBytes)
+            file: makeFileID(), writer: SnapshotFileWriter(header), header: header, isAwaited: isAwaited,
+            appendedBytes: appendedBytes)
         // Reuse the space of the previous snapshot file.
         let operation: DiskEffect.Operation =
             recycledBytes > 0 ? .open(write.file, name: write.name) : .create(write.file, name: write.name)
@@ -133,7 +137,8 @@ extension Journal {
                 into: &effects))
         snapshotIO.insert(emit(.sync(write.file), on: .background, into: &effects))
         write.writtenCount += count
-        let pause = Int64(count) * 1_000_000_000 / Int64(max(1, configuration.snapshotBytesPerSecond))
+        let rate = write.isAwaited ? configuration.awaitedSnapshotBytesPerSecond : configuration.snapshotBytesPerSecond
+        let pause = Int64(count) * 1_000_000_000 / Int64(max(1, rate))
         write.nextStep = now + Nanoseconds(pause)
     }
 

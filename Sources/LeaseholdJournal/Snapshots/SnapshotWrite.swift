@@ -33,6 +33,8 @@ struct SnapshotWrite: Sendable {
     /// Whether to cancel the snapshot after the current step.
     var isCancelled = false
     var nextStep = MonotonicTime.zero
+    /// Whether a backup or a leader waits for the snapshot.
+    var isAwaited = true
     /// The value of ``Journal/appendedBytes`` when the snapshot was started.
     let appendedBytes: Int
 

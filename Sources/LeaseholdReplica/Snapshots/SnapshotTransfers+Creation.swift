@@ -44,7 +44,8 @@ extension SnapshotTransfers {
         switch creation.stage {
         case .idle: return
         case .waiting(let header):
-            guard journal.beginSnapshot(header, into: &output.diskEffects) else {
+            let isAwaited = creation.requested.map { context.now < $0.until } ?? false
+            guard journal.beginSnapshot(header, isAwaited: isAwaited, into: &output.diskEffects) else {
                 return output.hit(.snapshotAwaitedDisk)
             }
             creation.stage = .writing

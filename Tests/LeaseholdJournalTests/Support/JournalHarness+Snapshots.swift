@@ -40,9 +40,13 @@ extension JournalHarness {
     }
 
     /// Takes a snapshot of the durable log, with all of its content.
-    @discardableResult mutating func takeSnapshot(at index: LogIndex? = nil, count: Int? = nil) -> Bool {
+    @discardableResult mutating func takeSnapshot(at index: LogIndex? = nil, count: Int? = nil, isAwaited: Bool = false)
+        -> Bool
+    {
         let index = index ?? journal.lastIndex
-        guard journal.beginSnapshot(Self.header(index, term(at: index)), into: &effects) else { return false }
+        guard journal.beginSnapshot(Self.header(index, term(at: index)), isAwaited: isAwaited, into: &effects) else {
+            return false
+        }
         journal.appendSnapshot(Self.content(index, count: count).span.bytes, now: now, into: &effects)
         journal.finishSnapshot(now: now, into: &effects)
         return true

@@ -93,7 +93,7 @@ struct JournalHarness {
         configuration.preallocationStepBytes = 1024
         configuration.indexSpacingBytes = 512
         configuration.snapshotStepBytes = 256
-        configuration.snapshotBytesPerSecond = .max
+        (configuration.snapshotBytesPerSecond, configuration.awaitedSnapshotBytesPerSecond) = (.max, .max)
         configuration.retainedTailBytes = tail
         return configuration
     }

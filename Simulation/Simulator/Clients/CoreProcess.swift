@@ -46,7 +46,7 @@ class CoreProcess: SimulatedProcess {
     /// Ends the process without any cleanup.
     func terminate(_ world: World) {
         isUp = false
-        world.record(.ended, processIndex)
+        world.record(.ended, processIndex) { "its process ends" }
         world.endedProcessCoverage.client |= core.marks.bits
         world.closeConnections(of: processIndex, notifiesPeers: true)
     }

@@ -22,6 +22,8 @@ final class HoldingClient: CoreProcess {
 
     override var deadline: MonotonicTime { needsLease ? .zero : core.deadline }
 
+    private var leaseName: String { "holders/\(processIndex)" }
+
     /// The coverage marks of the core.
     var marks: MarkSet<ClientMark> { core.marks }
 
@@ -31,7 +33,7 @@ final class HoldingClient: CoreProcess {
             _ = try core.submit(.settings([SettingChange(.stateBytes, 1 << 30)]), now: now)
             return
         }
-        let acquire = Acquire(name: "holders/\(processIndex)", holder: label, ttl: .milliseconds(Int64(scene.plan.ttl)))
+        let acquire = Acquire(name: leaseName, holder: label, ttl: .milliseconds(Int64(scene.plan.ttl)))
         _ = try core.acquire(acquire, isManaged: true, now: now)
     }
 
@@ -42,6 +44,9 @@ final class HoldingClient: CoreProcess {
             scene.figures.recordDial(ofClientWith: dialCount)
         case .completed(_, .done(.acquired(let claim))) where claim.lease != nil:
             heldUntil = claim.heldUntil
+            if case .holding(let token, _) = claim.status {
+                world.record(.holds, processIndex, value: token.rawValue) { leaseName }
+            }
             world.statistics.tenures += 1
             scene.figures.holders += 1
             scene.everGranted += 1
@@ -50,7 +55,8 @@ final class HoldingClient: CoreProcess {
             if heldUntil > .zero, until > heldUntil { scene.figures.recordRenewal(margin: heldUntil - now) }
             heldUntil = until
         case .leaseChanged(_, .lost(let reason)):
-            world.record(.client, processIndex) { "loses its lease: \(reason)" }
+            world.record(.endsHold, processIndex) { leaseName }
+            world.record(.log, processIndex) { "loses its lease: \(reason)" }
             scene.figures.holders -= 1
             scene.figures.losses += 1
         default: break

@@ -87,10 +87,11 @@ package final class SimulatedNode: SimulatedProcess {
     package var summary: String {
         guard let replica else { return "\(label) is down\(exitReason.map { ": \($0)" } ?? "")" }
         let raft = replica.raft
-        return "\(label) \(raft.currentRole) term \(raft.term) leader \(raft.leader?.description ?? "none") "
-            + "last \(raft.lastIndex) commit \(raft.commitIndex) applied \(replica.appliedIndex) claims "
-            + "\(replica.machine.claimCount) due \(replica.machine.nextDue.map { seconds($0) } ?? "never") log time "
-            + seconds(replica.appliedLogTime)
+        let role = "\(raft.currentRole)" + (raft.isLeader ? "" : raft.leader.map { " of \($0)" } ?? "")
+        // The first digits are the date of the founding.
+        let indices = [raft.lastIndex, raft.commitIndex, replica.appliedIndex].map { "\($0.rawValue % 100_000)" }
+        return "\(label) \(role) in term \(raft.term), last/commit/applied ~\(indices.joined(separator: "/")), "
+            + "\(replica.machine.claimCount) claims, log time \(seconds(replica.appliedLogTime))"
     }
 
     func start(in world: World) {

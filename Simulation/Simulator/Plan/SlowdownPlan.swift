@@ -19,6 +19,15 @@ package struct SlowdownPlan: Codable, Hashable, Sendable {
     /// Whether the cluster must work meanwhile (property 51). Otherwise it must only recover afterwards.
     package var isTolerated = true
 
+    /// The degradation in words.
+    var summary: String {
+        let parts = [
+            (syncTime, "ms more for a sync"), (roundTrip, "ms more for a round trip"),
+            (turnDelay, "ms of waiting for a processor"), (lossPerTenThousand, "lost packets in 10,000"),
+        ]
+        return parts.filter { $0.0 > 0 }.map { "\($0) \($1)" }.joined(separator: ", ")
+    }
+
     /// The valid ranges in a replay file.
     var rangeChecks: [RangeCheck] {
         [

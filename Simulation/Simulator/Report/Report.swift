@@ -38,13 +38,18 @@ package struct Report: Sendable {
     package var coverage = Coverage()
     /// The final state of each node in one line.
     package var nodeSummaries: [String] = []
+    /// The name of each process, by its index.
+    package var processLabels: [String]
     /// The faults that were active at the end or at the violation.
     package var activeFaults: [String] = []
     /// The latest log lines.
     package var recentLogLines: [String] = []
 
     /// Creates an empty report.
-    package init(plan: Plan) { self.plan = plan }
+    package init(plan: Plan) {
+        self.plan = plan
+        processLabels = (0..<plan.nodes).map { "node \($0 + 1)" } + (0..<plan.clients).map { "client \($0 + 1)" }
+    }
 
     /// The verdict.
     package var verdict: Verdict {

@@ -93,6 +93,7 @@ package struct Run {
         report.hash = world.traceHash
         report.coverage = world.coverage
         report.nodeSummaries = world.nodes.map(\.summary)
+        report.processLabels = world.processes.map(\.label)
         report.activeFaults = world.activeFaultDescriptions
         report.recentLogLines = Array(world.logLines.suffix(8))
         return report

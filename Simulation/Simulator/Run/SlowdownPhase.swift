@@ -29,6 +29,7 @@ struct SlowdownPhase {
         require(needless <= (isOnlyDisks ? 0 : 2), "has had \(needless) needless elections")
         require(holders.figures.losses == 0, "has cost \(holders.figures.losses) holders their leases")
         if plan.isTolerated { world.findings.countEvaluation(of: 51) }
+        guard world.violations.isEmpty else { return }
         world.setSlowdown(nil)
         for holder in holders.clients { holder.terminate(world) }
         // The lease of an abandoned probe would prolong the run by minutes.
@@ -58,7 +59,7 @@ struct SlowdownPhase {
 
     private func require(_ condition: Bool, _ failure: @autoclosure () -> String) {
         guard plan.isTolerated, !condition, world.violations.isEmpty else { return }
-        world.violate(51, by: "the cluster", failure(), "it must tolerate \(plan)")
+        world.violate(51, by: "the cluster", failure(), "it must tolerate \(plan.summary)")
     }
 }
 

@@ -25,7 +25,7 @@ final class SimulatedGuardian: SimulatedProcess {
     /// Ends the process. The kernel then kills the command, but not its child.
     func terminate(_ world: World) {
         guard exchange(&isUp, with: false) else { return }
-        world.record(.ended, processIndex)
+        world.record(.ended, processIndex) { "its process ends" }
         command?.kill(includingChild: false, world)
         if let runner, runner.isUp { world.scheduleTurn(runner) }
     }

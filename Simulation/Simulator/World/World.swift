@@ -202,7 +202,7 @@ package final class World {
     package func crash(_ client: SimulatedClient) {
         guard client.isUp else { return }
         client.isUp = false
-        record(.ended, client.processIndex)
+        record(.ended, client.processIndex) { "its process ends" }
         endedProcessCoverage.add(client)
         client.terminate(in: self)
         closeConnections(of: client.processIndex, notifiesPeers: true)

@@ -23,7 +23,7 @@ extension Subcommand {
         let seen = try RecordedRun(of: try Job(fileOrSeed: arguments).withPlantedBug(from: arguments), arguments)
         let window = UInt64(from) * 1_000_000...UInt64(to) * 1_000_000
         for event in seen.recorder.events where window.contains(event.at) {
-            Terminal.printLine(FailureReport.line(event, nodes: seen.report.plan.nodes))
+            Terminal.printLine(FailureReport.line(event, labels: seen.report.processLabels))
         }
         for violation in seen.report.violations { Terminal.printLine("VIOLATED \(violation)") }
         for stuck in seen.report.livenessFailures { Terminal.printLine("STUCK \(stuck)") }

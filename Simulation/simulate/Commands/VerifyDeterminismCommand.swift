@@ -40,10 +40,10 @@ extension Subcommand {
 
     private static func events(of plan: Plan, around event: UInt64) -> [String] {
         let recorder = TraceRecorder(keepsHashes: true)
-        _ = Simulation.run(plan, recorder: recorder)
+        let labels = Simulation.run(plan, recorder: recorder).processLabels
         let index = Int(event) - 1
         let hash = recorder.hashes.indices.contains(index) ? recorder.hashes[index] : nil
         let near = recorder.events.filter { $0.event + 3 >= event && $0.event <= event }.suffix(8)
-        return ["event \(event) \(describe(hash))"] + near.map { truncated(FailureReport.line($0, nodes: plan.nodes)) }
+        return ["event \(event) \(describe(hash))"] + near.map { truncated(FailureReport.line($0, labels: labels)) }
     }
 }

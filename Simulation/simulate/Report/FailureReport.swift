@@ -76,8 +76,10 @@ package struct FailureReport {
                 concerned.isEmpty
                 ? Self.isRare(event.kind)
                 : event.process < 0 || concerned.contains(event.process) || concerned.contains(event.peer)
-            guard isNear, Self.isInformative(event) else { continue }
-            let line = truncated("    " + Self.line(event, nodes: report.plan.nodes))
+            guard isNear, Self.isInformative(event), event.event <= report.violations.first?.event ?? .max else {
+                continue
+            }
+            let line = truncated("    " + Self.line(event, labels: report.processLabels))
             if chosen.last != line { chosen.append(line) }
         }
         return chosen.reversed()
@@ -87,20 +89,9 @@ package struct FailureReport {
     package var involvedProcesses: [Int] {
         guard let first = report.violations.first else { return [] }
         let text = "\(first.process) \(first.fact) \(first.conflictingFact) "
-        var processIndices: [Int] = []
-        for position in 0..<(report.plan.nodes + report.plan.clients) {
-            let label = Self.label(position, nodes: report.plan.nodes)
-            if text.contains(label + " ") || text.contains(label + ",") || text.contains(label + ":") {
-                processIndices.append(position)
-            }
+        return report.processLabels.indices.filter { index in
+            [" ", ",", ":"].contains { text.contains(report.processLabels[index] + $0) }
         }
-        return processIndices
-    }
-
-    /// The name of a process.
-    package static func label(_ position: Int, nodes: Int) -> String {
-        if position < 0 { return "world" }
-        return position < nodes ? "node \(position + 1)" : "client \(position - nodes + 1)"
     }
 
     private static func isInformative(_ event: TraceEvent) -> Bool {
@@ -120,9 +111,12 @@ package struct FailureReport {
     }
 
     /// Formats an event without a line feed.
-    package static func line(_ event: TraceEvent, nodes: Int) -> String {
-        let who = label(event.process, nodes: nodes)
-        let other = label(event.peer, nodes: nodes)
+    /// - Parameter labels: The name of each process.
+    package static func line(_ event: TraceEvent, labels: [String]) -> String {
+        func label(_ index: Int) -> String {
+            index < 0 ? "world" : index < labels.count ? labels[index] : "process \(index)"
+        }
+        let (who, other) = (label(event.process), label(event.peer))
         let what =
             switch event.kind {
             case .started: "starts"

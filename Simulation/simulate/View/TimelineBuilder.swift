@@ -11,6 +11,9 @@ package struct TimelineBuilder {
     private var textIndices: [String: Int] = [:]
     private var faultIndices: [Int: Int] = [:]
 
+    /// Further processes are not shown.
+    private static let maxLanes = 64
+
     private struct Holding {
         var lane: Int
         var nameIndex: Int
@@ -41,7 +44,8 @@ package struct TimelineBuilder {
 
     private init(report: Report, outcome: Outcome, events: [TraceEvent], command: String) {
         plan = report.plan
-        let processes = plan.nodes + plan.clients + (plan.identities == nil ? 0 : 1)
+        let lanes = report.processLabels.prefix(Self.maxLanes)
+        let processes = lanes.count
         let last = max(
             events.last?.at ?? 0, report.violations.first?.detectedAt ?? 0,
             report.statistics.simulatedMilliseconds * 1_000_000)
@@ -56,7 +60,7 @@ package struct TimelineBuilder {
             size: Self.size(report), report: lines,
             violation: FailureReport.headline(report),
             violationAt: report.violations.first.map { Int($0.detectedAt / 1_000) },
-            end: Int(last / 1_000), lanes: (0..<processes).map { FailureReport.label($0, nodes: nodes) },
+            end: Int(last / 1_000), lanes: Array(lanes),
             nodes: nodes)
         upSince = Array(repeating: nil, count: processes)
         roleSince = Array(repeating: nil, count: processes)

@@ -275,7 +275,7 @@ func (a *acquisition) sendAcquire(ctx context.Context) claimStatus {
 		timeout:  a.requestTimeout(),
 		silence:  silenceFor(a.claimTTL()),
 		ttl:      a.claimTTL(),
-		isChange: true, keepsNumber: true,
+		isChange: true, keepsNumber: true, allowsEarlyAttempt: true,
 	}
 	err := c.send(ctx, r)
 	// A grant that an administrator is ending blocks the lease until it is given up.

@@ -77,12 +77,18 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		count    = len(c.endpoints)
 		failures = make(endpointFailures, count)
 		// The next attempt at a suspect endpoint needs a new connection.
-		isSuspect = make([]bool, count)
-		ended     = make(chan *attempt)
-		timer     = time.NewTimer(r.silence + r.hold)
+		isSuspect  = make([]bool, count)
+		ended      = make(chan *attempt)
+		timer      = time.NewTimer(r.silence + r.hold)
+		earlyTimer <-chan time.Time
 	)
 	if r.firstEndpoint != nil {
 		first = *r.firstEndpoint
+	}
+	if r.allowsEarlyAttempt && count > 1 {
+		if silence := c.early.firstSilence(r.silence); silence < r.silence {
+			earlyTimer = time.After(silence)
+		}
 	}
 	finish := func(a *attempt, isResolved bool) {
 		if a.end() && !isResolved && r.isChange {
@@ -126,6 +132,13 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	for ctx.Err() == nil {
 		select {
 		case <-ctx.Done():
+		case <-earlyTimer:
+			// So short a silence is no failure of the node.
+			if started == 1 && len(inFlight) == 1 && c.early.spend() {
+				silent++
+				start()
+				timer.Reset(nextSilence(r.silence, r.ttl, silent))
+			}
 		case <-timer.C:
 			if slices.Contains(inFlight, latest) {
 				// If this connection is dead, the idle ones may be dead too.
@@ -155,6 +168,9 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			finish(a, isResolved)
 			switch verdict {
 			case conclusive:
+				if r.allowsEarlyAttempt {
+					c.early.recordAnswer(c.now() - a.sentAt)
+				}
 				c.cluster.prefer(a.endpoint)
 				c.endpoints[a.endpoint].isReported.Store(false)
 				r.isAnswered, r.sentAt, r.endpoint = true, a.sentAt, a.endpoint

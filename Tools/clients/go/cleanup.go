@@ -29,6 +29,7 @@ type cleanup struct {
 // startCleanup sends a request, and passes its error to finish.
 func (c *Client) startCleanup(r *request, name string, ttl time.Duration, finish func(*cleanup, error)) *cleanup {
 	r.isChange, r.isRepeatable, r.slots, r.silence = true, true, c.cleanupSlots, silenceFor(ttl)
+	r.allowsEarlyAttempt = true
 	r.timeout = max(minCleanupTimeout, 2*min(ttl, maxCleanupTimeout/2))
 	u := &cleanup{done: make(chan struct{}), settled: make(chan struct{})}
 	c.mu.Lock()

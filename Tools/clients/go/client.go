@@ -33,6 +33,7 @@ type Client struct {
 	endpoints   []*endpoint
 	cluster     *clusterView
 	survey      survey
+	early       earlyAttempts
 	isSearching atomic.Bool
 	// hasReachedNode is set by the first answer of a node, even by an error.
 	hasReachedNode atomic.Bool

@@ -98,7 +98,7 @@ func (c *Client) Waiters(ctx context.Context, name string) ([]Waiter, error) {
 
 func (c *Client) readFirstPage(ctx context.Context, query ...string) (lease leaseJSON, err error) {
 	isComplete := func(lease *leaseJSON) bool { return lease.Holders != nil }
-	err = c.call(ctx, &request{message: get("lease", query...), parse: decodeInto(&lease, isComplete)})
+	err = c.call(ctx, &request{message: get("lease", query...), parse: decodeInto(&lease, isComplete), allowsEarlyAttempt: true})
 	return lease, err
 }
 
@@ -124,6 +124,8 @@ func (c *Client) Check(ctx context.Context, name string, token uint64) (TokenSta
 	err := c.call(ctx, &request{
 		message: post("check", map[string]string{"name": name, "token": strconv.FormatUint(token, 10)}),
 		parse:   decodeInto(&result, func(result *resultJSON) bool { return result.Current && result.Name == name && result.Token == token }),
+
+		allowsEarlyAttempt: true,
 	})
 	if err != nil {
 		return TokenStatus{}, err
@@ -201,6 +203,7 @@ func (c *Client) readPages(ctx context.Context, route string, query []string, ad
 				hasList := page.Holders != nil || page.Leases != nil || page.Records != nil
 				return hasList && (page.Next == "" || page.Next != after)
 			}),
+			allowsEarlyAttempt: route == "lease", // A list of many leases can take long.
 		}
 		if err := c.call(ctx, r); err != nil {
 			return err

@@ -138,7 +138,7 @@ func (c *Client) ListRecords(ctx context.Context, prefix string) ([]Record, erro
 }
 
 func readRequest(record *Record) *request {
-	return &request{message: get("record", "name", record.Name), parse: func(resp *response) error {
+	return &request{message: get("record", "name", record.Name), allowsEarlyAttempt: true, parse: func(resp *response) error {
 		// A proxy may mark the tag as weak.
 		version, err := strconv.ParseUint(strings.Trim(strings.TrimPrefix(resp.Header.Get("ETag"), "W/"), `"`), 10, 64)
 		// Without a length, nothing shows that a broken connection has cut off the content.
@@ -165,7 +165,7 @@ func writeRequest(method, name string, content []byte, version uint64, result *r
 	} else {
 		m.header.Set("If-Match", `"`+strconv.FormatUint(version, 10)+`"`)
 	}
-	return &request{message: m, isChange: true, parse: decodeInto(result, func(result *recordJSON) bool {
+	return &request{message: m, isChange: true, allowsEarlyAttempt: true, parse: decodeInto(result, func(result *recordJSON) bool {
 		return result.Name == name && (result.Version != 0 || method == http.MethodDelete)
 	})}, nil
 }

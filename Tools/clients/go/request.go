@@ -22,6 +22,8 @@ type request struct {
 	timeout time.Duration
 	// silence is the time without a response after which the next attempt starts. The default is maxSilence.
 	silence time.Duration
+	// allowsEarlyAttempt marks a request for which a caller waits, and which a node answers at once (rule 5).
+	allowsEarlyAttempt bool
 	// ttl is the shortest TTL of the claims that an attempt renews, or 0. Backoff stays within a tenth of it.
 	ttl time.Duration
 	// held, if set, is the first attempt, which the node may hold for the time hold. Retries are not held, so that a
@@ -145,7 +147,7 @@ func (c *Client) prepare(ctx context.Context, r *request) *Error {
 	id, logTime, isFresh := c.cluster.newestLogTime(c.now())
 	if r.isChange && !isFresh {
 		probe := clusterRequest()
-		probe.silence = r.silence
+		probe.silence, probe.allowsEarlyAttempt = r.silence, r.allowsEarlyAttempt
 		if failure := c.sendInTurn(ctx, probe); failure != nil {
 			return failure
 		}

@@ -135,6 +135,7 @@ func (l *tenure) change(ctx context.Context, r *request) error {
 
 func (l *tenure) sendChange(ctx context.Context, r *request) error {
 	r.isChange, r.onlyCluster, r.slots, r.silence = true, l.cluster, l.client.requestSlots, silenceFor(l.ttl)
+	r.allowsEarlyAttempt = true
 	return l.client.send(ctx, r)
 }
 

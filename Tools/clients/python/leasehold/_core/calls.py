@@ -18,6 +18,8 @@ Value = TypeVar("Value")
 
 #: Routes with POST that are safe to repeat, and need no request ID.
 _REPEATABLE_ROUTES = ("renew", "renew-batch", "check")
+#: Routes that a node answers at once. Others may wait, or list many leases.
+_PROMPT_ROUTES = ("lease", "members", "check", "record")
 #: The TTL in seconds that the cancel of an acquire from `call` assumes.
 _DEFAULT_TTL = 15.0
 #: The most pages of one read. Each has the whole timeout.
@@ -240,5 +242,6 @@ class CallTable:
                 is_cancellable=isinstance(name, str),
                 cluster=self._requests.cluster.id if is_continued else None,
                 silence=min(MAX_SILENCE, timeout / 4),
+                allows_early_attempt=route in _PROMPT_ROUTES,
             )
         )

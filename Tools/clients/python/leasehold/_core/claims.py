@@ -276,6 +276,7 @@ class ClaimTable:
                 is_change=True,
                 is_cancellable=True,
                 silence=min(claim.silence, seconds / 4),
+                allows_early_attempt=True,
                 ttl=claim.renewal_ttl,
             )
         )

@@ -88,6 +88,7 @@ class Cleanups:
                 is_repeatable=True,
                 cluster=cluster,
                 silence=min(MAX_SILENCE, ttl / 10),
+                allows_early_attempt=True,
                 lane="cleanups",
             )
         )

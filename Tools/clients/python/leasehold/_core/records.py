@@ -54,6 +54,7 @@ def read_record(
             parse,
             cluster=claim.cluster,
             silence=claim.silence,
+            allows_early_attempt=True,
         )
     )
 
@@ -117,7 +118,15 @@ class HolderOperations:
         body = encode_json({"name": claim.options.name, "claim": claim.id, **keys})
         return self._requests.submit(
             Request(
-                "POST", path, body, deadline, on_result, is_change=True, cluster=claim.cluster, silence=claim.silence
+                "POST",
+                path,
+                body,
+                deadline,
+                on_result,
+                is_change=True,
+                cluster=claim.cluster,
+                silence=claim.silence,
+                allows_early_attempt=True,
             )
         )
 
@@ -178,5 +187,6 @@ class HolderOperations:
                 is_change=True,
                 cluster=claim.cluster,
                 silence=claim.silence,
+                allows_early_attempt=True,
             )
         )

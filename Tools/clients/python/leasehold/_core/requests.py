@@ -11,6 +11,7 @@ from typing import Any, Callable, NamedTuple, Sequence
 
 from .causes import FailureLog, cause_of, explain, is_transient
 from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
+from .early_attempts import EarlyAttempts
 from .errors import LeaseholdError, error_from_json, silence_error, tls_advice, wrong_port_error
 from .instances import Instance, Instances
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
@@ -97,6 +98,8 @@ class Request:
     cluster: str | None = None
     #: After how many seconds without a response the next attempt starts.
     silence: float = MAX_SILENCE
+    #: Whether a caller waits for the request, and a node answers it at once (rule 5).
+    allows_early_attempt: bool = False
     #: The shortest TTL of the claims that an attempt renews. Backoff stays within a tenth of it.
     ttl: float = math.inf
     #: For how many seconds the node may hold the first attempt.
@@ -119,6 +122,8 @@ class Request:
     has_unresolved_attempt: bool = False
     is_renumbered: bool = False
     next_attempt_at: float = -math.inf
+    #: While the next attempt would be an early one: when the usual silence ends.
+    early_until: float = -math.inf
     last_endpoint: int | None = None
     newest_attempt: Attempt | None = None
     failures: int = 0
@@ -182,6 +187,7 @@ class RequestTable:
         self._request_by_attempt: dict[Attempt, Request] = {}
         self._timers: Timers[Request] = Timers()
         self._lanes: dict[str, _Lane] = collections.defaultdict(_Lane)
+        self._early = EarlyAttempts()
         self._search: Request | None = None
         self._waiting_for_survey: list[Request] = []
         self._are_urls = are_urls
@@ -263,6 +269,8 @@ class RequestTable:
             self._give_up(request, self.error_of(request) or silence_error(self.endpoints[silent]), now)
         elif self._would_obscure_outcome(request, now):
             self._schedule(request, math.inf)
+        elif now < request.early_until and not self._early.spend():
+            self._schedule(request, request.early_until)
         else:
             self._start_attempt(request, now)
 
@@ -283,11 +291,14 @@ class RequestTable:
         return _reports_outage(request, self._next_endpoint(request))
 
     def _start_attempt(self, request: Request, now: float) -> None:
-        if request.attempts and request.attempts[-1] is request.newest_attempt:
+        if now < request.early_until:
+            # So short a silence is no failure of the node.
+            request.silent_attempts += 1
+        elif request.attempts and request.attempts[-1] is request.newest_attempt:
             silent = request.attempts[-1].endpoint
             # After a shorter silence, the node may be about to repeat its refusal.
-            is_early = request.silence < MAX_SILENCE and _reports_outage(request, silent)
-            error = request.errors[silent] if is_early else silence_error(self.endpoints[silent])
+            may_refuse = request.silence < MAX_SILENCE and _reports_outage(request, silent)
+            error = request.errors[silent] if may_refuse else silence_error(self.endpoints[silent])
             self._record_failure(request, silent, error, now)
             request.silent_attempts += 1
             request.suspect_endpoints.add(silent)
@@ -316,9 +327,19 @@ class RequestTable:
         request.suspect_endpoints.discard(endpoint)
         request.attempts.append(attempt)
         request.newest_attempt = attempt
-        self._schedule(request, now + self._next_silence(request) + (request.hold if is_first else 0.0))
+        silence, request.early_until = self._next_silence(request), -math.inf
+        if is_first and self._allows_early_attempt(request):
+            silence, request.early_until = self._early.first_silence(silence), now + silence
+        self._schedule(request, now + silence + (request.hold if is_first else 0.0))
         self._request_by_attempt[attempt] = request
         self._effects.append(attempt)
+
+    def _allows_early_attempt(self, request: Request) -> bool:
+        return request.allows_early_attempt and len(self.endpoints) > 1 and not self._needs_survey(request)
+
+    def _record_answer(self, request: Request, attempt: Attempt, now: float) -> None:
+        if self._allows_early_attempt(request):
+            self._early.record_answer(now - attempt.started_at)
 
     def _next_silence(self, request: Request) -> float:
         """Backs off once each further attempt would close another one. The nodes may be slow because of handshakes."""
@@ -367,6 +388,7 @@ class RequestTable:
 
     def _end_attempt(self, request: Request, attempt: Attempt, is_resolved: bool) -> None:
         request.attempts.remove(attempt)
+        request.early_until = -math.inf
         del self._request_by_attempt[attempt]
         if not is_resolved and request.sequence is not None:
             request.has_unresolved_attempt = True
@@ -425,6 +447,7 @@ class RequestTable:
             return self._handle_error(request, attempt, error, response.status, now)
         self.preferred_endpoint = attempt.endpoint
         request.errors.pop(attempt.endpoint, None)
+        self._record_answer(request, attempt, now)
         if self._needs_survey(request):
             self._abort_attempts(request)
             request.last_endpoint = None
@@ -456,6 +479,7 @@ class RequestTable:
             if not request.is_renumbered and (is_unused or request.is_repeatable):
                 return self._renumber(request, is_unused, now)
         if _is_conclusive(error, status):
+            self._record_answer(request, attempt, now)
             self.preferred_endpoint = attempt.endpoint
             self._complete(request, Result(None, error, attempt.started_at), now)
         elif not _is_from_every_node(error, status):

@@ -219,6 +219,7 @@ export class Acquisition {
       path: "acquire",
       body: JSON.stringify(body),
       change: "once",
+      allowsEarlyAttempt: true,
       deadline,
       // One silent node must not use up the time of a short wait.
       silenceMs: Math.min(silenceFor(this.#waitingTtlMs), Math.max(50, (deadline - requests.clock.now()) / 4)),

@@ -1,5 +1,6 @@
 import type { Cancel, Clock } from "./clock.js";
 import type { ClusterView } from "./cluster.js";
+import type { EarlyAttempts } from "./early-attempts.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { type Failure, Failures, kindOf, silenceError, UnreachableError } from "./failures.js";
@@ -19,6 +20,7 @@ const DEFAULT_ENDPOINT_ADVICE =
 export interface Network {
   readonly clock: Clock;
   readonly cluster: ClusterView;
+  readonly earlyAttempts: EarlyAttempts;
   readonly endpoints: readonly Endpoint[];
   /** Gets the text of each `Leasehold-Warning`. */
   onNodeWarning(text: string): void;
@@ -34,6 +36,8 @@ export interface ExchangeOptions<T> {
   readonly deadline: number;
   /** After how long without a response the next attempt starts. */
   readonly silenceMs: number;
+  /** Marks a request for which a caller waits, and which a node answers at once (rule 5). */
+  readonly allowsEarlyAttempt?: boolean | undefined;
   /** The shortest TTL of the claims that an attempt renews. Backoff stays within a tenth of it. */
   readonly ttlMs?: number | undefined;
   /** For how much longer a node may hold the first attempt. */
@@ -101,17 +105,34 @@ export class Exchange<T> {
     if (!signal?.aborted) this.#startAttempt();
   }
 
-  #schedule(at: number): void {
+  #schedule(at: number, action = () => this.#startAttempt()): void {
     const { deadline, isBackground } = this.#options;
     this.#cancelTimer();
-    this.#cancelTimer = this.#network.clock.at(Math.min(at, deadline), () => this.#startAttempt(), isBackground);
+    this.#cancelTimer = this.#network.clock.at(Math.min(at, deadline), action, isBackground);
   }
 
-  #startAttempt(): void {
+  /** Starts the second attempt before the silence has passed, if the round trips and the budget allow it. */
+  #scheduleEarlyAttempt(sentAt: number, silenceMs: number): void {
+    const { earlyAttempts, endpoints } = this.#network;
+    const usualAt = sentAt + silenceMs;
+    const at = sentAt + earlyAttempts.firstSilenceMs(silenceMs);
+    if (endpoints.length === 1 || at >= Math.min(usualAt, this.#options.deadline)) return;
+    this.#schedule(at, () => (earlyAttempts.spend() ? this.#startAttempt(true) : this.#schedule(usualAt)));
+  }
+
+  #recordAnswer({ sentAt }: Flight): void {
+    const { clock, earlyAttempts } = this.#network;
+    if (this.#options.allowsEarlyAttempt) earlyAttempts.recordAnswer(clock.now() - sentAt);
+  }
+
+  #startAttempt(isEarly = false): void {
     const { clock, cluster, endpoints } = this.#network;
     const previous = this.#latest;
     const sentAt = clock.now();
-    if (previous && this.#flights.includes(previous)) {
+    if (isEarly) {
+      // So short a silence is no failure of the node.
+      this.#silentAttempts++;
+    } else if (previous && this.#flights.includes(previous)) {
       cluster.recordFailure(previous.index);
       // What has cut one connection has often cut the idle ones too.
       this.#suspects.add(previous.index);
@@ -141,6 +162,7 @@ export class Exchange<T> {
       this.#latest = flight;
       this.#flights.push(flight);
       this.#schedule(sentAt + silenceMs + (previous ? 0 : (this.#options.holdMs ?? 0)));
+      if (!previous && this.#options.allowsEarlyAttempt) this.#scheduleEarlyAttempt(sentAt, silenceMs);
       flight.attempt.response.then(
         (response) => this.#land(flight) && this.#handleResponse(flight, response),
         (error) => this.#land(flight) && this.#handleFailure(flight, error),
@@ -194,6 +216,7 @@ export class Exchange<T> {
       } else {
         const value = this.#options.parse(response);
         this.#finish();
+        this.#recordAnswer(flight);
         cluster.preferred = flight.index;
         this.#resolve({ value, sentAt: flight.sentAt, endpoint: flight.index, cluster: cluster.id });
         return;
@@ -210,7 +233,10 @@ export class Exchange<T> {
     if (kind === "conclusive" || kind === "final") {
       this.#record(flight, error);
       this.#fail(error);
-      if (kind === "conclusive") this.mayTakeEffect = false;
+      if (kind === "conclusive") {
+        this.mayTakeEffect = false;
+        this.#recordAnswer(flight);
+      }
       if (error.code === "request_expired") this.#network.cluster.recordFailure(flight.index);
       else this.#network.cluster.preferred = flight.index;
       return;

@@ -89,6 +89,7 @@ export class HeldLease implements Lease {
         path: "update",
         body,
         change: "once",
+        allowsEarlyAttempt: true,
         series: this.#updates,
         parse: parseBody,
       }),
@@ -107,6 +108,7 @@ export class HeldLease implements Lease {
         change: "once",
         cluster,
         silenceMs: silenceFor(ttlMs),
+        allowsEarlyAttempt: true,
         parse: (response) => asBigInt(parseBody(response).token),
       }),
     );

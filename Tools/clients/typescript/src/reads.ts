@@ -28,6 +28,8 @@ async function* pages<T>(
     const { value } = await requests.send({
       method: "GET",
       path: withQuery(route, { ...query, after }),
+      // A list of many leases can take long.
+      allowsEarlyAttempt: route === "lease" || route === "members",
       signal,
       parse(response) {
         const body = parseBody(response);
@@ -69,6 +71,7 @@ export async function findHolder(
     .send({
       method: "GET",
       path: withQuery("lease", { name }),
+      allowsEarlyAttempt: true,
       deadline,
       signal,
       parse: (response) => parseLease(parseBody(response)),
@@ -87,6 +90,7 @@ export async function checkToken(
     method: "POST",
     path: "check",
     body: JSON.stringify({ name, token: String(token) }),
+    allowsEarlyAttempt: true,
     signal,
     parse(response) {
       const body = parseBody(response);

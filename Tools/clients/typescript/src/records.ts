@@ -21,6 +21,7 @@ export async function readRecord(requests: Requests, name: string, options: Opti
       ...options,
       method: "GET",
       path: withQuery("record", { name }),
+      allowsEarlyAttempt: true,
       parse({ headers, body }) {
         // Unlike JSON, a record does not show that a broken connection has cut it off.
         if (!headers["content-length"] && !headers["transfer-encoding"]) throw new TypeError("the length is unknown");
@@ -48,6 +49,7 @@ export async function writeRecord(requests: Requests, write: RecordWrite, option
     headers,
     body: content,
     change: "once",
+    allowsEarlyAttempt: true,
     parse: (response) => asBigInt(parseBody(response).version ?? (content ? undefined : "0")),
   });
   return answer.value;

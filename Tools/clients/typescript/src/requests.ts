@@ -1,5 +1,6 @@
 import type { Clock } from "./clock.js";
 import { CHANGE_DELAY_MS, type ClusterReport, ClusterView, parseReport } from "./cluster.js";
+import { EarlyAttempts } from "./early-attempts.js";
 import type { Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { type Answer, Exchange, type ExchangeOptions, type Network } from "./exchange.js";
@@ -38,13 +39,14 @@ export interface Request<T> extends Omit<ExchangeOptions<T>, "message" | "deadli
 
 type ProbeOptions = Pick<
   Request<unknown>,
-  "deadline" | "signal" | "silenceMs" | "ttlMs" | "isBackground" | "beforeAttempt"
+  "deadline" | "signal" | "silenceMs" | "allowsEarlyAttempt" | "ttlMs" | "isBackground" | "beforeAttempt"
 >;
 
 /** Sends requests, so that each change takes effect at most once and an unknown outcome stays unknown (rule 10). */
 export class Requests implements Network {
   readonly clock: Clock;
   readonly cluster: ClusterView;
+  readonly earlyAttempts = new EarlyAttempts();
   readonly endpoints: readonly Endpoint[];
   readonly timeoutMs: number;
   /** Whether the client may move to a cluster that has replaced its own. */
@@ -105,13 +107,13 @@ export class Requests implements Network {
   }
 
   async #change<T>(request: Request<T>, deadline: number, isRenumbered = false): Promise<Answer<T>> {
-    const { signal, silenceMs, isBackground, beforeAttempt, undo, series } = request;
+    const { signal, silenceMs, allowsEarlyAttempt, isBackground, beforeAttempt, undo, series } = request;
     const probeOptions = { deadline, signal, silenceMs, isBackground, beforeAttempt };
     if (request.path === "acquire" && !this.#survey.hasPassed) {
       // An ordinary request comes first, so that an outage or a wrong setting has its usual error.
       await this.#survey.join(await this.#findLeader(probeOptions), deadline, signal);
     }
-    if (!this.cluster.hasFreshLogTime(this.clock.now())) await this.probe(probeOptions);
+    if (!this.cluster.hasFreshLogTime(this.clock.now())) await this.probe({ ...probeOptions, allowsEarlyAttempt });
     const instance = (isRenumbered ? undefined : series?.instance) ?? this.#instance;
     if (series) series.instance = instance;
     const { unanswered } = instance;
@@ -164,10 +166,10 @@ export class Requests implements Network {
       const retry = isFirst ? undefined : request.retry;
       return { method: request.method, path: retry?.path ?? request.path, body: retry?.body ?? request.body, headers };
     };
-    const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure } = request;
+    const { parse, ttlMs, holdMs, signal, isBackground, isProbe, onFailure, allowsEarlyAttempt } = request;
     const silenceMs = Math.min(request.silenceMs ?? 1000, Math.max(50, this.timeoutMs / 4));
     const options = { message, parse, deadline, silenceMs, ttlMs, holdMs, signal, isBackground, isProbe, onFailure };
-    return new Exchange(this, { ...options, isChange: request.change !== undefined });
+    return new Exchange(this, { ...options, allowsEarlyAttempt, isChange: request.change !== undefined });
   }
 
   /** Asks all endpoints for their cluster for a while, so that a client with few calls can find a replacement too. */

@@ -132,6 +132,7 @@ export class Session {
         path,
         body: JSON.stringify({ name, ...keys }),
         change: "repeatable",
+        allowsEarlyAttempt: true,
         lane: "cleanup",
         isBackground: true,
         cluster,

@@ -33,7 +33,8 @@ type attempt struct {
 	failure  *Error
 }
 
-func (c *Client) startAttempt(ctx context.Context, index int, m message, ended chan<- *attempt) *attempt {
+// startAttempt sends m. A response arrives on ended only after the delay.
+func (c *Client) startAttempt(ctx context.Context, index int, m message, delay time.Duration, ended chan<- *attempt) *attempt {
 	ctx, cancel := context.WithCancel(ctx)
 	a := &attempt{endpoint: index, sentAt: c.now(), cancel: cancel}
 	// An attempt counts as sent as soon as it has a connection. The transport can still write after a cancellation, so
@@ -47,6 +48,7 @@ func (c *Client) startAttempt(ctx context.Context, index int, m message, ended c
 		var resp *http.Response
 		if resp, a.failure = c.endpoints[index].open(httptrace.WithClientTrace(ctx, trace), m); a.failure == nil {
 			a.response, a.failure = c.endpoints[index].read(resp)
+			_ = sleep(ctx, delay)
 		}
 		if ctx.Err() == nil {
 			select {
@@ -106,7 +108,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 		c.cluster.recordFailure(a.endpoint)
 		failures[a.endpoint], r.hasFailedAttempt = failure, true
 	}
-	start := func() {
+	start := func(delay time.Duration) {
 		index := (first + started) % count
 		if len(inFlight) == maxAttemptsInFlight {
 			finish(inFlight[1], false) // The oldest stays, so that a slow cluster has the whole timeout to answer.
@@ -115,7 +117,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			isSuspect[index] = false
 			c.endpoints[index].transport(r.message).CloseIdleConnections()
 		}
-		latest = c.startAttempt(ctx, index, c.nextMessage(r, started == 0), ended)
+		latest = c.startAttempt(ctx, index, c.nextMessage(r, started == 0), delay, ended)
 		inFlight = append(inFlight, latest)
 		started++
 	}
@@ -127,7 +129,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 	}()
 
 	if ctx.Err() == nil {
-		start()
+		start(0)
 	}
 	for ctx.Err() == nil {
 		select {
@@ -136,7 +138,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 			// So short a silence is no failure of the node.
 			if started == 1 && len(inFlight) == 1 && c.early.spend() {
 				silent++
-				start()
+				start(earlyAnswerDelay)
 				timer.Reset(nextSilence(r.silence, r.ttl, silent))
 			}
 		case <-timer.C:
@@ -158,7 +160,7 @@ func (c *Client) sendAttempts(ctx context.Context, r *request) *Error {
 				timer.Reset(minSilence)
 				continue
 			}
-			start()
+			start(0)
 			timer.Reset(nextSilence(r.silence, r.ttl, silent))
 		case a := <-ended:
 			if !slices.Contains(inFlight, a) {

@@ -7,6 +7,9 @@ import (
 
 const (
 	minEarlySilence = 250 * time.Millisecond
+	// earlyAnswerDelay lets the first attempt win after a stall of the whole cluster. Otherwise the node that resumes
+	// first would attract the clients.
+	earlyAnswerDelay = 50 * time.Millisecond
 	// An answered request earns one unit of the budget.
 	earlyAttemptCost = 10
 	maxEarlyBudget   = 10 * earlyAttemptCost

@@ -43,8 +43,19 @@ func TestEarlyAttemptPassesASilentNodeWithoutAWarning(t *testing.T) {
 		})
 		began := f.elapsed()
 		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
-		expect(t, "time", f.elapsed()-began, minEarlySilence)
+		expect(t, "time", f.elapsed()-began, minEarlySilence+earlyAnswerDelay)
 		expect(t, "warnings", len(f.logged()), 0)
+	})
+}
+
+func TestClientStaysAtItsNodeAfterAStallOfTheCluster(t *testing.T) {
+	simulate(t, func(t *testing.T, client *Client, f *fakeCluster) {
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
+		delays := map[string]time.Duration{"a": 410 * time.Millisecond, "b": 400*time.Millisecond - minEarlySilence}
+		f.setRule(func(r fakeRequest) *fakeReply { return &fakeReply{200, grant("x"), delays[r.node]} })
+		expectError(t, client.WithLease(t.Context(), "x", Options{}, noWork), nil)
+		expect(t, "acquires", len(f.received("acquire")), 3)
+		expect(t, "node of the release", f.received("release")[1].node, "a")
 	})
 }
 

@@ -2,9 +2,9 @@
 
 import unittest
 
-from model import World, WorldTest
-
 from leasehold._core.early_attempts import EarlyAttempts
+
+from model import World, WorldTest
 
 
 class EarlyAttemptsTests(unittest.TestCase):
@@ -29,8 +29,18 @@ class RequestTests(WorldTest):
         self.close(self.hold())
         self.world.nodes[0], began = self.world.silent, self.world.now
         self.close(self.hold())
-        self.assertAlmostEqual(self.world.now - began, 0.27)
+        self.assertAlmostEqual(self.world.now - began, 0.32)
         self.assertEqual(self.world.warnings, [])
+
+    def test_client_stays_at_its_node_after_a_stall_of_the_cluster(self):
+        def answering_at(time):
+            return lambda attempt, end: world.later(max(0, time - world.now), lambda: world.healthy(attempt, end))
+
+        world = self.world
+        self.close(self.hold())
+        world.nodes[:2] = answering_at(world.now + 0.41), answering_at(world.now + 0.4)
+        self.close(self.hold())
+        self.assertEqual([attempt.endpoint for attempt in world.attempts[-3:]], [0, 1, 0])
 
     def test_only_the_first_silence_is_short_and_only_with_several_endpoints(self):
         for endpoints, silence in [(2, 0.25), (1, 1.0)]:

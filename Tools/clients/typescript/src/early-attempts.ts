@@ -1,3 +1,8 @@
+/**
+ * Lets the first attempt win after a stall of the whole cluster. Otherwise the node that resumes first would attract
+ * the clients.
+ */
+export const EARLY_ANSWER_DELAY_MS = 50;
 const MIN_SILENCE_MS = 250;
 /** An answered request earns one unit of the budget. */
 const COST = 10;

@@ -1,6 +1,6 @@
 import type { Cancel, Clock } from "./clock.js";
 import type { ClusterView } from "./cluster.js";
-import type { EarlyAttempts } from "./early-attempts.js";
+import { EARLY_ANSWER_DELAY_MS, type EarlyAttempts } from "./early-attempts.js";
 import type { Attempt, Endpoint, Message } from "./endpoint.js";
 import { LeaseholdError } from "./errors.js";
 import { type Failure, Failures, kindOf, silenceError, UnreachableError } from "./failures.js";
@@ -163,8 +163,11 @@ export class Exchange<T> {
       this.#flights.push(flight);
       this.#schedule(sentAt + silenceMs + (previous ? 0 : (this.#options.holdMs ?? 0)));
       if (!previous && this.#options.allowsEarlyAttempt) this.#scheduleEarlyAttempt(sentAt, silenceMs);
+      const handle = (response: Response) => this.#land(flight) && this.#handleResponse(flight, response);
+      const handleLater = (response: Response) =>
+        clock.at(clock.now() + EARLY_ANSWER_DELAY_MS, () => handle(response), this.#options.isBackground);
       flight.attempt.response.then(
-        (response) => this.#land(flight) && this.#handleResponse(flight, response),
+        (response) => (isEarly ? handleLater(response) : handle(response)),
         (error) => this.#land(flight) && this.#handleFailure(flight, error),
       );
     } catch (error) {

@@ -26,6 +26,20 @@ test("ten answers earn one early attempt", () => {
   assert.deepEqual(attempts, [10, 0, 1, 10]);
 });
 
+test("a client leaves a silent node, but stays after a stall of the cluster", async () => {
+  for (const firstAnswerAt of [410, Infinity]) {
+    const answerAt = (time) => new Promise((resolve) => clock.at(time, () => resolve({})));
+    const { clock, sent, session } = fakeSession(({ node }) =>
+      sent.length === 1 ? {} : answerAt(node === 0 ? firstAnswerAt : 400),
+    );
+    await session.requests.send(change);
+    observe(session.requests.send(change));
+    await clock.advance(450);
+    assert.equal(sent.length, 3);
+    assert.equal(session.requests.cluster.preferred, firstAnswerAt === 410 ? 0 : 1);
+  }
+});
+
 test("only the first silence is short, and only with several endpoints", async () => {
   for (const nodes of [[0, 1], [0]]) {
     const { clock, sent, session, warnings } = fakeSession(() => (sent.length === 1 ? {} : SILENT), { nodes });

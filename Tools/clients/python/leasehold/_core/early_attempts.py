@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+#: Lets the first attempt win after a stall of the whole cluster. Otherwise the node that resumes first would attract
+#: the clients.
+EARLY_ANSWER_DELAY = 0.05
 _MIN_SILENCE = 0.25
 #: An answered request earns one unit of the budget.
 _COST = 10

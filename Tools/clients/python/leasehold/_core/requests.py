@@ -11,7 +11,7 @@ from typing import Any, Callable, NamedTuple, Sequence
 
 from .causes import FailureLog, cause_of, explain, is_transient
 from .cluster import CHANGE_DELAY, ClusterReport, ClusterView, parse_report
-from .early_attempts import EarlyAttempts
+from .early_attempts import EARLY_ANSWER_DELAY, EarlyAttempts
 from .errors import LeaseholdError, error_from_json, silence_error, tls_advice, wrong_port_error
 from .instances import Instance, Instances
 from .messages import PARSE_ERRORS, Abort, Attempt, Effect, Notice, Response
@@ -124,6 +124,9 @@ class Request:
     next_attempt_at: float = -math.inf
     #: While the next attempt would be an early one: when the usual silence ends.
     early_until: float = -math.inf
+    is_newest_attempt_early: bool = False
+    #: The response to the early attempt, during its delay.
+    early_response: Response | None = None
     last_endpoint: int | None = None
     newest_attempt: Attempt | None = None
     failures: int = 0
@@ -264,6 +267,9 @@ class RequestTable:
     def _handle_timer(self, request: Request, now: float) -> None:
         if request.cluster not in (None, self.cluster.id):
             self._give_up(request, LeaseholdError("wrong_cluster", "the cluster of the lease was replaced"), now)
+        elif request.early_response and request.newest_attempt in request.attempts:
+            response, request.early_response = request.early_response, None
+            self.handle_response(request.attempts[-1], response, now)
         elif now >= request.deadline:
             silent = self.preferred_endpoint if request.last_endpoint is None else request.last_endpoint
             self._give_up(request, self.error_of(request) or silence_error(self.endpoints[silent]), now)
@@ -291,7 +297,8 @@ class RequestTable:
         return _reports_outage(request, self._next_endpoint(request))
 
     def _start_attempt(self, request: Request, now: float) -> None:
-        if now < request.early_until:
+        request.is_newest_attempt_early, request.early_response = now < request.early_until, None
+        if request.is_newest_attempt_early:
             # So short a silence is no failure of the node.
             request.silent_attempts += 1
         elif request.attempts and request.attempts[-1] is request.newest_attempt:
@@ -408,6 +415,9 @@ class RequestTable:
         request = self._request_by_attempt.get(attempt)
         if request is None:
             return
+        if request.is_newest_attempt_early and attempt is request.newest_attempt:
+            request.is_newest_attempt_early, request.early_response = False, response
+            return self._schedule(request, now + EARLY_ANSWER_DELAY)
         endpoint = self.endpoints[attempt.endpoint]
         if response.fields.get("leasehold-api") == "none":
             self._end_attempt(request, attempt, is_resolved=True)

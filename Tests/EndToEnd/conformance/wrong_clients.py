@@ -106,6 +106,12 @@ WRONG_CLIENTS = [
         [(CLAIMS, "silence=min(claim.silence, seconds / 4)", "silence=6.0")],
     ),
     WrongClient(
+        "rule05_has_no_budget",
+        "rule05_early_attempts_have_a_budget",
+        "exceed the budget",
+        [("_core/early_attempts.py", "self._budget -= _COST", "pass")],
+    ),
+    WrongClient(
         "rule06_retries_without_backoff",
         "rule06_attempts_slow_down_in_an_outage",
         "attempts in 5 s",
@@ -127,7 +133,7 @@ WRONG_CLIENTS = [
         "rule06_tries_silent_nodes_without_backoff",
         "rule06_attempts_at_silent_nodes_slow_down",
         "connections in 20 s",
-        [(REQUESTS, "request.silent_attempts += 1", "pass")],
+        [(REQUESTS, "request.silent_attempts + 2 - MAX_ATTEMPTS_IN_FLIGHT", "0")],
     ),
     WrongClient(
         "rule06_lets_backoff_delay_a_renewal",

@@ -46,6 +46,7 @@ extension Subcommand {
         let plan = try BenchOptions(arguments)
         let endpoints = try arguments.endpoints()
         try ClusterProbe.checkPorts(of: endpoints, areDefault: arguments.hasDefaultEndpoints)
+        arguments.output.noteDebugBuild()
         let report: BenchReport
         switch plan.workload {
         case .fleet:

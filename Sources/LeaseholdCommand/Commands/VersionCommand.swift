@@ -16,6 +16,18 @@ extension Dispatcher {
     }
 }
 
+extension Output {
+    /// Tells a person that this program is not optimized, if it is not.
+    func noteDebugBuild() {
+        #if DEBUG
+        guard format == .table else { return }
+        StandardStream.error.write(
+            "leasehold: this is a debug build, which is many times slower; to install or measure, use swift build -c release\n"
+        )
+        #endif
+    }
+}
+
 extension Subcommand {
     static let version = Subcommand(
         name: "version", summary: "Show the version of this program.", example: "leasehold version"

@@ -79,6 +79,7 @@ extension Subcommand {
                 "leasehold: warning: there is no TLS: everyone who can connect can read, change and destroy all data\n")
         }
         let output = arguments.output
+        output.noteDebugBuild()
         var cluster: DevCluster
         do throws(SystemError) { cluster = try DevCluster.prepare(plan, parent: parent, output: output) } catch {
             throw CommandError(error)

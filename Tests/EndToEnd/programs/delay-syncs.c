@@ -1,6 +1,6 @@
 // delay-syncs FILE PROGRAM ARGUMENTS…: executes PROGRAM under the same process ID, and delays each fsync and fdatasync.
 //
-// FILE holds the delay in microseconds, as a 64-bit number. A change also applies to the syncs that are waiting.
+// FILE holds two 64-bit numbers: the delay in microseconds, and the count of syncs. A new delay also applies to waiting syncs.
 // It uses seccomp, because LD_PRELOAD does not reach programs in Go. It needs Linux 5.19.
 #define _GNU_SOURCE
 #include <fcntl.h>
@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 enum { MAX_CONCURRENT_SYNCS = 4, POLL_US = 50000 };
-static _Atomic int64_t *delay_us;
+static struct { _Atomic int64_t delay_us, sync_count; } *disk;
 static int listener;
 
 static void fail(const char *what) {
@@ -39,7 +39,8 @@ static void *delay_syncs(void *unused) {
         struct seccomp_notif call = {0};
         // Fails if a signal has interrupted the sync.
         if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &call)) continue;
-        for (int64_t began = now_us(), left; (left = began + *delay_us - now_us()) > 0;) usleep(left < POLL_US ? left : POLL_US);
+        disk->sync_count++;
+        for (int64_t began = now_us(), left; (left = began + disk->delay_us - now_us()) > 0;) usleep(left < POLL_US ? left : POLL_US);
         struct seccomp_notif_resp response = {.id = call.id, .flags = SECCOMP_USER_NOTIF_FLAG_CONTINUE};
         ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &response);
     }
@@ -48,8 +49,8 @@ static void *delay_syncs(void *unused) {
 
 int main(int count, char **arguments) {
     if (count < 3) return 2;
-    delay_us = mmap(NULL, sizeof *delay_us, PROT_READ, MAP_SHARED, open(arguments[1], O_RDONLY | O_CLOEXEC), 0);
-    if (delay_us == MAP_FAILED) fail(arguments[1]);
+    disk = mmap(NULL, sizeof *disk, PROT_READ | PROT_WRITE, MAP_SHARED, open(arguments[1], O_RDWR | O_CLOEXEC), 0);
+    if (disk == MAP_FAILED) fail(arguments[1]);
     struct sock_filter rules[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_fdatasync, 2, 0),

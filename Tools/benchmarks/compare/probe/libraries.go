@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
+	"os"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -15,47 +18,66 @@ import (
 	"leasehold.invalid/leasehold"
 )
 
-// A locker waits for a lock, calls work, and releases the lock. It fails if the lock was lost.
-type locker func(name string, work func()) error
+// A locker waits for a lock, calls work, and releases the lock. The work can ask whether the lock was lost.
+type locker func(name string, work func(isLost func() bool)) error
 
 var libraries = map[string]func(addresses []string) locker{"leasehold": newLeasehold, "etcd": newEtcd, "zookeeper": newZooKeeper}
 
 func newLeasehold(addresses []string) locker {
-	var urls []string
-	for _, address := range addresses {
-		urls = append(urls, "http://"+address)
+	config, scheme := leasehold.Config{TLSFolder: *tlsFolder, Logger: slog.New(slog.DiscardHandler)}, "http://"
+	if *tlsFolder != "" {
+		scheme = "https://"
 	}
-	client := must(leasehold.New(leasehold.Config{Endpoints: urls, Logger: slog.New(slog.DiscardHandler)}))
-	options := leasehold.Options{TTL: *ttl, Wait: leasehold.Forever}
-	return func(name string, work func()) error {
+	for _, address := range addresses {
+		config.Endpoints = append(config.Endpoints, scheme+address)
+	}
+	client, options := must(leasehold.New(config)), leasehold.Options{TTL: *ttl, Wait: leasehold.Forever}
+	return func(name string, work func(func() bool)) error {
 		return client.WithLease(context.Background(), name, options, func(ctx context.Context, _ leasehold.Lease) error {
-			work()
+			work(func() bool { return ctx.Err() != nil })
 			return context.Cause(ctx)
 		})
 	}
 }
 
 func dialEtcd(addresses []string) *etcd.Client {
-	return must(etcd.New(etcd.Config{Endpoints: addresses, Logger: zap.NewNop()}))
+	config := etcd.Config{Endpoints: addresses, Logger: zap.NewNop()}
+	if *tlsFolder != "" {
+		identity := must(tls.LoadX509KeyPair(*tlsFolder+"/tls.crt", *tlsFolder+"/tls.key"))
+		config.TLS = &tls.Config{Certificates: []tls.Certificate{identity}, RootCAs: x509.NewCertPool()}
+		config.TLS.RootCAs.AppendCertsFromPEM(must(os.ReadFile(*tlsFolder + "/ca.crt")))
+	}
+	return must(etcd.New(config))
 }
 
-// newEtcd attaches all locks of a client to one lease.
+// newEtcd attaches all locks of a client to one lease, and replaces that lease if it expires.
 func newEtcd(addresses []string) locker {
-	session := must(concurrency.NewSession(dialEtcd(addresses), concurrency.WithTTL(int(ttl.Seconds()))))
-	return func(name string, work func()) error {
+	client := dialEtcd(addresses)
+	var session *concurrency.Session
+	isExpired := func() bool {
+		select {
+		case <-session.Done():
+			return true
+		default:
+			return false
+		}
+	}
+	return func(name string, work func(func() bool)) error {
 		ctx, cancel := context.WithTimeout(context.Background(), *deadline)
 		defer cancel()
+		if session == nil || isExpired() {
+			lease, err := client.Grant(ctx, int64(ttl.Seconds()))
+			if err != nil {
+				return err
+			}
+			session = must(concurrency.NewSession(client, concurrency.WithLease(lease.ID)))
+		}
 		mutex := concurrency.NewMutex(session, name)
 		if err := mutex.Lock(ctx); err != nil {
 			return err
 		}
-		work()
-		select {
-		case <-session.Done():
-			return concurrency.ErrSessionExpired
-		default:
-			return mutex.Unlock(ctx)
-		}
+		work(isExpired)
+		return mutex.Unlock(ctx)
 	}
 }
 
@@ -75,26 +97,34 @@ func fillEtcd(addresses []string, count int) {
 func newZooKeeper(addresses []string) locker {
 	client, _, err := zk.Connect(addresses, *ttl, zk.WithLogger(log.New(io.Discard, "", 0)))
 	check(err)
+	// The library learns only from a server that its session has expired. It then opens another.
+	watchSession := func() func() bool {
+		session := client.SessionID()
+		return func() bool {
+			for {
+				if _, err := client.Sync("/"); err == nil {
+					return client.SessionID() != session
+				}
+				time.Sleep(10 * time.Millisecond)
+			}
+		}
+	}
 	if *mode == "cycle" {
 		// A lock without waiters needs no queue, which would cost further requests.
-		return func(name string, work func()) error {
+		return func(name string, work func(func() bool)) error {
 			if _, err := client.Create("/"+name, nil, zk.FlagEphemeral, zk.WorldACL(zk.PermAll)); err != nil {
 				return err
 			}
-			work()
+			work(watchSession())
 			return client.Delete("/"+name, -1)
 		}
 	}
-	return func(name string, work func()) error {
+	return func(name string, work func(func() bool)) error {
 		lock := zk.NewLock(client, "/"+name, zk.WorldACL(zk.PermAll))
 		if err := lock.Lock(); err != nil {
 			return err
 		}
-		work()
-		// A broken connection must not count as a lost lock.
-		for client.State() != zk.StateHasSession {
-			time.Sleep(10 * time.Millisecond)
-		}
+		work(watchSession())
 		return lock.Unlock()
 	}
 }

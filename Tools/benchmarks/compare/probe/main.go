@@ -5,8 +5,9 @@
 // It prints one JSON value on each line, with times in seconds. The modes are:
 //
 //	cycle  Each client acquires and releases new names. Each line of the input requests a report on the time since the last.
+//	       The line "now" requests it without waiting for the clients. Each line also ends their pauses.
 //	queue  The same with one name for all clients. The latency is the time from a release to the next grant.
-//	hold   Prints "granted", holds a lock until a line of input, and prints whether the lock was lost.
+//	hold   Each client holds a lock. Prints "granted", waits for a line of input, and prints the number of lost locks.
 //	fill   Creates keys in etcd.
 package main
 
@@ -28,8 +29,9 @@ var (
 	mode      = flag.String("mode", "cycle", "cycle, queue, hold or fill")
 	library   = flag.String("library", "", "leasehold, etcd or zookeeper")
 	endpoints = flag.String("endpoints", "", "HOST:PORT of the nodes, with commas between them")
+	tlsFolder = flag.String("tls", "", "the certificate folder of the clients")
 	count     = flag.Int("count", 1, "the number of clients, or of keys to create")
-	name      = flag.String("name", newName(), "the lock to hold or to queue for")
+	name      = flag.String("name", newName(), "the lock to queue for, or the prefix of those to hold")
 	ttl       = flag.Duration("ttl", 15*time.Second, "the TTL of a lease or session")
 	pause     = flag.Duration("pause", 0, "the mean time between a release and the next acquire")
 	holdTime  = flag.Duration("hold", 0, "the time between a grant and its release")
@@ -58,14 +60,15 @@ type report struct {
 	// Gap is the longest time that a client has needed for an acquire with its release, including retries.
 	Gap      float64 `json:"gap"`
 	Grants   int     `json:"grants"`
+	Rate     float64 `json:"rate"`
 	Failures int     `json:"failures"`
 }
 
 type recorder struct {
 	sync.Mutex
 	report
-	latencies  []float64
-	releasedAt time.Time
+	latencies              []float64
+	releasedAt, reportedAt time.Time
 	// Cycles that begin during a report add no latency: the fault may have ended.
 	isReporting bool
 	// The start of each client's latest cycle, and of its latest completed one.
@@ -86,7 +89,7 @@ func (r *recorder) runCycle(client int, withLock locker) {
 		if *mode == "queue" {
 			lock, since = *name, &r.releasedAt
 		}
-		work := func() {
+		work := func(func() bool) {
 			if isMeasured {
 				r.update(func() { r.latencies = append(r.latencies, time.Since(*since).Seconds()) })
 			}
@@ -103,13 +106,16 @@ func (r *recorder) runCycle(client int, withLock locker) {
 }
 
 // takeReport first waits until each client has completed a new cycle, so that it includes the requests in flight.
-func (r *recorder) takeReport() report {
-	requestedAt := time.Now()
+// An immediate report counts these with the time that they have taken so far.
+func (r *recorder) takeReport(requestedAt time.Time, isImmediate bool) report {
 	r.Lock()
 	defer r.Unlock()
 	r.isReporting = true
 	for client := range r.started {
-		for r.completed[client].Before(requestedAt) {
+		if isImmediate && r.completed[client].Before(r.started[client]) {
+			r.Gap = max(r.Gap, time.Since(r.started[client]).Seconds())
+		}
+		for !isImmediate && r.completed[client].Before(requestedAt) {
 			if time.Since(r.started[client]) > *maxGap {
 				r.Gap = maxGap.Seconds()
 				break
@@ -124,22 +130,77 @@ func (r *recorder) takeReport() report {
 		slices.Sort(r.latencies)
 		result.Median, result.Slowest = r.latencies[result.Grants/2], r.latencies[result.Grants-1]
 	}
-	r.report, r.latencies, r.isReporting = report{}, nil, false
+	result.Rate = float64(result.Grants) / requestedAt.Sub(r.reportedAt).Seconds()
+	r.report, r.latencies, r.isReporting, r.reportedAt = report{}, nil, false, time.Now()
 	return result
 }
 
 func measure(connect func() locker) {
 	r := recorder{started: slices.Repeat([]time.Time{time.Now()}, *count), completed: make([]time.Time, *count)}
+	wakeUps := make([]chan bool, *count)
 	for client := range *count {
+		wakeUps[client] = make(chan bool, 1)
 		go func(client int) {
-			for withLock := connect(); ; time.Sleep(*pause/2 + rand.N(*pause+1)) {
+			for withLock := connect(); ; {
 				r.runCycle(client, withLock)
+				if *pause > 0 {
+					select {
+					case <-time.After(*pause/2 + rand.N(*pause+1)):
+					case <-wakeUps[client]:
+					}
+				}
 			}
 		}(client)
 	}
 	for input.Scan() {
-		check(output.Encode(r.takeReport()))
+		requestedAt := time.Now()
+		for _, wakeUp := range wakeUps {
+			select {
+			case wakeUp <- true:
+			default:
+			}
+		}
+		check(output.Encode(r.takeReport(requestedAt, input.Text() == "now")))
 	}
+}
+
+// hold counts a lock as lost unless its library confirms it within maxGap.
+func hold(connect func() locker) {
+	granted, ended, verdicts := make(chan bool), make(chan bool), make(chan bool, *count)
+	for client := range *count {
+		go func(client int) {
+			isGranted := false
+			err := connect()(fmt.Sprint(*name, "-", client), func(isLost func() bool) {
+				isGranted = true
+				granted <- true
+				<-ended
+				verdicts <- isLost()
+			})
+			if !isGranted {
+				log.Fatal(err)
+			}
+		}(client)
+	}
+	for range *count {
+		<-granted
+	}
+	check(output.Encode("granted"))
+	input.Scan()
+	close(ended)
+	lost, timeout := *count, time.After(*maxGap)
+	for pending := *count; pending > 0; pending-- {
+		select {
+		case isLost := <-verdicts:
+			if !isLost {
+				lost--
+			}
+		case <-timeout:
+			pending = 0
+		}
+	}
+	check(output.Encode(lost))
+	// The releases go on until the caller ends the probe.
+	input.Scan()
 }
 
 func main() {
@@ -151,11 +212,7 @@ func main() {
 		fillEtcd(strings.Split(*endpoints, ","), *count)
 		check(output.Encode("filled"))
 	case "hold":
-		err := connect()(*name, func() { check(output.Encode("granted")); input.Scan() })
-		if err != nil {
-			log.Printf("a holder of %s has failed: %v", *library, err)
-		}
-		check(output.Encode(err != nil))
+		hold(connect)
 	default:
 		measure(connect)
 	}

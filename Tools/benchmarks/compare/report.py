@@ -3,8 +3,6 @@
 import statistics
 import textwrap
 
-from harness.paths import TOP
-
 #: The kinds of rows.
 LEASEHOLD, BEFORE, REPLICATED, SINGLE = "leasehold", "before", "replicated", "single"
 HEADINGS = {
@@ -15,17 +13,14 @@ HEADINGS = {
 }
 WORKLOADS = {"acquire": "Acquire", "cycle": "Acquire and release"}
 
-PAGE, DIAGRAMS = TOP / "Tools/manual/reference/comparison.md", TOP / "Tools/manual/diagrams"
-BEGIN, END = "<!-- Tools/benchmarks/compare/run --write replaces the {} from here. -->", "<!-- To here. -->"
-
 
 def median(row, workload, key):
-    return statistics.median(result[key] for result in row[workload])
+    return statistics.median(row[workload][key])
 
 
 def ratios(row, other, workload):
     """Divides the rates of the same round, which has had the same conditions."""
-    return [a["per_second"] / b["per_second"] for a, b in zip(row[workload], other[workload])]
+    return [a / b for a, b in zip(rates(row, workload), rates(other, workload))]
 
 
 def ratio(row, other, workload):
@@ -33,7 +28,7 @@ def ratio(row, other, workload):
 
 
 def rates(row, workload):
-    return [result["per_second"] for result in row[workload]]
+    return row[workload]["per_second"]
 
 
 def format_range(values, show):
@@ -77,21 +72,15 @@ def findings(rows):
             yield f"- {present['name']}: {gains} times the rates of the earlier build."
 
 
-def summary(results):
-    """Returns the conditions, the table and what follows from it, as Markdown."""
-    rows = results["rows"]
-    versions = {row["name"].partition(" (")[0]: row["version"] for row in rows if row["kind"] != BEFORE}
-    conditions = (
-        f"Measured on {results['date']} with {results['clients']} clients, on a machine with {results['machine']}. "
-        f"Each figure is the median of {results['rounds']} rounds of {results['seconds']:g} s, followed by their range. "
-        f"The versions were {', '.join(f'{name} {version}' for name, version in versions.items())}."
-    )
+def summary(measurement):
+    """Returns the table and what follows from it, as Markdown."""
+    rows = measurement["figures"]["rows"]
     legend = (
         "*Ratio* is the rate in the first row divided by the rate in this row: above 1, Leasehold is faster. *Servers* is the "
         "processor time of all server processes for one acquire or pair, and *Load* is that of the load generator."
     )
     items = "\n".join(textwrap.fill(item, 140, subsequent_indent="  ") for item in findings(rows))
-    return "\n\n".join([textwrap.fill(conditions, 140), table(rows), textwrap.fill(legend, 140), items])
+    return "\n\n".join([table(rows), textwrap.fill(legend, 140), items])
 
 
 STYLE = """\
@@ -110,10 +99,10 @@ WIDTH, MARGIN, LINE, BAR_WIDTH = 780, 16, 24, 205
 PANELS = {"acquire": 220, "cycle": 500}
 
 
-def chart(results):
+def chart(measurement):
     """Returns an SVG image with a bar for each row and workload. Both workloads have the same scale."""
-    rows = results["rows"]
-    scale = BAR_WIDTH / max(result["per_second"] for row in rows for workload in WORKLOADS for result in row[workload])
+    rows = measurement["figures"]["rows"]
+    scale = BAR_WIDTH / max(max(rates(row, workload)) for row in rows for workload in WORKLOADS)
     y = 30
     parts = [f'<text x="{x}" y="{y}" class="name">{WORKLOADS[workload]}</text>' for workload, x in PANELS.items()]
     for row, previous in zip(rows, [{}, *rows]):
@@ -123,20 +112,19 @@ def chart(results):
         y += LINE
         parts.append(f'<text x="{MARGIN}" y="{y}">{row["name"]}</text>')
         for workload, x in PANELS.items():
-            parts += bar(x, y, rates(row, workload), scale, format_rate, row["kind"])
-    note = (
-        f"Operations per second with {results['clients']} clients. A bar is the median of the rounds, and a line is their range."
-    )
+            parts += bar(x, y, rates(row, workload), scale, format_rate(median(row, workload, "per_second")), row["kind"])
+    clients = measurement["settings"]["clients"]
+    note = f"Operations per second with {clients} clients. A bar is the median of the rounds, and a line is their range."
     return image("Rates of Leasehold and other lock services", parts, y, note)
 
 
-def bar(x, y, values, scale, show, style):
+def bar(x, y, values, scale, text, style):
     """Returns a bar for the median, a line for the range, and the figure."""
     middle, low, high = statistics.median(values), x + min(values) * scale, x + max(values) * scale
     return [
         f'<rect x="{x}" y="{y - 13}" width="{max(middle * scale, 2):.1f}" height="16" class="{style}"/>',
         f'<path d="M{low:.1f} {y - 5}H{high:.1f}"/>',
-        f'<text x="{high + 6:.1f}" y="{y}">{show(middle)}</text>',
+        f'<text x="{high + 6:.1f}" y="{y}">{text}</text>',
     ]
 
 
@@ -152,14 +140,3 @@ def image(title, parts, y, note):
         f'<rect width="{WIDTH}" height="{height}" rx="6" class="paper"/>',
     ]
     return "\n  ".join(head + parts) + "\n</svg>\n"
-
-
-def replace_section(section, file_name, svg, text):
-    before, rest = PAGE.read_text().split(BEGIN.format(section))
-    link = f"![Bars with the figures in the table below](../diagrams/{file_name})"
-    (DIAGRAMS / file_name).write_text(svg)
-    PAGE.write_text("\n\n".join([before + BEGIN.format(section), link, text, rest[rest.index(END) :]]))
-
-
-def write_to_manual(results):
-    replace_section("throughput", "comparison.svg", chart(results), summary(results))

@@ -1,38 +1,45 @@
-"""Turns the results of the scenarios into a table and a chart. In each row, less is better."""
+"""Turns the figures of the scenarios and the outages into tables and charts."""
 
+import collections
 import statistics
-import textwrap
 
 import report
 
 #: Seconds after which a scenario stops waiting for a leader or a client.
 MAX_GAP = 20
+SYSTEMS = ("Leasehold", "Before", "etcd", "ZooKeeper")
 
 
 def format_time(seconds):
-    if seconds >= MAX_GAP:
-        return f"over {MAX_GAP} s"
     rounded = float(f"{seconds:.2g}")
     return f"{rounded:g} s" if rounded >= 1 else f"{rounded * 1000:g} ms"
+
+
+def format_gap(seconds):
+    return f"over {MAX_GAP} s" if seconds >= MAX_GAP else format_time(seconds)
+
+
+def format_bytes(count):
+    return f"{count / 1e6:,.0f} MB"
 
 
 def format_factor(factor):
     return f"{factor:,.{0 if factor >= 10 else 1}f}×"
 
 
-format_count = "{:g}".format
+format_count = "{:.2g}".format
 
-#: By heading: the key, the label and the format of each row.
+#: By heading: the key, the label and the format of each row. Less is better, except in rows with `format_rate`.
 ROWS = {
     "The leader is killed": [
-        ("killed_election", "Election", format_time),
-        ("killed_worst", "Gap of the worst client", format_time),
-        ("control_gap", "Control: gap without a fault", format_time),
+        ("killed_election", "Election", format_gap),
+        ("killed_worst", "Gap of the worst client", format_gap),
+        ("control_gap", "Control: gap without a fault", format_gap),
     ],
     "The leader is frozen": [
-        ("frozen_election", "Election", format_time),
-        ("frozen_surviving", "Gap at the surviving nodes", format_time),
-        ("frozen_worst", "Gap of the worst client", format_time),
+        ("frozen_election", "Election", format_gap),
+        ("frozen_surviving", "Gap at the surviving nodes", format_gap),
+        ("frozen_worst", "Gap of the worst client", format_gap),
     ],
     "From a release to the next holder, with syncs of 5 ms": [
         ("hand_over", "Each holds for 50 ms", format_time),
@@ -45,25 +52,41 @@ ROWS = {
     "All syncs take 600 ms, for {slow_seconds:g} s": [
         ("slow_lost", "Leases lost, of ten", format_count),
         ("slow_elections", "Elections", format_count),
-        ("slow_gap", "Gap of the worst client", format_time),
-        ("slow_killed_election", "Killed leader: election", format_time),
+        ("slow_gap", "Gap of the worst client", format_gap),
+        ("slow_killed_election", "Killed leader: election", format_gap),
         ("slow_killed_lost", "Killed leader: leases lost", format_count),
     ],
     "One node syncs slowly: median acquire, relative to normal": [
         ("follower_20ms", "A follower, 20 ms", format_factor),
         ("leader_20ms", "The leader, 20 ms", format_factor),
-        ("follower_3s", "A follower, 3 s", format_factor),
-        ("leader_3s", "The leader, 3 s", format_factor),
-    ],
-    "One node syncs slowly: gap of the worst client": [
-        ("follower_3s_gap", "A follower, 3 s", format_time),
-        ("leader_3s_gap", "The leader, 3 s", format_time),
     ],
     "Slowest acquire with {leases:,} leases": [
         ("catch_up", "While a follower catches up", format_time),
-        ("catch_up_control", "Control: before it starts", format_time),
+        ("restart", "While a follower restarts", format_time),
+        ("backup", "During a backup", format_time),
+        ("catch_up_control", "Control: without these", format_time),
     ],
-    "Median acquire of one client": [
+    "Durations and memory with {leases:,} leases": [
+        ("catch_up_duration", "A follower catches up", format_time),
+        ("restart_duration", "A follower restarts", format_time),
+        ("backup_duration", "A backup", format_time),
+        ("memory", "Memory of the leader", format_bytes),
+    ],
+    "Starts": [
+        ("follower_start", "A killed follower, to ready", format_time),
+        ("cluster_start", "All nodes, to the first write", format_time),
+        ("new_cluster", "New cluster, to the first write", format_time),
+    ],
+    "Idle, with one lease held": [("idle_syncs", "Syncs a second on each node", format_count)],
+    "A Kubernetes renewal during another tenant's flood": [
+        ("flood_median", "Median", format_time),
+        ("flood_slowest", "Slowest", format_time),
+    ],
+    "Library with TLS (ZooKeeper without TLS)": [
+        ("tls_rate", "Acquires/s of {clients} clients", report.format_rate),
+        ("tls_acquire", "Median acquire of one client", format_time),
+    ],
+    "Median acquire of one client, without TLS": [
         ("acquire", "Library", format_time),
         ("native", "Native protocol", format_time),
         ("native_to_floor", "Native, relative to the floor", format_factor),
@@ -71,63 +94,92 @@ ROWS = {
 }
 
 
-def sections(results):
-    """Yields each heading with its measured rows: the label, the format, and the rounds by system."""
+#: `rounds` and `lost` are by system. Only outages have `lost`.
+Row = collections.namedtuple("Row", "label show rounds lost", defaults=[{}])
+
+
+def scenario_sections(measurements):
+    """Returns the measured rows by heading."""
+    sections = {}
     for heading, rows in ROWS.items():
-        if found := [(label, show, results["figures"][key]) for key, label, show in rows if key in results["figures"]]:
-            yield heading.format(**results), found
+        for key, label, show in rows:
+            for measurement in measurements:
+                if rounds := measurement["figures"].get(key):
+                    row = Row(label.format(**measurement["settings"]), show, rounds)
+                    sections.setdefault(heading.format(**measurement["settings"]), []).append(row)
+    return sections
 
 
-def is_best(name, show, rounds):
+def outage_sections(measurements, outages):
+    """Returns the rows of these outages in one section without a heading."""
+    figures = {key: rounds for measurement in measurements for key, rounds in measurement["figures"].items()}
+    rows = [Row(name, format_time, figures[name], figures[f"{name}: lost"]) for name in outages if name in figures]
+    return {"": rows} if rows else {}
+
+
+def systems_in(sections):
+    return [name for name in SYSTEMS if any(name in row.rounds for rows in sections.values() for row in rows)]
+
+
+def figure(row, name):
+    return row.show(statistics.median(row.rounds[name])) if name in row.rounds else "–"
+
+
+def losses(row, name):
+    return f", {lost} lost" if (lost := sum(row.lost.get(name, []))) else ""
+
+
+def is_best(row, name):
     """Figures that are printed alike share the first place."""
-    return len(rounds) > 1 and show(statistics.median(rounds[name])) == show(min(map(statistics.median, rounds.values())))
+    best = (max if row.show is report.format_rate else min)(map(statistics.median, row.rounds.values()))
+    return len(row.rounds) > 1 and figure(row, name) == row.show(best)
 
 
-def cell(name, show, rounds):
-    if name not in rounds:
+def cell(row, name):
+    if name not in row.rounds:
         return "–"
-    middle = show(statistics.median(rounds[name]))
-    return (f"**{middle}**" if is_best(name, show, rounds) else middle) + report.format_range(rounds[name], show)
+    middle = f"**{figure(row, name)}**" if is_best(row, name) else figure(row, name)
+    return middle + report.format_range(row.rounds[name], row.show) + losses(row, name)
 
 
-def summary(results):
-    names = results["versions"]
-    conditions = (
-        f"Measured on {results['date']}, on a machine with {results['machine']}, with `--rounds {results['rounds']}` and "
-        f"`--seconds {results['seconds']:g}`. The versions were {', '.join(map(' '.join, names.items()))}. "
-        "Each figure is the median of the rounds, followed by their range. Less is better, and the best of a row is bold."
-    )
-    lines = [f"| Scenario | {' | '.join(names)} |", "|---|" + "--:|" * len(names)]
-    for heading, rows in sections(results):
-        lines.append(f"| **{heading}** |" + " |" * len(names))
-        lines += [f"| {label} | {' | '.join(cell(name, *row) for name in names)} |" for label, *row in rows]
-    return textwrap.fill(conditions, 140) + "\n\n" + "\n".join(lines)
+def table(title, sections):
+    names = systems_in(sections)
+    lines = [f"| {title} | {' | '.join(names)} |", "|---|" + "--:|" * len(names)]
+    for heading, rows in sections.items():
+        lines += [f"| **{heading}** |" + " |" * len(names)] if heading else []
+        lines += [f"| {row.label} | {' | '.join(cell(row, name) for name in names)} |" for row in rows]
+    return "\n".join(lines)
 
 
-LABEL_WIDTH, FIGURE_WIDTH = 236, 84
-
-
-def chart(results):
-    """Returns an SVG image with a column for each system. The best bar of a row is coloured, whichever system has it."""
-    width = (report.WIDTH - LABEL_WIDTH) // len(results["versions"])
-    columns = {name: LABEL_WIDTH + index * width for index, name in enumerate(results["versions"])}
+def chart(title, sections, note, label_width, figure_width, limit=None):
+    """Returns an SVG image with a column for each system. A full bar is `limit`, or else the greatest value of its row."""
+    names = systems_in(sections)
+    width = (report.WIDTH - label_width) // len(names)
+    columns = {name: label_width + index * width for index, name in enumerate(names)}
     y = 30
     parts = [f'<text x="{x}" y="{y}" class="name">{name}</text>' for name, x in columns.items()]
-    for heading, rows in sections(results):
-        y += report.LINE + 8
-        parts.append(f'<text x="{report.MARGIN}" y="{y}" class="name">{heading}</text>')
-        for label, show, rounds in rows:
+    for heading, rows in sections.items():
+        if heading:
+            y += report.LINE + 8
+            parts.append(f'<text x="{report.MARGIN}" y="{y}" class="name">{heading}</text>')
+        for row in rows:
             y += report.LINE
-            parts.append(f'<text x="{report.MARGIN}" y="{y}">{label}</text>')
-            scale = (width - FIGURE_WIDTH) / (max(map(max, rounds.values())) or 1)
+            parts.append(f'<text x="{report.MARGIN}" y="{y}">{row.label}</text>')
+            scale = (width - figure_width) / (limit or max(map(max, row.rounds.values())) or 1)
             for name, x in columns.items():
-                if name in rounds:
-                    parts += report.bar(x, y, rounds[name], scale, show, "best" if is_best(name, show, rounds) else "other")
+                if name in row.rounds:
+                    text, style = figure(row, name) + losses(row, name), "best" if is_best(row, name) else "other"
+                    parts += report.bar(x, y, row.rounds[name], scale, text, style)
                 else:
                     parts.append(f'<text x="{x}" y="{y}" class="note">not measured</text>')
-    note = "Less is better, and the best of a row is blue. Each row has its own scale. A line is the range of the rounds."
-    return report.image("Delays and faults in Leasehold and other lock services", parts, y, note)
+    return report.image(title, parts, y, note)
 
 
-def write_to_manual(results):
-    report.replace_section("scenarios", "comparison-scenarios.svg", chart(results), summary(results))
+def scenario_chart(sections):
+    note = "The best of a row is blue. Each row has its own scale. A line is the range of the rounds."
+    return chart("Delays and faults in Leasehold and other lock services", sections, note, label_width=246, figure_width=84)
+
+
+def outage_chart(sections):
+    note = "The gap of the worst client, and the leases lost. The shortest gap of a row is blue. All bars have the same scale."
+    return chart("Outages in Leasehold and other lock services", sections, note, label_width=340, figure_width=96, limit=MAX_GAP)

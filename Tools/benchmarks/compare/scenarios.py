@@ -1,28 +1,75 @@
 """Measures the delays that users of the Go libraries see, with and without faults. The manual's page describes the method.
 
-A scenario gets new clusters. For each round, it yields a system's name and its figures, by their keys in `scenario_report.ROWS`.
+A scenario gets a `Lab` and the options. For each round, it yields a system's name and its figures.
+Their keys are in `scenario_report.ROWS`.
 """
 
 import concurrent.futures
 import contextlib
+import functools
 import json
 import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 
-from clusters import NODES, START_SECONDS, Leasehold, ZooKeeper
-from harness import processes
+from clusters import NODES, START_SECONDS, Etcd, Leasehold, ZooKeeper, create_certificates
+from harness import kubernetes, processes
 from harness.command_line import CommandLine
 from harness.paths import BUILD
-from harness.timing import Timeout, boot_time, wait_for
+from harness.timing import Timeout, boot_time, percentile, wait_for
 from scenario_report import MAX_GAP
 
 FOLDER = BUILD / "compare"
 TTL, HOLDERS, SLOW_SYNC = 15, 10, 0.6
 #: Each client picks a node at random. In nine of ten rounds, one of six is connected to a given node.
 LIGHT_LOAD = {"count": 6, "pause": "20ms"}
+#: Without a deadline, etcd's library waits 7 s for a request that the old leader has lost.
+ETCD_DEADLINE = {"deadline": "500ms"}
+
+
+def say(text):
+    print(text, file=sys.stderr, flush=True)
+
+
+class Lab:
+    """Starts the clusters of one part, and collects their versions."""
+
+    def __init__(self, folder, options):
+        self.folder, self.options, self.versions = folder, options, {}
+        self.programs = {"Leasehold": options.leasehold} | ({"Before": options.before} if options.before else {})
+        self.names = [*self.programs, *(other.name for other in (Etcd, ZooKeeper) if other.library in options.systems)]
+        #: The trials that have failed without ending the part.
+        self.failures = []
+
+    def start(self, name, folder=None, mostly_waits=False, is_timed=False, has_tls=False, **settings):
+        """`has_slow_disks` adds two context switches to each sync, so a part sets it only if it delays or counts syncs."""
+        folder = (folder or self.folder) / name
+        if name == ZooKeeper.name:
+            # It runs without TLS, for which its server needs Netty, and its Go library a custom dialer.
+            cluster = ZooKeeper(folder, ZooKeeper.LIGHT_JVM if mostly_waits else (), **settings)
+        else:
+            settings["certificates"] = self.certificates if has_tls else None
+            if name == Etcd.name:
+                cluster = Etcd(folder, **settings)
+            else:
+                cluster = Leasehold(folder, name, self.programs[name], is_timed=is_timed, **settings)
+        if name == "Before":
+            cluster.probe = FOLDER / "probe-before"
+        self.versions[name] = cluster.version
+        return cluster
+
+    def start_all(self, **settings):
+        clusters = [self.start(name, **settings) for name in self.names]
+        for cluster in clusters:
+            cluster.roles()
+        return clusters
+
+    @functools.cached_property
+    def certificates(self):
+        return create_certificates(self.folder, self.options.leasehold)
 
 
 class Client(contextlib.AbstractContextManager):
@@ -37,13 +84,15 @@ class Client(contextlib.AbstractContextManager):
         self.process.wait()
 
     def read(self):
-        return json.loads(self.process.stdout.readline() or sys.exit(f"a client has failed: {self.process.args}"))
+        line = self.process.stdout.readline()
+        assert line, f"a client has failed: {self.process.args}"
+        return json.loads(line)
 
     def expect(self, value):
         assert self.read() == value, f"a client has not printed {value}: {self.process.args}"
 
-    def report(self):
-        print(file=self.process.stdin, flush=True)
+    def report(self, request=""):
+        print(request, file=self.process.stdin, flush=True)
         return self.read()
 
     def measure(self, seconds):
@@ -55,8 +104,8 @@ class Client(contextlib.AbstractContextManager):
 
 
 def start_probe(cluster, nodes=NODES, **flags):
-    flags = {"library": cluster.library, "endpoints": cluster.endpoints(nodes), "ttl": f"{TTL}s"} | flags
-    return Client([FOLDER / "probe", f"-max-gap={MAX_GAP}s", *(f"-{name}={value}" for name, value in flags.items())])
+    flags = {"library": cluster.library, "endpoints": cluster.endpoints(nodes), "tls": cluster.identity, "ttl": f"{TTL}s"} | flags
+    return Client([cluster.probe, f"-max-gap={MAX_GAP}s", *(f"-{name}={value}" for name, value in flags.items())])
 
 
 def start_load(cluster, nodes=NODES, **flags):
@@ -66,16 +115,24 @@ def start_load(cluster, nodes=NODES, **flags):
     return probe
 
 
+def start_holders(cluster, count):
+    """Returns a probe whose clients all hold a lock. Its report is the number of lost locks."""
+    probe = start_probe(cluster, mode="hold", count=count)
+    probe.expect("granted")
+    return probe
+
+
 def bench(cluster, leader, *flags):
     line = CommandLine(cluster.program, cluster.native_endpoints([leader]))
     return line.value(None, "bench", "acquire", "--ttl", "24h", *map(str, flags), seconds=600)
 
 
-def warm_up(clusters, options):
+def warm_up(clusters, options, jvm_measurements=8):
     for cluster in clusters:
+        say(f"Warming up: {cluster.name}")
         with start_load(cluster, count=24):
             # Three JVMs compile their code on the same processors.
-            time.sleep(options.seconds * (8 if isinstance(cluster, ZooKeeper) else 0.5))
+            time.sleep(options.seconds * (jvm_measurements if isinstance(cluster, ZooKeeper) else 0.5))
 
 
 def in_turns(clusters, options):
@@ -93,6 +150,11 @@ def in_parallel(trial, cases):
         pool.shutdown(wait=False)
 
 
+def seconds_until(condition, what, began, interval=0.01):
+    wait_for(condition, START_SECONDS, what, interval)
+    return boot_time() - began
+
+
 def time_election(cluster, leader, followers, signal_number):
     began = boot_time()
     cluster.processes[leader].send_signal(signal_number)
@@ -101,15 +163,15 @@ def time_election(cluster, leader, followers, signal_number):
     return boot_time() - began
 
 
-def failover(clusters, options):
+def failover(lab, options):
+    clusters = lab.start_all()
     for fault, signal_number in ("killed", signal.SIGKILL), ("frozen", signal.SIGSTOP):
         timed_out = set()
         for cluster in in_turns(clusters, options):
             if cluster in timed_out:
                 continue
             leader, *followers = cluster.roles()
-            # Without a deadline, etcd's library waits 7 s for a request that the old leader has lost.
-            flags = LIGHT_LOAD | {"deadline": "1s"}
+            flags = LIGHT_LOAD | ETCD_DEADLINE
             with start_load(cluster, **flags) as anywhere, start_load(cluster, followers, **flags | {"count": 2}) as surviving:
                 time.sleep(0.5)
                 control = max(anywhere.report()["gap"], surviving.report()["gap"])
@@ -122,9 +184,11 @@ def failover(clusters, options):
             cluster.kill(leader)
             cluster.start(leader)
             cluster.roles()
+            # The restart keeps the shared disk busy.
+            time.sleep(0.5)
 
 
-def killed_holder(clusters, options):
+def killed_holder(lab, options):
     def trial(cluster, key, number):
         def start():
             if key == "holder_library":
@@ -142,12 +206,14 @@ def killed_holder(clusters, options):
                 waiter.expect("granted")
                 return {key: boot_time() - began}
 
+    clusters = lab.start_all(mostly_waits=True)
     cases = [(cluster, "holder_library") for cluster in clusters]
     cases += [(cluster, "holder_command") for cluster in clusters if not isinstance(cluster, ZooKeeper)]
     return in_parallel(trial, [(*case, number) for case in cases for number in range(options.rounds)])
 
 
-def hand_over(clusters, options):
+def hand_over(lab, options):
+    clusters = lab.start_all(has_slow_disks=True)
     warm_up(clusters, options)
     for cluster in in_turns(clusters, options):
         for key, flags in ("hand_over", {"count": 3, "hold": "50ms"}), ("hand_over_busy", {"count": 6}):
@@ -155,13 +221,9 @@ def hand_over(clusters, options):
                 yield cluster.name, {key: probe.measure(max(options.seconds, 0.5))["median"]}
 
 
-def slow_disks(clusters, options):
+def slow_disks(lab, options):
     def trial(cluster, kills_leader):
-        with contextlib.ExitStack() as stack:
-            holders = [stack.enter_context(start_probe(cluster, mode="hold")) for _ in range(HOLDERS)]
-            for holder in holders:
-                holder.expect("granted")
-            probe = stack.enter_context(start_load(cluster, count=3, pause="20ms"))
+        with start_holders(cluster, HOLDERS) as holders, start_load(cluster, count=3, pause="20ms") as probe:
             term, end = cluster.leader_status().term, boot_time() + options.slow_seconds
             leader, *followers = cluster.roles()
             with cluster.disks.delayed(NODES, SLOW_SYNC):
@@ -170,55 +232,156 @@ def slow_disks(clusters, options):
                     election = time_election(cluster, leader, followers, signal.SIGKILL)
                 time.sleep(max(0, end - boot_time()))
             elections = cluster.leader_status(followers if kills_leader else NODES).term - term
-            lost = sum(holder.report() for holder in holders)
+            lost = holders.report()
             if kills_leader:
                 return {"slow_killed_election": election, "slow_killed_lost": lost}
             return {"slow_lost": lost, "slow_elections": elections, "slow_gap": probe.report()["gap"]}
 
+    clusters = lab.start_all(has_slow_disks=True, mostly_waits=True)
     for kills_leader in False, True:
         yield from in_parallel(trial, [(cluster, kills_leader) for cluster in clusters])
 
 
-def slow_node(clusters, options):
-    def trial(cluster, role, delay, key):
-        node = cluster.roles()[0 if role == "leader" else 1]
+def slow_node(lab, options):
+    clusters = lab.start_all(has_slow_disks=True)
+    warm_up(clusters, options)
+    for cluster in in_turns(clusters, options):
+        leader, follower, _ = cluster.roles()
         with start_load(cluster, **LIGHT_LOAD) as probe:
             normal = probe.measure(max(options.seconds / 2, 0.5))["median"]
-            with cluster.disks.delayed([node], delay):
-                time.sleep(delay + options.seconds)
-            slow = probe.report()
-        assert slow["grants"], f"{cluster.name} has not recovered from a slow disk; the logs are in {cluster.folder}"
-        return cluster.name, {key: slow["median"] / normal, f"{key}_gap": slow["gap"]}
-
-    warm_up(clusters, options)
-    for role in "follower", "leader":
-        yield from (trial(cluster, role, 0.02, f"{role}_20ms") for cluster in in_turns(clusters, options))
-    for role in "follower", "leader":
-        yield from (trial(cluster, role, 3, f"{role}_3s") for cluster in clusters)
+            for key, node in ("follower_20ms", follower), ("leader_20ms", leader):
+                with cluster.disks.delayed([node], 0.02):
+                    slow = probe.measure(max(options.seconds, 0.5))["median"]
+                yield cluster.name, {key: slow / normal}
 
 
-def catch_up(clusters, options):
-    for cluster in clusters:
+def catch_up(lab, options):
+    def trial(cluster):
+        def rejoin(key):
+            goal, began = cluster.leader_status(running).applied, boot_time()
+            cluster.start(late)
+            seconds = seconds_until(lambda: (status := cluster.status(late)) and status.applied >= goal, key, began, 0.1)
+            return {key: probe.report()["slowest"], f"{key}_duration": seconds}
+
         leader, follower, late = cluster.roles()
         cluster.kill(late)
+        say(f"{cluster.name}: creating {options.leases:,} leases")
         if isinstance(cluster, Leasehold):
             bench(cluster, leader, "--count", options.leases, "--connections", 8, "--depth", 128)
         else:
             with start_probe(cluster, [leader], mode="fill", count=options.leases) as probe:
                 probe.expect("filled")
-        running = cluster.roles([leader, follower])
-        with start_load(cluster, running[:1], pause="2ms") as probe:
-            control = probe.measure(2 * options.seconds)["slowest"]
-            goal = cluster.leader_status(running).applied
-            cluster.start(late)
-            wait_for(lambda: (status := cluster.status(late)) and status.applied >= goal, START_SECONDS, "catch-up", interval=0.1)
-            yield cluster.name, {"catch_up": probe.report()["slowest"], "catch_up_control": control}
-        # Its snapshots must not disturb the next system.
+        leader, follower = running = cluster.roles([leader, follower])
+        yield {"memory": cluster.resident_bytes(leader)}
+        with start_load(cluster, [leader], pause="2ms") as probe:
+            yield {"catch_up_control": probe.measure(2 * options.seconds)["slowest"]}
+            yield rejoin("catch_up")
+            cluster.kill(late)
+            yield rejoin("restart")
+            began = boot_time()
+            status, _, error = processes.run(cluster.backup_command(follower, cluster.folder / "backup"), START_SECONDS)
+            assert status == 0, f"the backup of {cluster.name} has failed: {error}"
+            yield {"backup_duration": boot_time() - began, "backup": probe.report()["slowest"]}
+        cluster.stop()
+
+    for name in lab.names:
+        if name != ZooKeeper.name:
+            yield from ((name, figures) for figures in trial(lab.start(name)))
+
+
+def starts(lab, options):
+    def trial(cluster):
+        yield {"new_cluster": seconds_until(lambda: cluster.try_write(1), "the first write", cluster.started_at)}
+        follower = cluster.roles()[1]
+        # A node may still be preparing its files.
+        time.sleep(1)
+        cluster.kill(follower)
+        began = boot_time()
+        cluster.start(follower)
+        yield {"follower_start": seconds_until(lambda: cluster.is_ready(follower), "a ready follower", began)}
+        time.sleep(0.5)
+        cluster.stop()
+        began = boot_time()
         for node in NODES:
-            cluster.kill(node)
+            cluster.start(node)
+        yield {"cluster_start": seconds_until(lambda: cluster.try_write(1), "a write after the restart", began)}
+        cluster.stop()
+
+    for number, name in enumerate(in_turns(lab.names, options)):
+        yield from ((name, figures) for figures in trial(lab.start(name, lab.folder / str(number), is_timed=True)))
 
 
-def latency(clusters, options):
+def idle(lab, options):
+    def trial(cluster):
+        with start_holders(cluster, 1):
+            time.sleep(options.seconds)
+            before = sum(map(cluster.disks.sync_count, NODES))
+            # Whole renewal periods.
+            time.sleep(seconds := 2 * TTL / 3)
+            return {"idle_syncs": (sum(map(cluster.disks.sync_count, NODES)) - before) / len(NODES) / seconds}
+
+    return in_parallel(trial, [[cluster] for cluster in lab.start_all(has_slow_disks=True, mostly_waits=True)])
+
+
+def tls(lab, options):
+    clusters = lab.start_all(has_tls=True)
+    warm_up(clusters, options, jvm_measurements=16)
+    for cluster in in_turns(clusters, options):
+        with start_load(cluster, count=options.clients) as probe:
+            # The clients open further connections at first.
+            probe.measure(0.5)
+            rate = probe.measure(options.seconds)["rate"]
+        with start_load(cluster, cluster.roles()[:1]) as probe:
+            yield cluster.name, {"tls_rate": rate, "tls_acquire": probe.measure(options.seconds / 2)["median"]}
+
+
+def flood(lab, options):
+    def elect(cluster, number, has_ended):
+        """Renews a Lease as client-go does: with a PUT, and after a failure with a GET first. Returns starts and durations."""
+        client = kubernetes.LeaseCaller(cluster.endpoints([NODES[number % len(NODES)]]), tls=cluster.identity)
+        lease, renewals = client.create(kubernetes.new_lease(f"elector-{number}", "holder", seconds=5)), []
+        path = f"{client.leases}/elector-{number}"
+
+        def renew():
+            nonlocal lease
+            if lease["kind"] != "Lease":
+                lease = client.ask("GET", path)[1]
+            if lease["kind"] == "Lease":
+                lease = client.ask("PUT", path, kubernetes.renewed(lease, holderIdentity="holder", leaseDurationSeconds=5))[1]
+            return lease["kind"] == "Lease"
+
+        time.sleep(1 + number / electors)
+        while not has_ended.is_set():
+            began = boot_time()
+            renewals.append((began, seconds_until(renew, "a renewal", began, 0.1)))
+            time.sleep(1)
+        return renewals
+
+    electors = 2 * len(NODES)
+    for name in lab.programs:
+        cluster = lab.start(name, has_tls=True)
+        cluster.roles()
+        say(f"{name}: flooding for {options.slow_seconds:g} s")
+        flags = f"--connections 8 --depth 20 --leases-per-renew 500 --duration {options.slow_seconds * 1000:.0f}ms -o json"
+        target = ["--endpoints", cluster.native_endpoints(), "--tls", f"{lab.certificates}/client-other"]
+        flooder = Client([cluster.program, "bench", "renew", "other/", *flags.split(), *target])
+        has_ended = threading.Event()
+        with concurrent.futures.ThreadPoolExecutor(electors) as pool:
+            elections = [pool.submit(elect, cluster, number, has_ended) for number in range(electors)]
+            try:
+                result = flooder.read()
+            finally:
+                has_ended.set()
+            # Before the flood, the command acquires its leases.
+            flood_began = boot_time() - result["seconds"]
+        durations = [duration for election in elections for began, duration in election.result() if began >= flood_began]
+        assert result["ops"], "the flood has renewed nothing"
+        yield name, {"flood_median": percentile(durations, 0.5), "flood_slowest": max(durations)}
+        cluster.stop()
+
+
+def latency(lab, options):
+    clusters = lab.start_all()
     warm_up(clusters, options)
     for cluster in in_turns(clusters, options):
         leader = cluster.roles()[0]
@@ -229,11 +392,3 @@ def latency(clusters, options):
             native = bench(cluster, leader, "--connections", 1, "--count", 1000)["p50_us"] / 1e6
             figures |= {"native": native, "floor": floor, "native_to_floor": native / floor}
         yield cluster.name, figures
-
-
-SCENARIOS = {
-    scenario.__name__.replace("_", "-"): scenario
-    for scenario in (failover, killed_holder, hand_over, slow_disks, slow_node, catch_up, latency)
-}
-#: The others run without the program that delays syncs, which adds two context switches to each.
-WITH_SLOW_DISKS = (hand_over, slow_disks, slow_node)

@@ -9,12 +9,11 @@ import shutil
 import signal
 import subprocess
 import sys
-import types
 from collections.abc import Callable
 
 import clusters
 from clusters import HOST, NODES, START_SECONDS, ZOOKEEPER, start_server, version_of
-from harness import packages, processes, tls
+from harness import packages, processes
 from harness.paths import BUILD
 from harness.ports import free_base
 from harness.postgres import AS_NOBODY
@@ -72,29 +71,25 @@ def finder(name, ports, question, answer):
     """Returns a function that waits for the address at which the reply to `question` matches `answer`."""
 
     def is_leader(port):
-        return re.search(answer, clusters.ask(port, question))
+        return re.search(answer, clusters.ask(f"{HOST}:{port}", question))
 
     return lambda: f"{HOST}:{wait_for(lambda: next(filter(is_leader, ports), None), START_SECONDS, name, interval=0.5)}"
 
 
 def start_leasehold(data, program, name, kind):
     data.mkdir()
-    stage = types.SimpleNamespace(binary=os.path.abspath(program), directory=data, clusters=[])
-    certificates = tls.create(stage, "certificates")
-    identity = tls.add(stage, certificates, "client", "load")
 
-    def start(native, http, client_identity="", **options):
+    def start(native, http, **options):
         cluster = clusters.Leasehold(data / http.lower(), name, program, election_timeout=f"{ELECTION_TIMEOUT_MS}ms", **options)
 
         def system(label, protocol, endpoints):
             return System(
-                label, kind, cluster.version, protocol, cluster.pids, lambda: endpoints(cluster.roles()[:1]), client_identity
+                label, kind, cluster.version, protocol, cluster.pids, lambda: endpoints(cluster.roles()[:1]), cluster.identity
             )
 
         return [system(native, "native", cluster.native_endpoints), system(f"{name} ({http})", "http", cluster.endpoints)]
 
-    secure = {"identity": f"{certificates}/admin-ana", "tls": f"{certificates}/node-{{host}}"}
-    return start(name, "HTTP") + start(f"{name} (TLS)", "HTTPS", identity, **secure)
+    return start(name, "HTTP") + start(f"{name} (TLS)", "HTTPS", certificates=clusters.create_certificates(data, program))
 
 
 def start_etcd(data):

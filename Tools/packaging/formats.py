@@ -15,6 +15,7 @@ import time
 import zipfile
 from typing import NamedTuple
 
+from links import packaged_content
 from manual_pages import manual_pages
 from release import FOLDER, IMAGE, MAINTAINER, REPOSITORY, SUMMARY, TOP, PackagingError, git, run
 
@@ -33,6 +34,13 @@ class Entry(NamedTuple):
 
 def copy_of(path, mode=0o644):
     return Entry(pathlib.Path(path).read_bytes(), mode)
+
+
+def tracked_files(folder, checkout, prefix=""):
+    """The files of a folder that Git knows, by their paths in a package. Links that leave the folder become absolute."""
+    paths = [folder / name for name in git("-C", folder, "ls-files").splitlines()]
+    packaged = {*paths, *(parent for path in paths for parent in path.parents if parent.is_relative_to(folder))}
+    return {f"{prefix}{path.relative_to(folder)}": Entry(packaged_content(path, checkout.version, packaged)) for path in paths}
 
 
 def own_license(prefix=""):
@@ -89,9 +97,7 @@ def installed_files(release, zsh_folder):
         entries[f"share/man/man1/{name}.1.gz"] = Entry(compress(page.encode()))
     for name in ("alerts.yml", "dashboard.json"):
         entries[f"share/leasehold/{name}"] = copy_of(TOP / "Tools/packaging/monitoring" / name)
-    for name in git("-C", TOP / "Tools", "ls-files", "manual").splitlines():
-        entries[f"share/doc/leasehold/{name}"] = copy_of(TOP / "Tools" / name)
-    return entries
+    return entries | tracked_files(TOP / "Tools/manual", release, "share/doc/leasehold/manual/")
 
 
 def build_archive(release, output):

@@ -3,7 +3,7 @@
 import re
 import shutil
 
-from formats import compress, copy_of, own_license, tar
+from formats import compress, own_license, tar, tracked_files
 from release import FOLDER, TOP, PackagingError, run
 
 CHART = FOLDER / "chart"
@@ -16,7 +16,7 @@ def build_chart(release, output):
     versions = re.findall(r"^(?:version|appVersion): (.*)", (CHART / "Chart.yaml").read_text(), re.MULTILINE)
     if versions != [release.version] * 2:
         raise PackagingError(f"the program has version {release.version}: change both versions in {CHART}/Chart.yaml")
-    entries = {f"leasehold/{path.relative_to(CHART)}": copy_of(path) for path in CHART.rglob("*") if path.is_file()}
+    entries = tracked_files(CHART, release, "leasehold/")
     path = output / f"leasehold-{release.version}.tgz"
     path.write_bytes(compress(tar(entries | own_license("leasehold/"), release)))
     return path

@@ -5,16 +5,12 @@ import re
 import shutil
 import sys
 
-from formats import copy_of, own_license, write_zip
-from release import GO_MODULE, TOP, PackagingError, git, run
+from formats import own_license, tracked_files, write_zip
+from links import packaged_content
+from release import GO_MODULE, TOP, PackagingError, run
 
 CLIENTS = TOP / "Tools/clients"
 SEARCH_PATH = f"{TOP}/.build/languages/bin:{os.environ['PATH']}"
-
-
-def _tracked_files(language):
-    """The files of a library that Git knows, relative to its folder."""
-    return git("-C", CLIENTS / language, "ls-files").splitlines()
 
 
 def _check_version(checkout, path):
@@ -23,8 +19,10 @@ def _check_version(checkout, path):
         raise PackagingError(f"the program has version {checkout.version}: change the version in {path}")
 
 
-def _add_license(folder):
-    """setuptools and npm include it by its name."""
+def _add_readme_and_license(checkout, language, folder):
+    """setuptools and npm include both by their names. A registry shows the README without the other files."""
+    readme = CLIENTS / language / "README.md"
+    (folder / readme.name).write_bytes(packaged_content(readme, checkout.version, [readme]))
     for name, entry in own_license().items():
         (folder / name).write_bytes(entry.content)
 
@@ -33,10 +31,10 @@ def build_wheel(checkout, output):
     _check_version(checkout, CLIENTS / "python/pyproject.toml")
     # setuptools writes into the folder that it builds.
     source = checkout.scratch / "python"
-    for name in _tracked_files("python"):
+    for name, entry in tracked_files(CLIENTS / "python", checkout).items():
         (source / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(CLIENTS / "python" / name, source / name)
-    _add_license(source)
+        (source / name).write_bytes(entry.content)
+    _add_readme_and_license(checkout, "python", source)
     environment = os.environ | {"SOURCE_DATE_EPOCH": str(checkout.time)}
     run(sys.executable, "-m", "pip", "wheel", "--no-deps", "--wheel-dir", output, source, env=environment)
     return output / f"leasehold_client-{checkout.version}-py3-none-any.whl"
@@ -45,7 +43,7 @@ def build_wheel(checkout, output):
 def build_go_module(checkout, output):
     """The file that a module proxy serves: https://go.dev/ref/mod#zip-files."""
     prefix = f"{GO_MODULE}@v{checkout.version}/"
-    entries = {prefix + name: copy_of(CLIENTS / "go" / name) for name in _tracked_files("go")}
+    entries = tracked_files(CLIENTS / "go", checkout, prefix)
     return write_zip(output / f"leasehold-{checkout.version}-go.zip", entries | own_license(prefix), checkout)
 
 
@@ -59,7 +57,7 @@ def build_npm_package(checkout, output):
     environment = os.environ | {"PATH": SEARCH_PATH}
     folder = checkout.scratch / "npm"
     run(CLIENTS / "typescript/build", folder, env=environment)
-    _add_license(folder)
+    _add_readme_and_license(checkout, "typescript", folder)
     packed = run("npm", "pack", "--ignore-scripts", "--offline", cwd=folder, env=environment).split()[-1]
     # The name that npm chooses is that of the Helm chart.
     return shutil.move(folder / packed, output / f"leasehold-{checkout.version}-npm.tgz")

@@ -61,13 +61,13 @@ def checkout(tmp_path):
     (tmp_path / "Tools/packaging/debian/copyright").write_text("Terms")
     edit(tmp_path / "Tools/packaging/release.py", "REPOSITORY = .*", 'REPOSITORY = "https://github.com/example/project"')
     edit(tmp_path / "Tools/packaging/release.py", "IMAGE = .*", 'IMAGE = "ghcr.io/example/project"')
-    edit(tmp_path / "Tools/manual/changelog.md", f"## {VERSION} .*", f"## {VERSION} (2000-01-01)\n\n[New](a.md)\n\n## Older")
+    edit(tmp_path / "Tools/manual/changelog.md", f"## {VERSION} .*", f"## {VERSION} (2000-01-01)\n\n[New](README.md)\n\n## Older")
     pin(tmp_path, "a" * 64)
     return tmp_path
 
 
 def test_all_files_have_one_version_and_the_owners_steps_allow_a_release(checkout):
-    notes = f"[New](https://github.com/example/project/blob/v{VERSION}/Tools/manual/a.md)\n"
+    notes = f"[New](https://github.com/example/project/blob/v{VERSION}/Tools/manual/README.md)\n"
     assert tuple(check_release(checkout)) == (0, notes, "")
 
 

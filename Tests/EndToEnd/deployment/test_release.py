@@ -63,6 +63,8 @@ def checkout(tmp_path):
     edit(tmp_path / "Tools/packaging/release.py", "IMAGE = .*", 'IMAGE = "ghcr.io/example/project"')
     edit(tmp_path / "Tools/manual/changelog.md", f"## {VERSION} .*", f"## {VERSION} (2000-01-01)\n\n[New](README.md)\n\n## Older")
     pin(tmp_path, "a" * 64)
+    for name, line in re.findall(r"- (\S+):(\d+): .* is wrong in a release", check_release(tmp_path)[2]):
+        succeed(["sed", "-i", f"{line}s/.*//", tmp_path / name])
     return tmp_path
 
 
@@ -83,6 +85,9 @@ def test_each_missing_step_prevents_a_release(checkout):
         ("Tools/clients/go/doc.go", 'Version = "', 'Version = "9', "doc.go: write the program's version"),
         ("Tools/manual/deploy/verifying.md", "version=", "version=9", "write the program's version"),
         ("Tools/manual/changelog.md", "2000-01-01", "not released yet", "YYYY-MM-DD"),
+        ("Tools/clients/go/README.md", "^", "Nothing is published yet.", "go/README.md:1: `Nothing is published`"),
+        ("Tools/manual/installation.md", "^", "\n> Until the\n> first release", "installation.md:2: `Until the"),
+        ("Tools/packaging/chart/values.yaml", "^", "# There is no published image yet.", "values.yaml:1: `no published"),
         (DISPATCHER, 'let version = "', 'let version = "9', "the tag is"),
     ):
         original = (checkout / file).read_text()

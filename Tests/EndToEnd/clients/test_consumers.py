@@ -5,6 +5,7 @@ import json
 import os
 import pathlib
 import random
+import re
 import sys
 import time
 
@@ -56,7 +57,10 @@ replace leasehold.invalid/leasehold => {TOP}/Tools/clients/go
 SWIFT_PACKAGE = f"""// swift-tools-version: 6.2
 import PackageDescription
 let package = Package(name: "billing", {examples(SWIFT_GUIDES / "GettingStarted.md")["Overview", "", 0]})
-""".replace('"leasehold"', f'"{TOP.name}"').replace("../leasehold", str(TOP))
+"""
+# In a release, the guide names a tag that does not exist yet when this test runs.
+SWIFT_PACKAGE = re.sub(r"\.package\(.*\)", f'.package(path: "{TOP}")', SWIFT_PACKAGE)
+SWIFT_PACKAGE = re.sub(r'package: ".*?"', f'package: "{TOP.name}"', SWIFT_PACKAGE)
 
 
 def build_consumers():

@@ -18,17 +18,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The last two stages share the optimised build.
-        stages: [lint, clients, planted, docs, unit, simulate end-to-end]
+        stages: [lint, clients, planted, docs, unit, simulate]
         runner: [ubuntu-24.04]
         include:
           - { stages: unit, runner: ubuntu-24.04-arm }
-          - { stages: simulate end-to-end, runner: ubuntu-24.04-arm }
+          - { stages: simulate, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 40
     container:
       image: swift:6.3-bookworm
-      # End-to-end tests create network namespaces, mount small file systems, and keep data in /dev/shm.
       options: --privileged --init --shm-size 4g
     steps:
       - uses: actions/checkout@v5
@@ -54,6 +52,80 @@ jobs:
           key: ${{ runner.arch }}-${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-${{ github.sha }}
           restore-keys: ${{ runner.arch }}-${{ matrix.stages }}-${{ hashFiles('Package.swift') }}-
       - run: .ci/run ${{ matrix.stages }}
+
+  # Builds the programs once for each architecture, without the simulator.
+  build:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    container: swift:6.3-bookworm
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update && apt-get install -y --no-install-recommends git-restore-mtime
+      - run: git restore-mtime
+      - uses: actions/cache@v4
+        with:
+          path: .build
+          key: ${{ runner.arch }}-build-${{ hashFiles('Package.swift') }}-${{ github.sha }}
+          restore-keys: ${{ runner.arch }}-build-${{ hashFiles('Package.swift') }}-
+      - run: .ci/run --build
+      # Tests compile Swift examples with the modules and object files. An artifact alone would lose modes and symbolic links.
+      - run: tar -cf programs.tar --exclude ModuleCache .build/release .build/*-linux-gnu/release
+      - uses: actions/upload-artifact@v4
+        with:
+          name: programs-${{ runner.arch }}
+          path: programs.tar
+          compression-level: 1
+          retention-days: 7
+          overwrite: true
+
+  end-to-end:
+    needs: build
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [1/4, 2/4, 3/4, 4/4]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 30
+    container:
+      image: swift:6.3-bookworm
+      # The tests create network namespaces, mount small file systems, and keep data in /dev/shm.
+      options: --privileged --init --shm-size 4g
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+          # Tests compare the stored formats with those of the last release.
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 python3
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      # Only the installed tools: the programs must come from this run.
+      - uses: actions/cache@v4
+        with:
+          path: |
+            .build/*
+            !.build/release
+            !.build/*-linux-gnu
+            ~/.cache/go-build
+          key: ${{ runner.arch }}-tools-${{ hashFiles('Tests/EndToEnd/harness/packages.py', 'Tests/EndToEnd/requirements.txt') }}
+      - uses: actions/download-artifact@v5
+        with:
+          name: programs-${{ runner.arch }}
+      # The build contains absolute paths. All jobs have their checkout in the same folder.
+      - run: tar -xf programs.tar && rm programs.tar
+      - run: .ci/run --part ${{ matrix.part }}
 
   # macOS is supported for development only: see Tools/manual/reference/platforms.md.
   macos:

@@ -3,6 +3,7 @@
 import fcntl
 import os
 import random
+import re
 import shutil
 import subprocess
 
@@ -13,7 +14,7 @@ pytest.register_assert_rewrite("harness")
 from harness import network, ports  # noqa: E402
 from harness.cluster import Cluster  # noqa: E402
 from harness.command_line import CommandLine  # noqa: E402
-from harness.paths import BUILD, TOP  # noqa: E402
+from harness.paths import BUILD, TESTS  # noqa: E402
 from harness.stage import Stage  # noqa: E402
 
 #: Parallel workers inherit it.
@@ -35,10 +36,8 @@ def pytest_sessionstart(session):
             raise pytest.UsageError(f"LEASEHOLD names {named}, which is not a program")
         return
     configuration = os.environ.get("END_TO_END_BUILD", "release")
-    programs = ("leasehold", "leasehold-examples", "leasehold-worker", "leasehold-driver", "leasehold-load")
-    for wanted in (*(f"--product={program}" for program in programs), "--target=LeaseholdTesting"):
-        if subprocess.run(["swift", "build", "-c", configuration, wanted], cwd=TOP).returncode != 0:
-            pytest.exit("the build failed")
+    if subprocess.run([TESTS / "build", configuration]).returncode != 0:
+        pytest.exit("the build failed")
     os.environ["LEASEHOLD"] = str(BUILD / configuration / "leasehold")
 
 
@@ -51,7 +50,21 @@ def is_alone(item):
     return item.get_closest_marker("alone") is not None
 
 
-def pytest_collection_modifyitems(items):
+def select_part(config, items, part):
+    """Keeps every Nth file for the part K/N. The tests of a file stay together, because they can share a cluster."""
+    match = re.fullmatch(r"(\d+)/(\d+)", part)
+    if not match or not 1 <= int(match[1]) <= int(match[2]):
+        raise pytest.UsageError(f"END_TO_END_PART is {part}: expected a part and their number, such as 1/4")
+    # The list comes from the checkout, so all jobs agree on it even if they collect different tests.
+    files = sorted(TESTS.rglob("test_*.py"))
+    others = set(files) - set(files[int(match[1]) - 1 :: int(match[2])])
+    config.hook.pytest_deselected(items=[item for item in items if item.path.resolve() in others])
+    items[:] = [item for item in items if item.path.resolve() not in others]
+
+
+def pytest_collection_modifyitems(config, items):
+    if part := os.environ.get("END_TO_END_PART"):
+        select_part(config, items, part)
     # A test that runs alone waits until the other workers are idle, so it comes last. Workers take whole files.
     last_files = {item.path for item in items if is_alone(item)}
     items.sort(key=lambda item: (item.path in last_files, item.path, is_alone(item)))

@@ -1,11 +1,12 @@
 """The scripts that run the checks must never report a pass that they did not see."""
 
+import os
 import runpy
 import subprocess
 
 import pytest
 
-from harness.paths import TOP
+from harness.paths import TESTS, TOP
 
 
 @pytest.fixture
@@ -41,12 +42,31 @@ def test_nightly_resumes_with_the_steps_that_have_not_passed(nightly):
     assert nightly(steps) == (1, ["failed", "passed"])
 
 
-@pytest.mark.parametrize("words", [["unti"], ["--since"], ["--since", "no-such-commit"]])
+@pytest.mark.parametrize("words", [["unti"], ["--since"], ["--since", "no-such-commit"], ["--part"], ["--part", "2"]])
 def test_ci_refuses_a_wrong_selection(words):
     assert subprocess.run([TOP / ".ci/run", *words], capture_output=True).returncode == 64
 
 
-def test_workflow_has_a_job_for_each_stage():
-    stages = subprocess.check_output([TOP / ".ci/run", "--list"], text=True).split()
-    matrix = (TOP / ".github/workflows/ci.yml").read_text().partition("stages: [")[2].partition("]")[0]
-    assert matrix.replace(",", "").split() == stages
+def matrix(key):
+    return (TOP / ".github/workflows/ci.yml").read_text().partition(f" {key}: [")[2].partition("]")[0].split(", ")
+
+
+def test_workflow_has_a_job_for_each_stage_and_part():
+    stages, parts = subprocess.check_output([TOP / ".ci/run", "--list"], text=True).split(), matrix("part")
+    assert [*matrix("stages"), "end-to-end"] == stages
+    assert parts == [f"{number + 1}/{len(parts)}" for number in range(len(parts))]
+
+
+@pytest.mark.nightly
+@pytest.mark.timeout(600)
+def test_each_test_runs_in_exactly_one_job():
+    """Only collects the tests."""
+
+    def collect(part):
+        environment = os.environ | {"END_TO_END_PART": part}
+        output = subprocess.check_output([TESTS / "run", "--collect-only", "-q"], env=environment, text=True)
+        return [line for line in output.splitlines() if "::" in line]
+
+    parts = [collect(part) for part in matrix("part")]
+    print("tests in each part:", *map(len, parts))
+    assert all(parts) and sorted(name for part in parts for name in part) == sorted(collect(""))

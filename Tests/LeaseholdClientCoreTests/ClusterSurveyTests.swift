@@ -64,24 +64,26 @@ struct ClusterSurveyTests {
     }
 
     /// A fleet that starts must not cause more handshakes than it needs connections.
-    @Test(arguments: [["n2:7402", "n3:7403"], ["n2:7402"], []])
-    mutating func connectedMembersAreNotAsked(members: [String]) throws {
+    @Test mutating func connectedMembersAreSkippedOnlyByTheirIPAddresses() throws {
+        harness.core.surveyAddresses(["10.0.0.2:7401", "[::2]:7401", "10.0.0.4:7401"])
         _ = try harness.acquire()
         #expect(harness.dials.count == 1)
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1, connectedMembers: members)
-        #expect(harness.dials.count == 3 - members.count && harness.requests.count == (members.count == 2 ? 1 : 0))
+        harness.welcome(
+            try #require(connection), node: 1, leader: 1, connectedMembers: ["n2:7402", "10.0.0.2:7401", "[::2]:7401"])
+        #expect(harness.dials.map(\.address) == ["n1:7401", "n2:7402", "n3:7403", "10.0.0.4:7401"])
     }
 
     @Test mutating func outdatedHelloReplacesNoProbe() throws {
+        harness.core.surveyAddresses(["10.0.0.2:7401"])
         _ = try harness.core.renew([Renewal(claimID: ClaimID(10), name: "jobs/b")], now: harness.now)
         harness.turn()
         let connection = harness.accept("n1:7401")
-        harness.welcome(try #require(connection), node: 1, leader: 1, connectedMembers: ["n2:7402", "n3:7403"])
+        harness.welcome(try #require(connection), node: 1, leader: 1, connectedMembers: ["10.0.0.2:7401"])
         harness.answer(try #require(harness.takeRequests().first), .renewed, statuses: [.unknown])
         harness.run(.seconds(2))
         _ = try harness.acquire()
-        #expect(harness.dials.count == 3 && harness.requests.isEmpty)
+        #expect(harness.dials.count == 4 && harness.requests.isEmpty)
     }
 
     @Test mutating func probesGetTheTimeOfTheFirstDialToo() throws {

@@ -36,7 +36,7 @@ class CoreProcess: SimulatedProcess {
     {
         var configuration = ClientConfiguration(endpoints: endpoints)
         configuration.keepsSpareConnection = world.plan.usesTLS
-        configuration.surveysEndpoints = true
+        (configuration.surveysEndpoints, configuration.hasUnambiguousNames) = (true, true)
         var seeds = world.choices.randomSource(.seed, index, key)
         return ClientCore(
             configuration: configuration, instance: ClientInstance(max(1, seeds.next())), seed: seeds.next(),

@@ -217,7 +217,7 @@ package final class SimulatedClient: SimulatedProcess {
         configuration.prefersLeader = seeds.chance(1, in: 3)
         // Like a gateway with many streams.
         if seeds.chance(1, in: 3) { configuration.watchedBytesPerTurn = 1 }
-        configuration.surveysEndpoints = true
+        (configuration.surveysEndpoints, configuration.hasUnambiguousNames) = (true, true)
         core = ClientCore(configuration: configuration, instance: instance, seed: seed, now: now)
         tenureManager = TenureRegistry()
         tenureOutcomes = TenureOutcomes()

@@ -6,8 +6,9 @@ internal import LeaseholdWire
 /// A client stays with the first cluster that it reaches. If its endpoints belong to several, clients would spread over
 /// them, and each cluster would grant the same lease. The survey has connections of its own, which end with the hello.
 ///
-/// It begins when the client has reached a cluster with a leader, and skips the members to which that node is connected.
-/// So it normally needs no connection. Otherwise a fleet that starts would double its TLS handshakes.
+/// It begins when the client has reached a cluster with a leader. It skips the IP addresses of the members to which that
+/// node is connected, because probes double the TLS handshakes of a fleet that starts. It never skips a name, which may
+/// lead this client to another machine than that node.
 package struct ClusterSurvey: Sendable {
     private struct Probe: Sendable {
         let id: EndpointID
@@ -51,6 +52,7 @@ package struct ClusterSurvey: Sendable {
     var isWanted = false
     /// The addresses behind names that have several.
     var addresses: [String] = []
+    private let hasUnambiguousNames: Bool
     private var welcome = Welcome()
     private var round: Round?
     private var probes: [Probe] = []
@@ -58,6 +60,7 @@ package struct ClusterSurvey: Sendable {
 
     init(_ configuration: ClientConfiguration) {
         hasPassed = !configuration.surveysEndpoints || configuration.clusterID != .uninitialized
+        hasUnambiguousNames = configuration.hasUnambiguousNames
     }
 
     var deadline: MonotonicTime { probes.isEmpty ? .never : round?.endsAt ?? .never }
@@ -69,7 +72,11 @@ package struct ClusterSurvey: Sendable {
     /// Records the hello of a node of the client's cluster.
     mutating func record(_ hello: ServerHello, dialedAt: MonotonicTime, now: MonotonicTime) {
         guard !hasPassed else { return }
-        welcome = Welcome(connectedMembers: hello.connectedMembers, receivedAt: now, dialDuration: now - dialedAt)
+        let members = hello.connectedMembers.filter { address in
+            hasUnambiguousNames || address.hasPrefix("[")
+                || address.utf8.allSatisfy { "0123456789.:".utf8.contains($0) }
+        }
+        welcome = Welcome(connectedMembers: members, receivedAt: now, dialDuration: now - dialedAt)
     }
 
     /// Decides whether an acquire may be sent to the client's cluster, which has a leader.

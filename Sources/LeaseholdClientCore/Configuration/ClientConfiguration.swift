@@ -51,6 +51,9 @@ package struct ClientConfiguration: Sendable {
     /// Whether a node counts as lagging while it is behind the position at which a watch has started. A client that
     /// watches for several callers must not assume that: one position from the future would affect all watches.
     package var trustsWatchPositions = true
+    /// Whether a name leads all clients and nodes to the same machine, as in the simulator. The survey then treats names
+    /// like IP addresses.
+    package var hasUnambiguousNames = false
     /// After this many bytes of events for all watches together, further frames wait for the next turn. With a limit,
     /// the driver must read its sockets in every turn. With 0, it must call ``ClientCore/deliverWatchEvents(atMost:now:)``.
     package var watchedBytesPerTurn = Int.max

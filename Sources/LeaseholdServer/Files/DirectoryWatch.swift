@@ -25,12 +25,14 @@ struct DirectoryWatch: Sendable {
         freeBytes = FileWatchdog.watch(.data, at: path) { try? FileSystem.freeBytes(at: path) }
     }
 
-    /// Describes a volume without room for another segment, or with few inodes. The journal notices that only when it needs one.
+    /// Describes a volume with little room for the log, or with few inodes. The journal notices that only when it needs a
+    /// segment.
     func shortage(for configuration: ReplicaConfiguration) -> String? {
         if let freeInodes, freeInodes < Self.minFreeInodes {
             return "the disk of \(path) has only \(freeInodes) inodes free"
         }
-        guard let freeBytes, freeBytes < configuration.journalConfiguration.segmentBytes else { return nil }
+        let journal = configuration.journalConfiguration
+        guard let freeBytes, freeBytes < max(journal.segmentBytes, journal.retainedTailBytes) else { return nil }
         return "the disk of \(path) has only \(freeBytes >> 10) KiB free"
     }
 

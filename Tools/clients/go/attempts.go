@@ -33,7 +33,7 @@ type attempt struct {
 	failure  *Error
 }
 
-// startAttempt sends m. A response arrives on ended only after the delay.
+// startAttempt sends m. A response arrives on ended only after the delay, unless the deadline is near.
 func (c *Client) startAttempt(ctx context.Context, index int, m message, delay time.Duration, ended chan<- *attempt) *attempt {
 	ctx, cancel := context.WithCancel(ctx)
 	a := &attempt{endpoint: index, sentAt: c.now(), cancel: cancel}
@@ -48,7 +48,9 @@ func (c *Client) startAttempt(ctx context.Context, index int, m message, delay t
 		var resp *http.Response
 		if resp, a.failure = c.endpoints[index].open(httptrace.WithClientTrace(ctx, trace), m); a.failure == nil {
 			a.response, a.failure = c.endpoints[index].read(resp)
-			_ = sleep(ctx, delay)
+			if end, ok := ctx.Deadline(); !ok || time.Until(end) > 2*delay {
+				_ = sleep(ctx, delay)
+			}
 		}
 		if ctx.Err() == nil {
 			select {

@@ -166,8 +166,9 @@ export class Exchange<T> {
       const handle = (response: Response) => this.#land(flight) && this.#handleResponse(flight, response);
       const handleLater = (response: Response) =>
         clock.at(clock.now() + EARLY_ANSWER_DELAY_MS, () => handle(response), this.#options.isBackground);
+      const hasTime = () => clock.now() + 2 * EARLY_ANSWER_DELAY_MS < this.#options.deadline;
       flight.attempt.response.then(
-        (response) => (isEarly ? handleLater(response) : handle(response)),
+        (response) => (isEarly && hasTime() ? handleLater(response) : handle(response)),
         (error) => this.#land(flight) && this.#handleFailure(flight, error),
       );
     } catch (error) {

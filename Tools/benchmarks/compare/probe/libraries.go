@@ -1,14 +1,17 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"io"
 	"log"
 	"log/slog"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-zookeeper/zk"
@@ -23,8 +26,19 @@ type locker func(name string, work func(isLost func() bool)) error
 
 var libraries = map[string]func(addresses []string) locker{"leasehold": newLeasehold, "etcd": newEtcd, "zookeeper": newZooKeeper}
 
+// releaseLog notices a failed release, which Leasehold's library only logs.
+type releaseLog struct{ hasFailure atomic.Bool }
+
+func (l *releaseLog) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("a claim may stay")) {
+		l.hasFailure.Store(true)
+	}
+	return len(line), nil
+}
+
 func newLeasehold(addresses []string) locker {
-	config, scheme := leasehold.Config{TLSFolder: *tlsFolder, Logger: slog.New(slog.DiscardHandler)}, "http://"
+	var releases releaseLog
+	config, scheme := leasehold.Config{TLSFolder: *tlsFolder, Logger: slog.New(slog.NewTextHandler(&releases, nil))}, "http://"
 	if *tlsFolder != "" {
 		scheme = "https://"
 	}
@@ -33,15 +47,21 @@ func newLeasehold(addresses []string) locker {
 	}
 	client, options := must(leasehold.New(config)), leasehold.Options{TTL: *ttl, Wait: leasehold.Forever}
 	return func(name string, work func(func() bool)) error {
-		return client.WithLease(context.Background(), name, options, func(ctx context.Context, _ leasehold.Lease) error {
+		err := client.WithLease(context.Background(), name, options, func(ctx context.Context, _ leasehold.Lease) error {
 			work(func() bool { return ctx.Err() != nil })
 			return context.Cause(ctx)
 		})
+		if releases.hasFailure.Swap(false) {
+			return errors.New("a release has failed")
+		}
+		return err
 	}
 }
 
 func dialEtcd(addresses []string) *etcd.Client {
 	config := etcd.Config{Endpoints: addresses, Logger: zap.NewNop()}
+	// Without these, renewals stay at a silent node. gRPC allows no shorter interval.
+	config.DialKeepAliveTime, config.DialKeepAliveTimeout = 10*time.Second, 2*time.Second
 	if *tlsFolder != "" {
 		identity := must(tls.LoadX509KeyPair(*tlsFolder+"/tls.crt", *tlsFolder+"/tls.key"))
 		config.TLS = &tls.Config{Certificates: []tls.Certificate{identity}, RootCAs: x509.NewCertPool()}

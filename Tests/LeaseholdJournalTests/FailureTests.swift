@@ -64,7 +64,7 @@ struct FailureTests {
     private func outOfSpace(attempts: Int) throws -> (harness: JournalHarness, waits: [Nanoseconds]) {
         var harness = try JournalHarness(segmentBytes: 16_384)
         var waits: [Nanoseconds] = []
-        harness.append(40, bytes: 100)
+        harness.append(18, bytes: 100)
         harness.disk.script.failing = (.fill, .outOfSpace)
         var attempted = harness.now
         harness.flush()

@@ -125,7 +125,8 @@ struct SnapshotTests {
     @Test(arguments: [false, true]) func snapshotRateIsLimited(isAwaited: Bool) throws {
         var configuration = JournalHarness.configuration()
         configuration.snapshotStepBytes = 1_000
-        configuration[keyPath: isAwaited ? \.awaitedSnapshotBytesPerSecond : \.snapshotBytesPerSecond] = 10_000
+        configuration.snapshotBytesPerSecond = isAwaited ? .max : 10_000
+        configuration.awaitedSnapshotBytesPerSecond = isAwaited ? 10_000 : .max
         var harness = try JournalHarness.initialized()
         harness.append(5)
         harness.flush()

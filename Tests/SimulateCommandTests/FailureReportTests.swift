@@ -34,9 +34,8 @@ struct FailureReportTests {
         #expect(lines.last == "  run again: simulate run 99")
         // Only events of the processes in the violation appear, newest last.
         #expect(!lines.contains { $0.contains("client 3") })
-        if events > 100 {
-            #expect(lines[lines.count - 2].contains("says 9999") || lines[lines.count - 2].contains("says 9998"))
-        }
+        // Events after the violation would hide its cause.
+        if events > 100 { #expect(lines[lines.count - 2].contains("says 4711")) }
     }
 
     @Test func stuckRunReportsWhatIsMissing() {

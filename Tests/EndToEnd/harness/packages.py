@@ -153,6 +153,11 @@ def install_programs(name, packages, what):
     (BUILD / name / "ready").write_text(_description(packages))
 
 
+def install_languages():
+    """`Tools/scripts/documentation` calls this too."""
+    install_programs("languages", LANGUAGES, "Go and TypeScript")
+
+
 def install_node_types():
     """Copies `@types/node` from Debian's own package of Node.js to `.build/node-types`. It installs nothing else."""
     folder = BUILD / "node-types"
@@ -177,7 +182,7 @@ def install_node_types():
 if __name__ == "__main__":
     for entry in (REQUIRED | NIGHTLY if "--nightly" in sys.argv else REQUIRED).items():
         install(*entry)
-    install_programs("languages", LANGUAGES, "Go and TypeScript")
+    install_languages()
     install_node_types()
     if "--nightly" in sys.argv:
         install_programs("kubernetes", KUBERNETES, "Kubernetes and Helm")

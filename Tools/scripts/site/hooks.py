@@ -7,6 +7,7 @@ import pathlib
 import re
 import textwrap
 
+import references
 from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File
 
@@ -27,6 +28,8 @@ origins = {}
 def site_path(path):
     if path == API_PAGE:
         return API_URL
+    if path in references.PAGES:
+        return references.PAGES[path]
     if path.is_relative_to(MANUAL):
         return str(path.relative_to(MANUAL))
     # MkDocs and web servers hide folders such as `.github`.
@@ -57,6 +60,9 @@ def on_files(files, config):
     for name in ("style.css", "search.js"):
         files.append(File.generated(config, name, abs_src_path=str(TOP / "Tools/scripts/site" / name)))
     files.append(File.generated(config, API_URL, content=API_REDIRECT))
+    for path, name in references.PAGES.items():
+        files.append(File.generated(config, name, content=references.content(name)))
+        origins[name] = path
     unread = sorted(MANUAL.rglob("*.md"))
     origins.update({site_path(path): path for path in unread})
     while unread:
@@ -77,7 +83,7 @@ def on_page_markdown(markdown, page, **_):
     origin = origins[page.file.src_uri]
     # Pages for contributors would crowd out the answers for operators.
     if not origin.is_relative_to(MANUAL) and origin.parent != API_PAGE.parent:
-        page.meta["search"] = {"boost": 0.1} if origin.suffix == ".md" else {"exclude": True}
+        page.meta["search"] = {"boost": 0.1} if origin.suffix == ".md" or origin in references.PAGES else {"exclude": True}
     if origin.suffix != ".md":
         return markdown
 
@@ -101,6 +107,10 @@ def make_tabs(group):
 def on_page_content(html, **_):
     """Marks the flags in inline code, which browsers would break at their hyphens."""
     return re.sub(r"<code>[^<\n]*</code>", lambda code: re.sub(r"--[a-z][a-z-]*", r'<span class="flag">\g<0></span>', code[0]), html)
+
+
+def on_post_build(config):
+    references.write_typescript(config.site_dir)
 
 
 def indent_lists(markdown):

@@ -14,6 +14,24 @@ plugins:
   - search:
       # Also at punctuation, so that a search finds `withLease` in `client.withLease(`.
       separator: '[\s,.:;=()\[\]"/-]+'
+  - mkdocstrings:
+      handlers:
+        python:
+          paths: [../../clients/python]
+          options:
+            # The library documents attributes in `#:` comments, and inherits public methods from private classes.
+            extensions: [griffe_sphinx]
+            inherited_members: true
+            filters: ["!^_", "^__init__$"]
+            docstring_style: null
+            merge_init_into_class: true
+            separate_signature: true
+            show_attribute_values: false
+            show_bases: false
+            show_if_no_docstring: true
+            show_root_heading: true
+            show_signature_annotations: true
+            show_source: false
 
 validation:
   absolute_links: warn

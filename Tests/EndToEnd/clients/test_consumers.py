@@ -5,17 +5,15 @@ import json
 import os
 import pathlib
 import random
-import re
 import sys
 import time
 
 import pytest
 
-from harness import libraries, packages, postgres, processes
+from harness import libraries, packages, postgres, processes, swift_package
 from harness.deployment import block, succeed
 from harness.gateway import start_http
-from harness.manual import examples
-from harness.paths import BUILD, SWIFT_GUIDES, TOP
+from harness.paths import BUILD, TOP
 from harness.ports import free_base
 from harness.python_client import environment
 from harness.timing import say, wait_for
@@ -54,14 +52,6 @@ require (
 replace github.com/lib/pq => /usr/share/gocode/src/github.com/lib/pq
 replace leasehold.invalid/leasehold => {TOP}/Tools/clients/go
 """
-SWIFT_PACKAGE = f"""// swift-tools-version: 6.2
-import PackageDescription
-let package = Package(name: "billing", {examples(SWIFT_GUIDES / "GettingStarted.md")["Overview", "", 0]})
-"""
-# In a release, the guide names a tag that does not exist yet when this test runs.
-SWIFT_PACKAGE = re.sub(r"\.package\(.*\)", f'.package(path: "{TOP}")', SWIFT_PACKAGE)
-SWIFT_PACKAGE = re.sub(r'package: ".*?"', f'package: "{TOP.name}"', SWIFT_PACKAGE)
-
 
 def build_consumers():
     """Returns the command of each consumer."""
@@ -71,7 +61,7 @@ def build_consumers():
         "go.mod": GO_MODULE,
         "consumer.mjs": block(PAGE, "import pg"),
         "Sources/billing/main.swift": block(PAGE, "import Foundation"),
-        "Package.swift": SWIFT_PACKAGE,
+        "Package.swift": swift_package.first_package(),
     }.items():
         (folder / path).parent.mkdir(parents=True, exist_ok=True)
         (folder / path).write_text(text)
@@ -87,7 +77,6 @@ def build_consumers():
         "swift": [folder / ".build/debug/billing"],
         "shell": ["sh", "-c", block(PAGE, "leasehold run")],
     }
-
 
 class Group:
     """The cluster, the database and one consumer in each language."""
@@ -144,7 +133,6 @@ class Group:
         wait_for(lambda: not self.step(), seconds, f"work in all healthy partitions after {fault}")
         say(f"all partitions worked {time.monotonic() - start:.0f} s after {fault}")
 
-
 def meet_poison(group):
     def view():
         status, output, error = processes.run(["leasehold", "partitions", "payments", "-o", "json"], 60, env=group.variables)
@@ -167,7 +155,6 @@ def meet_poison(group):
     wait_for(lambda: failing() == [POISONED], 60, "one failing partition", 1)
     assert group.recent("consumer", 80) == set(group.commands), "consumers that work"
 
-
 def hang(group):
     for name in group.commands:
         group.query(f"CREATE SEQUENCE hang_{name}")
@@ -176,7 +163,6 @@ def hang(group):
     group.expect_recovery("the hangs", HANG_SECONDS - 20)
     group.run(start + HANG_SECONDS + 5 - time.monotonic())
     assert "newer owner" in postgres.log(group.stage).read_text(), "no write was fenced"
-
 
 def crash_again_and_again(group):
     # The first process dies with partitions. It is not `run`, whose guardian would release them.
@@ -195,13 +181,11 @@ def crash_again_and_again(group):
     assert 0 < shares < 1.5
     group.expect_recovery("the crash loop")
 
-
 def restart_database(group):
     group.database.close()
     time.sleep(15)
     group.start_database()
     group.expect_recovery("the restart of the database")
-
 
 def stop_cluster(group):
     for node in group.cluster.nodes.values():
@@ -210,7 +194,6 @@ def stop_cluster(group):
     for node in group.cluster.nodes.values():
         node.start()
     group.expect_recovery("the outage")
-
 
 def deploy(group):
     for name, old in list(group.consumers.items()):
@@ -221,7 +204,6 @@ def deploy(group):
         assert old.wait(15) == 0, f"exit status of {name} after SIGTERM:\n{group.log(name).read_text()[-2000:]}"
     # Less than the TTL: no partition waits for an expiration.
     group.expect_recovery("the deployment", 10)
-
 
 def test_each_message_is_counted_once_and_no_consumer_exits(stage):
     with contextlib.ExitStack() as database:

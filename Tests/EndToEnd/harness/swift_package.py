@@ -1,11 +1,13 @@
-"""Builds the server of the documentation with the real packages, in a folder of its own."""
+"""The Swift packages of the documentation: the first one of a reader, and the server with its real dependencies."""
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
-from harness.paths import TOP
+from harness.manual import examples
+from harness.paths import SWIFT_GUIDES, TOP
 
 SOURCES = TOP / "Tools/examples/server"
 
@@ -35,6 +37,15 @@ let package = Package(
         .executableTarget(name: "shutdown", dependencies: common),
     ])
 """
+
+
+def first_package():
+    """Returns the `Package.swift` of the guide "Getting started", for this checkout. Its target is `billing`."""
+    arguments = examples(SWIFT_GUIDES / "GettingStarted.md")["Overview", "", 0]
+    # In a release, the guide names a tag that does not exist yet when the tests run.
+    arguments = re.sub(r"\.package\(.*\)", f'.package(path: "{TOP}")', arguments)
+    arguments = re.sub(r'package: ".*?"', f'package: "{TOP.name}"', arguments)
+    return f'// swift-tools-version: 6.2\nimport PackageDescription\nlet package = Package(name: "billing", {arguments})\n'
 
 
 def build(folder):

@@ -5,7 +5,7 @@ import re
 from harness.paths import TOP
 
 PAGE = TOP / "Tools/manual/tutorial.md"
-LANGUAGES = ("Python", "Go", "TypeScript")
+LANGUAGES = ("Python", "Go", "TypeScript", "Swift")
 
 
 def _blocks(language):
@@ -24,8 +24,8 @@ def script(language):
             parts.append(f"cat > {name} <<'END'\n{text}END\n")
         else:
             parts += re.findall(r"^\$ (.*\n)", text, re.MULTILINE) if kind == "console" else [text]
-    # `fg` prints the command that it continues.
-    return "".join(parts).replace("\nfg\n", "\nfg >/dev/null\n")
+    # `fg` prints the command that it continues, and `swift build` its progress.
+    return "".join(parts).replace("\nfg\n", "\nfg >/dev/null\n").replace("\nswift build ", "\nswift build >&2 ")
 
 
 def check(language, output):

@@ -101,7 +101,7 @@ def test_tag_of_the_go_module_is_never_replaced(registries):
         registries.run(PACKAGING / "publish", registries.downloads / TAG, "--only", "go")
 
 
-@pytest.mark.parametrize("language", tutorial.LANGUAGES)
+@pytest.mark.parametrize("language", COMMANDS)
 def test_new_user_holds_a_lease_within_a_minute_and_finishes_the_tutorial(workstation, language):
     assert workstation.shell("find / -xdev -name 'libswift*' -o -name 'leasehold*' 2>/dev/null || true") == ""
     server, library = COMMANDS[language]

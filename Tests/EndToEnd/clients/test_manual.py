@@ -33,9 +33,7 @@ NOT_RUN = {
     ("deploy/verifying.md", "--certificate-identity"): "only GitHub can sign with this identity",
     ("deploy/verifying.md", "gh attestation"): "only GitHub can attest a build",
     ("reference/platforms.md", "brew install"): "needs a Mac",
-    ("reference/platforms.md", "Tools/scripts/nightly"): "starts two steps of the nightly run itself",
     ("reference/comparison.md", "compare/run"): "rewrites its page; the nightly step `comparison` runs short rounds",
-    ("reference/performance.md", "instructions/count"): "the nightly step `instructions` runs it with --check",
 }
 #: The pages that use the lease of another page on purpose.
 REPEATED_EXAMPLES = {"clients/python.md": "jobs/scheduler", "clients/go.md": "orders"}

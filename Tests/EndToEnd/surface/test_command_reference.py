@@ -15,7 +15,7 @@ INTRODUCTION = f"""# Commands
 <!-- This page is generated. To update it: {UPDATE} -->
 
 Look up a command of `leasehold`. This is the text of `leasehold COMMAND --help`. See also [Exit codes](exit-codes.md),
-[JSON output](json-output.md) and [Configuration](configuration.md)."""
+[JSON output](json-output.md) and [Configuration](configuration.md). Most examples need a running `leasehold dev`."""
 COMMON_FLAGS = ("--endpoints", "--timeout", "--tls", "--credential-file", "--output", "--help")
 
 
@@ -44,9 +44,10 @@ def paragraphs(help_text, common):
             assert len(flags) == len(rest.splitlines()), rest
             if own := [row for row in flags if row not in common]:
                 yield table(own)
-            yield "[Common flags](#common-flags): " + ", ".join(f"`{row[0].split()[0]}`" for row in flags if row in common) + "."
+            shared = [f"`{row[0].split()[0]}`" for row in flags if row in common]
+            yield f"[Common flags](#common-flags): {'all' if len(shared) == len(common) else ', '.join(shared)}."
         elif heading.startswith("Example"):
-            yield from (prose(heading), code(rest, "sh"))
+            yield from (prose(heading.replace(", while leasehold dev runs", "")), code(rest, "sh"))
         else:
             yield code(paragraph) if re.search(r"^  ", paragraph, re.MULTILINE) else prose(paragraph)
 

@@ -20,15 +20,15 @@ plugins:
           paths: [../../clients/python]
           options:
             # The library documents attributes in `#:` comments, and inherits public methods from private classes.
-            extensions: [griffe_sphinx]
+            extensions: [griffe_sphinx, docstrings.py]
             inherited_members: true
-            filters: ["!^_", "^__init__$"]
+            filters: ["!^_"]
             docstring_style: null
-            merge_init_into_class: true
             separate_signature: true
             show_attribute_values: false
             show_bases: false
             show_if_no_docstring: true
+            show_root_full_path: false
             show_root_heading: true
             show_signature_annotations: true
             show_source: false

@@ -1,4 +1,6 @@
 """Makes the API references of the libraries from their comments: with mkdocstrings, `go doc` and `deno doc`."""
+import ast
+import json
 import os
 import pathlib
 import re
@@ -18,15 +20,15 @@ PAGES = {
     CLIENTS / "go/doc.go": GO,
     CLIENTS / "typescript/src/index.ts": TYPESCRIPT,
 }
-
+#: The Python classes that a program creates itself. They come first, and only they show a constructor.
+CREATED = {"Client", "AsyncClient", "FakeLease", "FakeAsyncLease", "Server"}
 
 def content(page):
     if page == PYTHON:
-        return "# Python API reference\n\n::: leasehold\n\n::: leasehold.testing\n"
+        return "# Python API reference\n\n" + python_module("leasehold") + python_module("leasehold.testing")
     if page == GO:
         return "# Go API reference\n\n" + go_package(".") + go_package("./leaseholdtest")
-    return '<!doctype html><title>TypeScript API reference</title><meta http-equiv="refresh" content="0; url=typescript/index.html">'
-
+    return '<!doctype html><title>TypeScript API reference</title><meta http-equiv="refresh" content="0; url=typescript/all_symbols.html">'
 
 def run(command, folder, **variables):
     done = subprocess.run(command, cwd=folder, env=os.environ | variables, capture_output=True, text=True, check=False)
@@ -34,13 +36,24 @@ def run(command, folder, **variables):
         raise PluginError(f"{command[0]} {command[1]} has failed:\n{done.stderr}")
     return done.stdout
 
-
 def replace_once(pattern, replacement, text):
     text, count = re.subn(pattern, lambda _: replacement, text, flags=re.DOTALL)
     if count != 1:
         raise PluginError(f"the TypeScript library has changed: {pattern} matches {count} times. Adapt references.py")
     return text
 
+def python_module(module):
+    """Returns the directives of mkdocstrings for a module and its public names."""
+
+    def directive(path, **options):
+        return f"::: {path}\n    options: {json.dumps(options)}\n\n"
+
+    source = (CLIENTS / "python" / module.replace(".", "/") / "__init__.py").read_text(encoding="utf-8")
+    names = sorted(ast.literal_eval(source.partition("__all__ = ")[2]), key=lambda name: (name not in CREATED, name.startswith("Async")))
+    return directive(module, members=False, show_root_full_path=True) + "".join(
+        directive(f"{module}.{name}", heading_level=3, merge_init_into_class=name in CREATED, show_attribute_values=name == "ErrorClass")
+        for name in names
+    )
 
 def go_package(path):
     """Turns the text of `go doc` into Markdown, with a heading for each function and type."""
@@ -53,10 +66,11 @@ def go_package(path):
         code, comment = re.match(r"(.*?)(?=^    |\Z)(.*)", entry, re.DOTALL | re.MULTILINE).groups()
         if named := re.match(r"(func|type) (?:\(\w+ \*?(\w+)\) )?(\w+)", code):
             kind, receiver, name = named.groups()
-            parts.append(f"#### {receiver}.{name}" if receiver else f"### {kind} {name}")
-        parts += [f"```go\n{code.strip()}\n```", textwrap.dedent(comment)]
+            # A constructor stands between its type and the methods.
+            is_member = kind == "func" and any(part.startswith("### type") for part in parts)
+            parts.append(f"{'####' if is_member else '###'} {receiver + '.' if receiver else kind + ' '}{name}")
+        parts += [f"```{{.go .declaration}}\n{code.strip()}\n```", textwrap.dedent(comment)]
     return "\n\n".join(parts) + "\n\n"
-
 
 def write_typescript(site):
     """Writes the pages of `deno doc`, which have their own navigation and search."""
@@ -76,3 +90,11 @@ def write_typescript(site):
         offline = ["--no-remote", "--no-npm", "--no-lock", "--unstable-sloppy-imports"]
         command = ["deno", "doc", "--html", *offline, "--name=Leasehold for TypeScript", f"--output={output}"]
         run([*command, "index.ts", "testing/index.ts"], sources, DENO_DIR=f"{work}/cache", DENO_NO_UPDATE_CHECK="1")
+    # Its examples import files, and not the package.
+    for page in output.rglob("*.html"):
+        html = re.sub(r"(from (?:&quot;|\"))(?:(testing)(?:/|&#x2F;))?index\.ts", package_name, page.read_text(encoding="utf-8"))
+        page.write_text(html, encoding="utf-8")
+
+
+def package_name(match):
+    return match[1] + ("leasehold/testing" if match[2] else "leasehold")

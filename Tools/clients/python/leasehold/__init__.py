@@ -1,9 +1,11 @@
 """Leases with fencing tokens from a Leasehold cluster. `Client` is for threads, and `AsyncClient` for asyncio.
 
+```python
 client = leasehold.Client()
 with client.lease("jobs/nightly") as lease:
     lease.check()                       # raises LeaseLostError if the lease is lost
     write(report, fenced_by=lease.token)
+```
 """
 
 from ._async_client import AsyncClient

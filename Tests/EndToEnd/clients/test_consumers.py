@@ -53,6 +53,7 @@ replace github.com/lib/pq => /usr/share/gocode/src/github.com/lib/pq
 replace leasehold.invalid/leasehold => {TOP}/Tools/clients/go
 """
 
+
 def build_consumers():
     """Returns the command of each consumer."""
     folder, tools = BUILD / "consumers", libraries.tool_environment()
@@ -77,6 +78,7 @@ def build_consumers():
         "swift": [folder / ".build/debug/billing"],
         "shell": ["sh", "-c", block(PAGE, "leasehold run")],
     }
+
 
 class Group:
     """The cluster, the database and one consumer in each language."""
@@ -133,6 +135,7 @@ class Group:
         wait_for(lambda: not self.step(), seconds, f"work in all healthy partitions after {fault}")
         say(f"all partitions worked {time.monotonic() - start:.0f} s after {fault}")
 
+
 def meet_poison(group):
     def view():
         status, output, error = processes.run(["leasehold", "partitions", "payments", "-o", "json"], 60, env=group.variables)
@@ -155,6 +158,7 @@ def meet_poison(group):
     wait_for(lambda: failing() == [POISONED], 60, "one failing partition", 1)
     assert group.recent("consumer", 80) == set(group.commands), "consumers that work"
 
+
 def hang(group):
     for name in group.commands:
         group.query(f"CREATE SEQUENCE hang_{name}")
@@ -163,6 +167,7 @@ def hang(group):
     group.expect_recovery("the hangs", HANG_SECONDS - 20)
     group.run(start + HANG_SECONDS + 5 - time.monotonic())
     assert "newer owner" in postgres.log(group.stage).read_text(), "no write was fenced"
+
 
 def crash_again_and_again(group):
     # The first process dies with partitions. It is not `run`, whose guardian would release them.
@@ -181,11 +186,13 @@ def crash_again_and_again(group):
     assert 0 < shares < 1.5
     group.expect_recovery("the crash loop")
 
+
 def restart_database(group):
     group.database.close()
     time.sleep(15)
     group.start_database()
     group.expect_recovery("the restart of the database")
+
 
 def stop_cluster(group):
     for node in group.cluster.nodes.values():
@@ -194,6 +201,7 @@ def stop_cluster(group):
     for node in group.cluster.nodes.values():
         node.start()
     group.expect_recovery("the outage")
+
 
 def deploy(group):
     for name, old in list(group.consumers.items()):
@@ -204,6 +212,7 @@ def deploy(group):
         assert old.wait(15) == 0, f"exit status of {name} after SIGTERM:\n{group.log(name).read_text()[-2000:]}"
     # Less than the TTL: no partition waits for an expiration.
     group.expect_recovery("the deployment", 10)
+
 
 def test_each_message_is_counted_once_and_no_consumer_exits(stage):
     with contextlib.ExitStack() as database:

@@ -1,0 +1,73 @@
+"""The site of the manual in a real browser. It is in this folder for the fixtures of the live page."""
+
+import functools
+import http.server
+import threading
+
+import pytest
+
+from harness.deployment import succeed
+from harness.paths import BUILD, TOP
+
+#: The first build installs its tools.
+pytestmark = [pytest.mark.nightly, pytest.mark.timeout(600)]
+
+#: What people search for, and the first result that they must get.
+SEARCHES = {
+    "tls": "deploy/security.html",
+    "timeout": "operate/troubleshooting.html",
+    "unreachable": "operate/troubleshooting.html",
+    "connection refused": "operate/troubleshooting.html",
+    "split brain": "use/guarantees.html",
+}
+#: For each library, the pages to open from its reference, and words that the last one must show.
+REFERENCES = {
+    "Python": ([], ["Holds a lease during a", "The label that the holder has chosen"]),
+    "Go": ([], ["Client.WithLease", "Package leaseholdtest"]),
+    "TypeScript": (["Client.html"], ['from "leasehold"', "Holds a lease while the work runs"]),
+}
+
+
+@pytest.fixture(scope="module")
+def site():
+    """The address of the site, which is built afresh."""
+    succeed([TOP / "Tools/scripts/documentation", "--manual"], 500)
+    handler = functools.partial(http.server.SimpleHTTPRequestHandler, directory=BUILD / "documentation")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        yield f"http://127.0.0.1:{server.server_port}/"
+        server.shutdown()
+
+
+@pytest.fixture
+def page(site, browser):
+    page = browser.new_page()
+    page.set_default_timeout(60_000)
+    page.goto(site)
+    return page
+
+
+def first_result(page, words):
+    field = page.get_by_role("textbox", name="Search")
+    # The theme reads the field at each key, and only once its index is ready.
+    field.click()
+    field.clear()
+    field.press("End")
+    page.get_by_text("Type to start searching").wait_for()
+    page.keyboard.insert_text(words)
+    field.press("End")
+    return page.locator(".md-search-result__link").first.get_attribute("href")
+
+
+def test_search_finds_the_right_page_first(site, page):
+    assert {words: first_result(page, words).removeprefix(site).split("?")[0] for words in SEARCHES} == SEARCHES
+
+
+@pytest.mark.parametrize("language", REFERENCES)
+def test_home_page_leads_to_the_api_reference(page, language):
+    links, texts = REFERENCES[language]
+    page.locator("article").get_by_role("link", name=f"{language} API").click()
+    for link in links:
+        page.locator(f"a[href$='/{link}']:visible").first.click()
+    for text in texts:
+        page.get_by_text(text).locator("visible=true").first.wait_for()

@@ -2,6 +2,7 @@
 
 import pytest
 
+from harness import next_version
 from harness.baseline import STORED_FORMATS, changed_since_release, find_commit, git
 
 SAMPLE = f"{STORED_FORMATS}/0.1.0/data/identity"
@@ -50,3 +51,7 @@ def test_changed_or_removed_file_of_a_release_is_found(repository):
     assert changed_since_release(repository) == {SAMPLE}
     git(repository, "rm", SAMPLE)
     assert changed_since_release(repository) == {SAMPLE}
+
+
+def test_changes_of_the_next_version_apply():
+    assert len(dict(next_version.changed_sources())) == len(next_version.CHANGES)

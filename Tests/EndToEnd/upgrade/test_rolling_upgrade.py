@@ -1,4 +1,4 @@
-"""An upgrade from the baseline and its rollback, under the load of the baseline's clients."""
+"""An upgrade from the baseline and its rollback, with TLS, under the load of the baseline's clients."""
 
 import contextlib
 import os
@@ -6,12 +6,12 @@ import signal
 
 import pytest
 
-from harness import baseline, history, libraries
-from harness.cluster import Cluster
+from harness import baseline, history, libraries, next_version
 from harness.command_line import CommandLine
 from harness.conformance import Lab
 from harness.driver import check_exclusion
 from harness.gateway import API, Caller
+from harness.secure_cluster import SecureCluster
 from harness.timing import say, wait_for
 from harness.workload import background_load, caught_up, holders, report_writers, verify
 
@@ -25,7 +25,8 @@ class OldClients:
 
     def __init__(self, lab, line, checkout):
         self.lab, self.line, self.rounds = lab, line, 0
-        drivers = {name: lab.start(library=libraries.library(name, checkout), timeout=25) for name in (*libraries.NAMES, "run")}
+        options = {"timeout": 25, "LEASEHOLD_TLS": lab.cluster.client_identity("worker")}
+        drivers = {name: lab.start(library=libraries.library(name, checkout), **options) for name in (*libraries.NAMES, "run")}
         self.tenures = [driver.hold(f"kept/{name}", ttl=TTL).started() for name, driver in drivers.items()]
         self.workers = [driver.send("partitions", name="group", count=PARTITIONS, ttl_ms=TTL * 1000) for driver in lab.drivers]
         self.libraries = [drivers[name] for name in libraries.NAMES]
@@ -36,7 +37,7 @@ class OldClients:
         self.keyed_claim = self.acquire_with_key(lab.cluster.nodes[1])
 
     def acquire_with_key(self, node):
-        status, grant = Caller(node.http_address).ask(
+        status, grant = Caller(node.http_address, tls=self.lab.cluster.identity).ask(
             "POST", API + "acquire", {"name": "keyed", "ttl": "1h"}, Idempotency_Key="k"
         )
         assert status == 200, grant
@@ -86,10 +87,23 @@ def replace_program(cluster, node, program):
     assert os.path.samefile(f"/proc/{node.pid}/exe", program)
 
 
-def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage):
+def raise_level(cluster, old, new, clients):
+    """Completes the upgrade. The old clients keep their leases, and meet the rule of the new level."""
+    for node in cluster.nodes.values():
+        replace_program(cluster, node, new.binary)
+    assert old.run("acquire", f"{next_version.RESERVED_PREFIX}before")[0] == 0
+    wait_for(lambda: new.run("node", "raise-level")[0] == 0, 30, "the next level")
+    assert "name_reserved" in old.run("acquire", f"{next_version.RESERVED_PREFIX}after")[2]
+    clients.check()
+    cluster.agree(60)
+
+
+@pytest.mark.parametrize("target", ["this", "next"])
+def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage, target):
     checkout = baseline.checkout()
-    cluster = Cluster(stage, "upgrade", http=True, snapshot_log=2 << 20)
-    old, new = (CommandLine(str(path), cluster.endpoints) for path in (checkout / ".build/release/leasehold", stage.binary))
+    programs = checkout / ".build/release/leasehold", next_version.build() if target == "next" else stage.binary
+    cluster = SecureCluster(stage, "upgrade", http=True, snapshot_log=2 << 20)
+    old, new = (CommandLine(str(path), cluster.endpoints, LEASEHOLD_TLS=cluster.identity) for path in programs)
     say(f"from {checkout} to {new.table('version').strip()}")
     cluster.binary = old.binary
     cluster.start()
@@ -118,6 +132,8 @@ def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage):
         clients.tenures[0].check_held(TTL)
         clients.check()
         cluster.agree(60)
+        if target == "next":
+            raise_level(cluster, old, new, clients)
         check_exclusion(lab.drivers)
         report_writers(writers)
         verify(cluster, writers)

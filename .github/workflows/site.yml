@@ -24,7 +24,12 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: apt-get update && apt-get install -y --no-install-recommends python3-pip
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 python3-pip
+      # It installs the tools for the references of Go and TypeScript.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - id: pages
         uses: actions/configure-pages@v5
       - run: Tools/scripts/documentation

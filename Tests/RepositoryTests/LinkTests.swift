@@ -16,6 +16,24 @@ struct LinkTests {
         for problem in problems { Issue.record("\(problem)") }
     }
 
+    /// A link to code names a declaration in that file, and a link to a property has its number and its name.
+    @Test func designNamesCodeAndPropertiesThatExist() throws {
+        let page = "Tools/manual/design.md"
+        let properties = try Repository.text("Simulation/Reference/Properties.md").lowercased()
+        let links = try Self.captures(of: #"(\[[^\]]+\]\([^)]+(?:\.swift|Properties\.md))\)"#, in: Repository.text(page))
+        #expect(links.count > 50)
+        for link in links {
+            let parts = link.dropFirst().components(separatedBy: "](")
+            guard parts[1].hasSuffix(".swift") else {
+                #expect(properties.contains("\n| \(parts[0].replacing(": ", with: " | ").lowercased()) |"), "\(link)")
+                continue
+            }
+            let code = try Code(path: try #require(Self.resolve(parts[1], from: page)))
+            let name = parts[0].filter { !"`()".contains($0) }
+            #expect(try !code.locations(matching: #"\b(func|struct|enum|var) \#(name)\b"#).isEmpty, "\(link)")
+        }
+    }
+
     @Test func eachKindOfProblemIsFound() throws {
         let pages = [
             "README.md": """

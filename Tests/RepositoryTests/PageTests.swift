@@ -3,9 +3,9 @@ import Testing
 
 /// Checks what the documentation tool does not: the README, and the program that a page shows as a whole.
 struct PageTests {
-    @Test func readmeIsShort() throws {
-        let text = try Repository.text("README.md")
-        #expect(text.split(whereSeparator: \.isWhitespace).count <= 900)
+    @Test(arguments: [("README.md", 900), ("Tools/manual/design.md", 4_000), ("Tools/manual/testing.md", 1_500)])
+    func pageIsShort(path: String, maxWords: Int) throws {
+        #expect(try Repository.text(path).split(whereSeparator: \.isWhitespace).count <= maxWords)
     }
 
     /// `Tests/EndToEnd/clients/test_examples.py` runs this program.

@@ -4,17 +4,18 @@ import json
 import os
 import pathlib
 import re
+import sys
 
 import pytest
 
 from harness import first_session, processes
 from harness.command_line import Dev
 from harness.deployment import block, session, succeed
-from harness.paths import TOP
+from harness.paths import PYTHON_CLIENT, TOP
 from harness.timing import avoid_midnight, wait_for
 
 README, HTTP_PAGE = "../../README.md", "clients/http.md"
-PATH = "PATH=$PWD/.build/release:$PATH\n"
+PATH = block(README, "export PATH")
 #: A person reads and types between two commands.
 MINIMUM_TTL_MS = 600_000
 #: All that Debian's cron sets, apart from HOME and the variables of the crontab.
@@ -25,8 +26,8 @@ CRON_ENVIRONMENT = {"LOGNAME": "ana", "PATH": "/usr/bin:/bin", "SHELL": "/bin/sh
 def home(namespace, stage):
     """The home of a user who runs `dev`. Its folder `leasehold` stands for the repository after the build."""
     home = pathlib.Path(stage.directory)
-    (home / "leasehold/.build/release").mkdir(parents=True)
-    (home / "leasehold/.build/release/leasehold").symlink_to(stage.binary)
+    (home / "leasehold/.build/debug").mkdir(parents=True)
+    (home / "leasehold/.build/debug/leasehold").symlink_to(stage.binary)
     Dev(stage.binary, 3, 7400, str(home))
     for port in (7601, 7602):
         probe = ["curl", "--fail", "--noproxy", "*", f"127.0.0.1:{port}/readyz"]
@@ -47,10 +48,14 @@ def test_first_session_survives_the_kill_of_the_holder_and_of_the_leader(dev):
     first_session.play(dev, dev.line)
 
 
-@pytest.mark.parametrize("script", [block(README, "$api/acquire"), block(HTTP_PAGE, "$api/acquire")], ids=["readme", "http"])
-def test_curl_lines_acquire_renew_and_release(home, script):
+def test_python_example_gets_the_lease(home):
+    (home / "leasehold/example.py").write_text(block(README, "import leasehold"))
+    assert re.fullmatch(r"writing with token \d+\n", terminal(home, f"PYTHONPATH={PYTHON_CLIENT} {sys.executable} -B example.py"))
+
+
+def test_curl_lines_acquire_renew_and_release(home):
     for _ in range(2):
-        renewed, released = responses(terminal(home, script))
+        renewed, released = responses(terminal(home, block(HTTP_PAGE, "$api/acquire")))
         assert renewed["ttl_ms"] >= MINIMUM_TTL_MS
         assert (released["claim"], released["released"]) == (renewed["claim"], True)
 
@@ -116,10 +121,12 @@ def test_build_from_source_puts_the_program_on_the_path():
 
 
 def test_crontab_runs_its_command_once_in_the_environment_of_cron(home):
-    terminal(home, block(README, "install -D"))
     *settings, entry = block(README, "* * *").splitlines()
     environment = CRON_ENVIRONMENT | {"HOME": str(home)} | dict(setting.split("=", 1) for setting in settings)
-    command = entry.split(maxsplit=5)[5]
+    assert "127.0.0.1" not in environment["LEASEHOLD_ENDPOINTS"], "each machine would have a cluster of its own"
+    # The cluster of `dev` stands for the three servers.
+    environment |= {"LEASEHOLD_ENDPOINTS": "127.0.0.1:7401", "LEASEHOLD_TLS": ""}
+    command = entry.split(maxsplit=5)[5].replace("/usr/bin/", "leasehold/.build/debug/")
     assert "%" not in command, "cron ends a command at a percent sign"
     avoid_midnight()
     for _ in range(2):

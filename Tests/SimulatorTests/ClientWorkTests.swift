@@ -27,7 +27,7 @@ struct ClientWorkTests {
 
     @Test func trap60_expiredLeaseIsNotRenewedForRunningWork() {
         // Not every seed has a renewal that arrives too late, and each change of the timing selects other seeds.
-        let isReached = (14...60 as ClosedRange<UInt64>).contains { seed in
+        let isReached = (19...85 as ClosedRange<UInt64>).contains { seed in
             let world = world(seed: seed, stumbling: true)
             defer { world.discardEvents() }
             defer { #expect(world.violations.isEmpty) }

@@ -20,7 +20,8 @@ struct LinkTests {
     @Test func designNamesCodeAndPropertiesThatExist() throws {
         let page = "Tools/manual/design.md"
         let properties = try Repository.text("Simulation/Reference/Properties.md").lowercased()
-        let links = try Self.captures(of: #"(\[[^\]]+\]\([^)]+(?:\.swift|Properties\.md))\)"#, in: Repository.text(page))
+        let links = try Self.captures(
+            of: #"(\[[^\]]+\]\([^)]+(?:\.swift|Properties\.md))\)"#, in: Repository.text(page))
         #expect(links.count > 50)
         for link in links {
             let parts = link.dropFirst().components(separatedBy: "](")

@@ -115,7 +115,8 @@ def readme_table(measurements):
                 cells = [scenario_report.figure(Row(label, show, rounds), name) for name in names]
                 lines.append(f"|{label}|{'|'.join(cells)}{' without TLS' if key == 'tls_rate' else ''}|")
                 cores.add(measurement["machine"].partition(" (")[0])
-    return f"[Measured]({PAGE.relative_to(TOP)}) with three nodes on {' or '.join(sorted(cores))}:\n\n" + "\n".join(lines)
+    conditions = f"with default timeouts, and three nodes that share one disk and {' or '.join(sorted(cores))}"
+    return f"[Measured]({PAGE.relative_to(TOP)}) {conditions}:\n\n" + "\n".join(lines)
 
 
 def replace_section(text, name, content):

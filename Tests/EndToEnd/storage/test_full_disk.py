@@ -106,10 +106,10 @@ def test_full_disk_is_reported_before_the_journal_needs_more_space(cluster):
 
 def test_log_that_does_not_fit_is_refused_with_a_size_that_fits(stage):
     node = Cluster(stage, "small-volume", nodes=1).nodes[1]
-    start(node, "64m", output="json", snapshot_log=1 << 30)
+    start(node, "16m", output="json", snapshot_log=1 << 30)
     assert node.exit_within(20) == 74, "exit status with a log that does not fit"
     message = parsed(node.said().splitlines()[-1], ["serve"])["message"]
-    assert "Use --snapshot-log 16777216" in message, f"the message names no size that fits: {message!r}"
+    assert "Use --snapshot-log 4194304" in message, f"the message names no size that fits: {message!r}"
 
 
 def test_node_reduces_its_default_sizes_on_a_small_volume(stage):

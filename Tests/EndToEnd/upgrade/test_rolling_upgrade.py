@@ -109,7 +109,8 @@ def test_upgrade_and_rollback_lose_no_lease_of_old_clients(stage, target):
     cluster.start()
     with contextlib.closing(Lab(stage, None, lambda: cluster)) as lab:
         clients = OldClients(lab, old, checkout)
-        writers, loads = [history.Writer(cluster, str(number)) for number in range(2)], background_load(old)
+        writers = [history.Writer(cluster, str(number), identity=b"admin/ana") for number in range(2)]
+        loads = background_load(old)
         for load in writers + loads:
             load.start()
         for line in (new, old):

@@ -93,7 +93,7 @@ def raise_level(cluster, old, new, clients):
         replace_program(cluster, node, new.binary)
     assert old.run("acquire", f"{next_version.RESERVED_PREFIX}before")[0] == 0
     wait_for(lambda: new.run("node", "raise-level")[0] == 0, 30, "the next level")
-    assert "name_reserved" in old.run("acquire", f"{next_version.RESERVED_PREFIX}after")[2]
+    assert "name_invalid" in old.run("acquire", f"{next_version.RESERVED_PREFIX}after")[2]
     clients.check()
     cluster.agree(60)
 

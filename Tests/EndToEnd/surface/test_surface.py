@@ -62,12 +62,16 @@ def check_section(title, lines):
     assert present, f"nothing was found for {title}"
     _, *parts = re.split(r"\n== (.*) ==\n\n", FILE.read_text())
     sections = dict(zip(parts[::2], parts[1::2]))
+    differences = difflib.unified_diff(with_owners(sections.get(title, "")), with_owners(present), n=0)
+    changes = [line for line in list(differences)[2:] if not line.startswith("@@")]
+    advice = f"the surface has changed. If that is intended, run {UPDATE}"
     if os.environ.get("UPDATE_SURFACE"):
         sections[title] = present
         FILE.write_text(HEADER + "".join(f"\n== {each} ==\n\n{sections.get(each, '')}" for each in OF_PROGRAM | OF_LIBRARIES))
-    elif changes := list(difflib.unified_diff(with_owners(sections.get(title, "")), with_owners(present), n=0)):
-        shown = "\n".join(line for line in changes[2:] if not line.startswith("@@"))
-        pytest.fail(f"{title}: the surface has changed. If that is intended, run {UPDATE}\n{shown}", pytrace=False)
+        changes = [line for line in changes if line.startswith("-")]
+        advice = "the file was updated, but lost frozen lines. Commit it only if no user can notice, or if they are previews"
+    if changes:
+        pytest.fail("\n".join([f"{title}: {advice}", *changes]), pytrace=False)
 
 
 def with_owners(section):

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from harness.baseline import STORED_FORMATS, changed_since_release
+from harness.baseline import STORED_FORMATS, changed_since_release, git
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.paths import TOP
@@ -15,6 +15,13 @@ VERSIONS = sorted(path.name for path in (TOP / STORED_FORMATS).glob("[0-9]*"))
 @pytest.mark.skipif(not (TOP / ".git").exists(), reason="needs the history")
 def test_files_of_releases_are_unchanged():
     assert not changed_since_release(TOP), f"restore these files, and read {STORED_FORMATS}/README.md"
+
+
+@pytest.mark.skipif(not (TOP / ".git").exists(), reason="needs the history")
+def test_files_of_the_first_version_are_frozen():
+    """They are frozen before their tag exists, so the test knows the hash of their folder."""
+    stored = git(TOP, "rev-parse", f"HEAD:{STORED_FORMATS}/0.1.0")
+    assert stored == "9338086e23165db315caa9b61bb856c74ddce2ee", f"restore the folder, and read {STORED_FORMATS}/README.md"
 
 
 @pytest.mark.parametrize("source", ["data", "backup"])

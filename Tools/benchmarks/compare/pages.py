@@ -28,7 +28,7 @@ LINE_LENGTH = 140
 #: The key, the label and the format of each row in the README.
 README_ROWS = [
     ("killed_worst", "Longest wait: leader process killed", format_gap),
-    ("Leader unplugged", "Longest wait: leader's machine dead", format_time),
+    ("frozen_worst", "Longest wait: leader's machine frozen", format_gap),
     ("hand_over", "Hand-over, 5 ms syncs", format_time),
     ("tls_rate", "Acquires/s: Go library, TLS", report.format_rate),
     ("new_cluster", "New cluster's first write", format_time),
@@ -115,8 +115,8 @@ def readme_table(measurements):
                 cells = [scenario_report.figure(Row(label, show, rounds), name) for name in names]
                 lines.append(f"|{label}|{'|'.join(cells)}{' without TLS' if key == 'tls_rate' else ''}|")
                 cores.add(measurement["machine"].partition(" (")[0])
-    conditions = f"with default timeouts, and three nodes that share one disk and {' or '.join(sorted(cores))}"
-    return f"[Measured]({PAGE.relative_to(TOP)}) {conditions}:\n\n" + "\n".join(lines)
+    conditions = f"of noisy rounds, with default timeouts and three nodes that share one disk and {' or '.join(sorted(cores))}"
+    return f"[Medians]({PAGE.relative_to(TOP)}) {conditions}:\n\n" + "\n".join(lines)
 
 
 def replace_section(text, name, content):

@@ -50,11 +50,10 @@ def check_release(checkout):
 
 @pytest.fixture
 def checkout(tmp_path):
-    """A copy of the files that `check-release` reads, after the owner's steps."""
-    patterns = [".github", "Tools/packaging", "*.md", "*/doc.go", "*/pyproject.toml", "*/package.json", DISPATCHER]
-    for name in succeed(["git", "-c", f"safe.directory={TOP}", "ls-files", *patterns], cwd=TOP).splitlines():
+    """A copy of the repository, after the owner's steps."""
+    for name in succeed(["git", "-c", f"safe.directory={TOP}", "ls-files"], cwd=TOP).splitlines():
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        shutil.copy(TOP / name, tmp_path / name)
+        shutil.copy(TOP / name, tmp_path / name, follow_symlinks=False)
     for command in ("init", "add .", "commit -m first"):
         succeed([*GIT, *command.split()], cwd=tmp_path)
     (tmp_path / "LICENSE").write_text("Terms")
@@ -86,6 +85,7 @@ def test_each_missing_step_prevents_a_release(checkout):
         ("Tools/manual/deploy/verifying.md", "version=", "version=9", "write the program's version"),
         ("Tools/manual/changelog.md", "2000-01-01", "not released yet", "YYYY-MM-DD"),
         ("Tools/clients/go/README.md", "^", "Nothing is published yet.", "go/README.md:1: `Nothing is published`"),
+        ("Tools/clients/go/README.md", "^", "[a](gone.md)", "links to gone.md, which does not exist"),
         ("Tools/manual/installation.md", "^", "\n> Until the\n> first release", "installation.md:2: `Until the"),
         ("Tools/packaging/chart/values.yaml", "^", "# There is no published image yet.", "values.yaml:1: `no published"),
         (DISPATCHER, 'let version = "', 'let version = "9', "the tag is"),

@@ -10,7 +10,7 @@ from links import packaged_content
 from release import GO_MODULE, TOP, PackagingError, run
 
 CLIENTS = TOP / "Tools/clients"
-SEARCH_PATH = f"{TOP}/.build/languages/bin:{os.environ['PATH']}"
+SEARCH_PATH = f"{TOP}/.build/languages/bin:{CLIENTS}/typescript/node_modules/.bin:{os.environ['PATH']}"
 
 
 def _check_version(checkout, path):

@@ -162,7 +162,7 @@ def test_node_serves_and_keeps_its_lines_while_standard_error_hangs(stage, volum
         await_problem(node, "file_hung", "standard error")
         cluster.client().acquire("meanwhile", 60)
     node.await_log("_hung has ended")
-    assert node.said().index(" signal_ignored ") < node.said().index(" disk_hung ")
+    assert node.said().index(" signal_ignored ") < node.said().index(" file_hung ")
     cluster.stop()
 
 

@@ -153,7 +153,8 @@ int64_t leasehold_free_inodes(const char *path) {
     struct statvfs status;
     if (statvfs(path, &status) < 0) return -(int64_t)errno;
     // Some file systems create inodes on demand, and report none.
-    return status.f_files == 0 || status.f_favail > INT64_MAX ? INT64_MAX : (int64_t)status.f_favail;
+    uint64_t available = status.f_favail;
+    return status.f_files == 0 || available > INT64_MAX ? INT64_MAX : (int64_t)available;
 }
 
 int32_t leasehold_list(const char *path, void *context, void (*visit)(void *context, const char *name)) {

@@ -172,8 +172,8 @@ def test_watches_at_a_node_that_is_cut_off_end_or_move(stage, lan):
     paths = {
         f"{API}watch?name=cut": (200, b"not_ready"),
         "/apis/coordination.k8s.io/v1/leases?watch=true": (200, b"ERROR"),
-        f"{API}partitions/cut?version={version}&wait=60s": (503, b"unreachable"),
-        "/v1/kv/cut?index=1&wait=10m": (500, b"leader"),
+        f"{API}partitions/cut?version={version}&wait=60s": (503, b"no_quorum"),
+        "/v1/kv/cut?index=1&wait=10m": (500, b"no majority"),
     }
     callers = {path: Caller(node.http_address) for path in paths}
     for path, caller in callers.items():

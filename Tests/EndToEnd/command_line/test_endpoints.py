@@ -67,7 +67,9 @@ def test_nested_runs_pass_on_http_ports_and_urls(plain):
 @pytest.mark.nightly
 @pytest.mark.alone
 def test_only_the_default_endpoints_fail_within_a_second(binary, namespace):
-    for command in [*COMMANDS, "bench read", "node health"]:
+    # Standbys keep waiting: see test_standbys.py.
+    single = [command for command in COMMANDS if not command.startswith(("run", "service"))]
+    for command in [*single, "run a -- true", "bench read", "node health"]:
         began = boot_time()
         status, _, error = CommandLine(binary, "").run(*command.split())
         assert status == 69 and error.count("leasehold dev") == 1 and boot_time() - began < 1, f"{command}: {error}"

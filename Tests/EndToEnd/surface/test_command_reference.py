@@ -47,7 +47,8 @@ def paragraphs(help_text, common):
             shared = [f"`{row[0].split()[0]}`" for row in flags if row in common]
             yield f"[Common flags](#common-flags): {'all' if len(shared) == len(common) else ', '.join(shared)}."
         elif heading.startswith("Example"):
-            yield from (prose(re.sub(", while leasehold dev runs(, and)?", lambda m: ", if" if m[1] else "", heading)), code(rest, "sh"))
+            heading = heading.replace(", while leasehold dev runs", "").replace(", and", ", if")
+            yield from (prose(heading), code(rest, "sh"))
         else:
             yield code(paragraph) if re.search(r"^  ", paragraph, re.MULTILINE) else prose(paragraph)
 

@@ -9,7 +9,8 @@ from harness.command_line import BENCH, CommandLine
 from harness.timing import boot_time, milliseconds, say
 
 COUNT = 256_000
-TTL = 3
+#: In seconds. Longer than acquiring all leases takes, since a node throttles acquires while many leases expire.
+TTL = 15
 #: In seconds. Recording all expirations takes longer.
 RENEWAL_LIMIT = 0.3
 

@@ -24,8 +24,8 @@ PEER_HANDSHAKE_SLOTS = 64
 RESERVED_CONNECTIONS = 64
 #: The node may open this many files. So it is full with fewer than its usual 10,000 connections.
 DESCRIPTORS = 3_300
-#: Three quarters of the files that the node does not need for itself.
-CONNECTIONS_PER_IDENTITY = (DESCRIPTORS - 512) * 3 // 4
+#: Three quarters of the files that are reserved neither for the node itself nor for administrators.
+CONNECTIONS_PER_IDENTITY = (DESCRIPTORS - 512 - RESERVED_CONNECTIONS) * 3 // 4
 STORM, ROUNDS = 400, 3
 
 

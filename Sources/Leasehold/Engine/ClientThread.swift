@@ -37,7 +37,11 @@ final class ClientThread: Sendable {
     func pause(for time: Duration) async throws(CancellationError) {
         let call = Call()
         do throws(LeaseholdError) {
-            try await wait(onCancel: .abandon(call)) { .pause(call, Nanoseconds(time), $0) }
+            try await submitAndWait {
+                .pause(call, Nanoseconds(time), $0)
+            } onCancel: {
+                enqueue(.abandon(call))
+            }
         } catch {
             if error.forCaller is CancellationError { throw CancellationError() }
             if error.isStop { return }
@@ -54,7 +58,7 @@ final class ClientThread: Sendable {
             return false
         }
         // If the client ends meanwhile, its registrations end too.
-        if isRunning { try? await wait(onCancel: nil) { .drain($0) } }
+        if isRunning { try? await submitAndWait({ .drain($0) }, onCancel: {}) }
     }
 
     /// Makes a call and waits for its answer. If the task is cancelled, the call is abandoned.
@@ -64,31 +68,39 @@ final class ClientThread: Sendable {
         try await perform(TypedCall(request, timeout: timeout))
     }
 
-    /// Makes a call that the caller has created, so that it can refer to it in other commands.
-    /// - Parameter isCancellable: If false, the caller handles the cancellation of its task.
+    /// Makes a call that the caller has created, so that it can refer to it afterwards.
+    func perform<Request: CallRequest>(_ call: TypedCall<Request>) async throws(LeaseholdError) -> Request.Answer {
+        try await perform(call, onCancel: { enqueue(.abandon(call)) })
+    }
+
+    /// Makes a call that is not simply abandoned if the task is cancelled.
+    /// - Parameter onCancel: Handles the cancellation of the calling task.
     func perform<Request: CallRequest>(
-        _ call: TypedCall<Request>, isCancellable: Bool = true
+        _ call: TypedCall<Request>, onCancel: @Sendable () -> Void
     ) async throws(LeaseholdError) -> Request.Answer {
-        try await wait(onCancel: isCancellable ? .abandon(call) : nil) { .submit(call, $0) }
+        try await submitAndWait({ .submit(call, $0) }, onCancel: onCancel)
         return try call.answer.get()
     }
 
     /// Queues a command, and waits for its result.
-    /// - Parameter cancellation: The command to queue if the task is cancelled.
-    private func wait(
-        onCancel cancellation: CommandQueue.Command?,
-        for command: (CheckedContinuation<CallResult, Never>) -> CommandQueue.Command
+    ///
+    /// The task stays on its actor until the command is queued, so the commands of an actor keep the order of its calls.
+    /// A closure leaves the actor unless it captures `isolation`, and a later call can overtake it then. For that reason,
+    /// callers must not wrap this function in a cancellation handler of their own: they pass `onCancel`.
+    private func submitAndWait(
+        _ command: (CheckedContinuation<CallResult, Never>) -> CommandQueue.Command, onCancel: @Sendable () -> Void,
+        isolation: isolated (any Actor)? = #isolation
     ) async throws(LeaseholdError) {
         environment?.beginWait()
         defer { environment?.endWait() }
         let result = await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
+            await withCheckedContinuation(isolation: isolation) { continuation in
                 if let reason = submit(command(continuation)) {
                     continuation.resume(returning: .failure(.notDone(reason)))
                 }
             } as CallResult
         } onCancel: {
-            if let cancellation { enqueue(cancellation) }
+            onCancel()
         }
         try result.get()
     }
@@ -109,8 +121,7 @@ final class ClientThread: Sendable {
         let recordsSuccess = tenure.withValidity { validity, _ in validity.recordsSuccess }
         let limit = recordsSuccess ? nil : CommandQueue.Command.limitWait(call, releasing: tenure)
         if let limit, isDraining, !Task.isCancelled { enqueue(limit) }
-        try await wait(onCancel: limit) { .submit(call, $0) }
-        return try call.answer.get()
+        return try await perform(call, onCancel: { if let limit { enqueue(limit) } })
     }
 
     /// Ends a tenure that this client releases, unless its deadline has passed. The request follows.

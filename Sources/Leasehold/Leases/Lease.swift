@@ -147,6 +147,8 @@ public class Lease: @unchecked Sendable {
     }
 
     /// Changes the value that others can read. The token and the deadline stay the same.
+    ///
+    /// Of calls that overlap, the later one wins.
     /// - Parameters:
     ///   - value: At most 4 KiB, for example an address or the progress.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
@@ -186,10 +188,13 @@ extension Lease: CustomStringConvertible {
 }
 
 extension CoreRequest<Void> {
-    static func update(_ tenure: SharedTenure, _ value: [UInt8]) -> Self {
-        let update = Update(claim: ClaimReference(id: tenure.details.claim, name: tenure.name), value: value)
+    static func update(_ tenure: SharedTenure, _ value: [UInt8]) -> Self { update(tenure, readingValue: { value }) }
+
+    /// - Parameter readValue: Runs on the client's thread, when the request gets its number.
+    static func update(_ tenure: SharedTenure, readingValue readValue: @escaping @Sendable () -> [UInt8]) -> Self {
+        let claim = ClaimReference(id: tenure.details.claim, name: tenure.name)
         return Self(.update) { core, timeout, now throws(SubmissionError) in
-            try core.submit(.update(update), timeout: timeout, now: now)
+            try core.submit(.update(Update(claim: claim, value: readValue())), timeout: timeout, now: now)
         } answer: {
             if case .outcome(.updated) = $0 { () } else { nil }
         }

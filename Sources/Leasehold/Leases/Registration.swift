@@ -17,8 +17,10 @@ public final class Registration: Sendable {
         var options: AcquireOptions
         /// The current registration, or the last one; nil before the first.
         var tenure: SharedTenure?
-        /// The value that the cluster has confirmed; nil while an update is in flight.
-        var confirmedValue: [UInt8]?
+        /// Counts the changes of the value.
+        var revision = 0
+        /// The cluster has the value of this revision, or of a later one.
+        var confirmedRevision = 0
         var refusal: LeaseholdError?
     }
 
@@ -60,7 +62,8 @@ public final class Registration: Sendable {
 
     /// Changes the value that others can read, now and in later registrations.
     ///
-    /// If the member is not registered at this moment, the next registration has the new value.
+    /// If the member is not registered at this moment, the next registration has the new value. Of calls that overlap,
+    /// the later one wins.
     /// - Parameters:
     ///   - value: At most 4 KiB.
     ///   - timeout: Limits the whole call. The default is ``LeaseClient/Configuration/requestTimeout``.
@@ -70,15 +73,25 @@ public final class Registration: Sendable {
         let value = [UInt8](value)
         guard value.count <= Limits.valueBytes else { throw LeaseholdError.refused(.valueTooLong) }
         let tenure = state.withLock { state in
-            (state.options.value, state.confirmedValue) = (value, nil)
+            state.options.value = value
+            state.revision += 1
             return state.tenure
         }
         guard let tenure, case .held = tenure.status else { return }
-        try await client.thread.call(CoreRequest.update(tenure, value), timeout: timeout)
-        confirm(value)
+        do throws(LeaseholdError) { try await sendValue(under: tenure, timeout) } catch { throw error.forCaller }
     }
 
-    private func confirm(_ value: [UInt8]) { state.withLock { state in state.confirmedValue = value } }
+    /// Sends the newest value.
+    ///
+    /// The program and the background task of the registration both send the value, and their requests can reach the
+    /// client's thread in either order. So each request reads the value on that thread, when it gets its number. A
+    /// request with a higher number then never has an older value.
+    private func sendValue(under tenure: SharedTenure, _ timeout: Duration?) async throws(LeaseholdError) {
+        let revision = state.withLock { state in state.revision }
+        let request = CoreRequest.update(tenure, readingValue: { [state] in state.withLock { $0.options.value } })
+        try await client.thread.perform(request, timeout: timeout)
+        state.withLock { state in state.confirmedRevision = max(state.confirmedRevision, revision) }
+    }
 
     /// Registers the member, and registers it again after every loss. Ends the registration when the task is cancelled
     /// or the client is drained.
@@ -107,7 +120,8 @@ public final class Registration: Sendable {
     /// and after a permanent ``refusal``.
     private func register(_ pacer: inout RetryPacer) async throws(CancellationError) -> SharedTenure? {
         while true {
-            var options = state.withLock { state in state.options }
+            let (newestOptions, revision) = state.withLock { state in (state.options, state.revision) }
+            var options = newestOptions
             // Without a leader, the cluster may still count the old claim as a member. A second claim would count as
             // another member, and the old one as missing later.
             let previous = tenure?.details
@@ -115,9 +129,9 @@ public final class Registration: Sendable {
             do throws(LeaseholdError) {
                 let tenure = try await client.acquire(options, timeout)
                 pacer.recordSuccess()
-                state.withLock { [options] state in
+                state.withLock { state in
                     state.tenure = tenure
-                    if tenure.details.claim != previous?.claim { state.confirmedValue = options.value }
+                    if tenure.details.claim != previous?.claim { state.confirmedRevision = revision }
                 }
                 return tenure
             } catch {
@@ -137,11 +151,9 @@ public final class Registration: Sendable {
     /// Sends the newest value, if it changed during the registration. A permanently refused value is skipped.
     private func synchronizeValue(_ pacer: inout RetryPacer) async throws(CancellationError) {
         while let tenure, case .held = tenure.status {
-            let (value, confirmed) = state.withLock { state in (state.options.value, state.confirmedValue) }
-            if value == confirmed { return }
+            if state.withLock({ state in state.confirmedRevision == state.revision }) { return }
             do throws(LeaseholdError) {
-                try await client.thread.perform(CoreRequest.update(tenure, value), timeout: timeout)
-                confirm(value)
+                try await sendValue(under: tenure, timeout)
             } catch {
                 if error.forCaller is CancellationError { throw CancellationError() }
                 guard error.isTransient else { return }

@@ -82,18 +82,15 @@ extension Lease {
             if await tenure.waitForEnd(isInBackground: true) != nil { thread.enqueue(.abandon(call)) }
         }
         defer { watching.cancel() }
-        return try await withTaskCancellationHandler {
-            // In the caller's task, so that writes get their numbers in the order of the calls.
-            do throws(LeaseholdError) { return try await thread.perform(call, isCancellable: false) } catch {
-                if error.forCaller is CancellationError, let reason = tenure.endReason {
-                    throw tenure.lostError(reason)
-                }
-                throw error.forCaller
+        do throws(LeaseholdError) {
+            return try await thread.perform(call) { [tenure] in
+                guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
+                // The last save of an interrupted body must not delay a shutdown during an outage.
+                if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
             }
-        } onCancel: {
-            guard tenure.use.hasBody, tenure.isStopping else { return thread.enqueue(.abandon(call)) }
-            // The last save of an interrupted body must not delay a shutdown during an outage.
-            if tenure.isLeaving || thread.isDraining { thread.enqueue(.limitWait(call, releasing: nil)) }
+        } catch {
+            if error.forCaller is CancellationError, let reason = tenure.endReason { throw tenure.lostError(reason) }
+            throw error.forCaller
         }
     }
 }

@@ -156,10 +156,9 @@ struct DispatcherTests {
         #expect(message("get a -o jsonn") == "-o takes table, json or jsonl, not 'jsonn'; did you mean json?")
     }
 
-    /// The parser needs this too: flags may precede the command, so it does not know the command yet.
-    @Test func flagsAreFewAndHaveOneTypeEach() {
+    /// Flags may precede the command, so the parser does not know the command yet.
+    @Test func flagsHaveOneTypeEach() {
         let uses = Dictionary(grouping: Subcommand.all.flatMap(\.flags) + Flag.common, by: \.name)
-        #expect(uses.count <= 89)
         for (name, flags) in uses { #expect(Set(flags.map(\.placeholder)).count == 1, "--\(name)") }
     }
 

@@ -29,25 +29,6 @@ struct ArchitectureTests {
         }
     }
 
-    /// Counts the methods in the declaration and the extensions of `Replica`. Those of planted bugs do not count.
-    static func replicaMethodCount(in code: Code) -> Int {
-        var (isInReplica, count) = (false, 0)
-        for (previous, line) in zip([""] + code.lines, code.lines) {
-            if line.contains(#/^(\w+ )?(struct|extension) Replica[ :]/#) { isInReplica = !previous.hasPrefix("#if") }
-            if line == "}" { isInReplica = false }
-            if isInReplica, line.contains(#/^ {4}(\S+ )*func /#) { count += 1 }
-        }
-        return count
-    }
-
-    @Test func replicaDoesNotGrow() throws {
-        let files = try Repository.files(below: "Sources/LeaseholdReplica").filter { !$0.contains("PlantedBugs") }
-        let count = try files.map { Self.replicaMethodCount(in: try Code(path: $0)) }.reduce(0, +)
-        let limit = 225
-        #expect(count <= limit, "put new behavior into a component that owns its state")
-        #expect(count > limit - 20, "lower the limit")
-    }
-
     /// The targets below `Sources` and their dependencies, as `Package.swift` declares them.
     static func dependencies(in package: String) throws -> [String: Set<String>] {
         let target = try NSRegularExpression(

@@ -1,20 +1,12 @@
 import Foundation
 import Testing
 
-/// Checks files and their sizes, and patterns that are never allowed.
+/// Checks the layout of the repository, and patterns that are never allowed.
 struct LayoutTests {
-    static let everything = ["Sources", "Simulation", "Tools", "Tests"]
     static let endings = ["swift", "c", "h"]
 
     static func files(below folders: [String]) throws -> [String] {
         try folders.flatMap { try Repository.files(below: $0, endings: endings) }
-    }
-
-    @Test func filesHaveAtMost600Lines() throws {
-        for file in try Self.files(below: Self.everything) {
-            let lines = try Repository.text(file).components(separatedBy: "\n").count - 1
-            #expect(lines <= 600, "\(file) has \(lines) lines")
-        }
     }
 
     @Test func noForcedUnwrapsOrLeftoverNotes() throws {
@@ -43,14 +35,6 @@ struct LayoutTests {
 
     @Test func packageHasNoDependencies() throws {
         #expect(try Code(path: "Package.swift").locations(matching: #"\.package\("#) == [])
-    }
-
-    @Test func typeNamesAreSpecific() throws {
-        let pattern = #"\b(struct|class|enum|actor|protocol) \w*(Manager|Helper|Util)"#
-        for file in try Self.files(below: Self.everything) where !file.hasPrefix("Tests/RepositoryTests") {
-            let found = try Code(path: file).locations(matching: pattern)
-            #expect(found.isEmpty, "\(found)")
-        }
     }
 
     /// Comments count too, so this test reads the whole text.

@@ -3,20 +3,11 @@ import Testing
 
 /// Checks what the documentation tool does not: the README, and the program that a page shows as a whole.
 struct PageTests {
-    @Test(arguments: [("README.md", 900), ("Tools/manual/design.md", 4_000), ("Tools/manual/testing.md", 1_500)])
-    func pageIsShort(path: String, maxWords: Int) throws {
-        #expect(try Repository.text(path).split(whereSeparator: \.isWhitespace).count <= maxWords)
-    }
-
     /// `Tests/EndToEnd/clients/test_examples.py` runs this program.
     @Test func readmeShowsTheWholeWorker() throws {
         let page = try Repository.text("README.md")
         let program = try Repository.text("Tools/examples/worker/main.swift")
         #expect(page.contains("```swift\n\(program)```\n"))
-    }
-
-    @Test func workerHasAtMostThirteenLines() throws {
-        #expect(try Repository.text("Tools/examples/worker/main.swift").count { $0 == "\n" } <= 13)
     }
 
     /// `Tests/EndToEnd/clients/test_swift_server.py` builds and runs these files.

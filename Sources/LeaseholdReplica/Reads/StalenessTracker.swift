@@ -76,12 +76,6 @@ struct StalenessTracker: Sendable {
         return min(lastContact, behindSince)
     }
 
-    /// The index that the leader has applied and this node has not. `nil` while it keeps up.
-    func catchUpIndex(applied: LogIndex) -> LogIndex? {
-        guard let catchUpTarget, catchUpTarget.index > applied else { return nil }
-        return catchUpTarget.index
-    }
-
     /// How old this node's state may be.
     ///
     /// The state that a node starts with is as old as its last entry. That may be older than the process and the

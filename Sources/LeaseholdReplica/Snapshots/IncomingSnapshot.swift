@@ -90,7 +90,6 @@ struct IncomingSnapshotState: Sendable {
 
     /// Whether there is a complete state that consensus has not installed or refused yet.
     var hasReceived: Bool { received != nil }
-    var isLoading: Bool { loading != nil }
     var loadedBytes: Int { loading?.loadedBytes ?? 0 }
     /// When the snapshot is abandoned without another chunk.
     var deadline: MonotonicTime { lastChunkAt + Self.timeout }

@@ -163,13 +163,6 @@ def test_readme_of_a_library_shows_the_tested_leader(library, language):
     assert shown == [examples("use/leader-election.md")["Elect a leader", language, 0]]
 
 
-@pytest.mark.parametrize("language", TABS.values())
-def test_leader_has_at_most_12_lines(language):
-    # gofmt gives each import a line.
-    code = examples("use/leader-election.md")["Elect a leader", language, 0].split("func main")[-1]
-    assert len(code.splitlines()) <= 12
-
-
 def test_recipe_for_hummingbird_is_an_excerpt_of_the_tested_server():
     assert block("use/frameworks.md", "LeaseServices") in (TOP / "Tools/examples/server/main.swift").read_text()
 

@@ -1,14 +1,12 @@
 """A healthy majority serves during faults that do not end. Nodes and holders have their default settings."""
 
 import itertools
-import os
-import signal
 import time
 import uuid
 
 import pytest
 
-from harness import libraries, processes
+from harness import libraries, outages, processes
 from harness.cluster import Cluster
 from harness.command_line import CommandLine
 from harness.driver import Driver
@@ -17,27 +15,6 @@ from harness.timing import boot_time, milliseconds, say, wait_for
 
 DEFAULT_TTL = 15
 LONGEST_WAIT = 6
-#: L is the leader, F and G are its followers, and C are the clients. `cut:LF` cuts a link.
-OUTAGES = {
-    "leader killed": "kill:L",
-    "leader frozen": "freeze:L",
-    "leader unplugged": "cut:LF cut:LG cut:LC",
-    "leader receives nothing": "deafen:L",
-    "leader's disk hangs": "hang:L",
-    "leader cut from the nodes": "cut:LF cut:LG",
-    "leader cut from the clients": "cut:LC",
-    "leader cut from one follower": "cut:LF",
-    "follower frozen": "freeze:F",
-    "follower's disk hangs": "hang:F",
-    "follower cut from the nodes": "cut:FL cut:FG",
-    "follower unplugged": "cut:FL cut:FG cut:FC",
-    "leader's disk hangs, one link cut": "hang:L cut:LF",
-    "leader's disk slow, one link cut": "slow:L cut:LF",
-    "leader's disk hangs, cut from the clients": "hang:L cut:LC",
-    "leader cut from one follower and the clients": "cut:LF cut:LC",
-    "follower's disk hangs, cut from the leader": "hang:F cut:FL",
-    "leader killed, restarts with a hung disk": "kill:L restart:L hang:L",
-}
 
 pytestmark = [pytest.mark.nightly, pytest.mark.timeout(240)]
 
@@ -48,8 +25,9 @@ class Scene:
     def __init__(self, stage, lan):
         self.lan, self.disks = lan, SlowDisks(stage.directory)
         self.cluster = Cluster(stage, "lan", http=True, lan=lan, insecure=True)
-        for node in self.cluster.nodes.values():
-            node.start(before=self.disks.prefix(node.id))
+        self.machines = {number: node.machine for number, node in self.cluster.nodes.items()}
+        for number in self.cluster.nodes:
+            self.start(number)
         self.cluster.init()
         self.cluster.ready()
         leader = self.cluster.leader()
@@ -63,41 +41,29 @@ class Scene:
     def run(self, *arguments):
         return processes.run([self.cluster.binary, *map(str, arguments)], 60, env=self.line.environment)
 
+    @property
+    def processes(self):
+        return {node.id: node.process for node in self.cluster.running}
+
+    def start(self, number):
+        self.cluster.nodes[number].start(before=self.disks.prefix(number))
+
+    def kill(self, number):
+        self.cluster.nodes[number].kill()
+
     def begin(self, faults):
         for fault in faults.split():
-            kind, roles = fault.split(":")
-            node = self.nodes[roles[0]]
-            match kind:
-                case "kill":
-                    node.kill()
-                case "restart":
-                    node.start(before=self.disks.prefix(node.id))
-                    time.sleep(0.3)
-                case "freeze":
-                    os.kill(node.pid, signal.SIGSTOP)
-                case "hang" | "slow":
-                    self.disks.set_delay([node.id], 3600 if kind == "hang" else 3)
-                case "deafen":
-                    self.lan.drop(self.lan.machines, [node.machine])
-                case "cut":
-                    other = self.lan.local if roles[1] == "C" else self.nodes[roles[1]].machine
-                    self.lan.separate([node.machine], [other])
-
-    def heal(self):
-        self.lan.heal()
-        self.disks.set_delay(self.cluster.nodes, 0)
-        for node in self.cluster.running:
-            os.kill(node.pid, signal.SIGCONT)
+            outages.inject(fault, self, self.lan, [node.id for node in self.nodes.values()])
 
 
 @pytest.fixture
 def scene(stage, lan):
     scene = Scene(stage, lan)
     yield scene
-    scene.heal()
+    outages.heal(scene, lan)
 
 
-@pytest.mark.parametrize("faults", OUTAGES.values(), ids=OUTAGES)
+@pytest.mark.parametrize("faults", outages.OUTAGES.values(), ids=outages.OUTAGES)
 def test_leases_are_granted_and_kept(stage, scene, faults):
     addresses = [node.client_address for node in scene.cluster.running]
     # Each node is the first endpoint of one holder.
@@ -127,7 +93,7 @@ def test_leases_are_granted_and_kept(stage, scene, faults):
 
 
 @pytest.mark.parametrize(
-    ("faults", "removed", "reason"), [("hang:F", "G", "does not store new entries"), ("cut:FG", "L", "no connection with node")]
+    ("faults", "removed", "reason"), [("hang:F", "G", "does not store new entries"), ("cut:F:G", "L", "no connection with node")]
 )
 def test_removal_that_would_stop_the_cluster_is_refused(scene, faults, removed, reason):
     scene.begin(faults)

@@ -1,77 +1,24 @@
-"""Measures the gap of the worst client, and the leases lost, during faults that last.
-
-In each outage, two healthy nodes reach each other and the clients, so a lock service could go on.
-"""
+"""Measures the gap of the worst client, and the leases lost, during faults that last."""
 
 import concurrent.futures
 import pathlib
 import re
 import shutil
-import signal
 import tempfile
 import time
 
-from clusters import NODES
 from harness import network, processes
+from harness.outages import OUTAGES, heal, inject
 from harness.timing import boot_time
 from scenario_report import MAX_GAP
 from scenarios import ETCD_DEADLINE, say, start_holders, start_load
 
-#: The faults of each outage. L is the leader, F and G are the followers, and C are the clients.
-#: `cut:L:FG` loses all packets between L and F or G, and `deafen:L` those that L receives.
-OUTAGES = {
-    "Leader killed": "kill:L",
-    "Leader frozen": "freeze:L",
-    "Leader unplugged": "cut:L:FGC",
-    "Leader receives nothing": "deafen:L",
-    "Leader's disk hangs": "hang:L",
-    "Leader cut from the nodes": "cut:L:FG",
-    "Leader cut from the clients": "cut:L:C",
-    "Leader cut from one follower": "cut:L:F",
-    "Follower frozen": "freeze:F",
-    "Follower's disk hangs": "hang:F",
-    "Follower cut from the nodes": "cut:F:LG",
-    "Follower unplugged": "cut:F:LGC",
-    "Leader's disk hangs, one link cut": "hang:L cut:L:F",
-    "Leader's disk slow, one link cut": "slow:L cut:L:F",
-    "Leader's disk hangs, cut from the clients": "hang:L cut:L:C",
-    "Leader cut from one follower and the clients": "cut:L:FC",
-    "Follower's disk hangs, cut from the leader": "hang:F cut:F:L",
-    "Leader killed, restarts with a hung disk": "kill:L restart:L hang:L",
-}
 #: Each client picks a node at random. In 99 of 100 outages, one of twelve is connected to a given node.
 #: With shorter pauses, the clusters of a batch would saturate two cores.
 LOAD = {"count": 12, "pause": "1200ms"} | ETCD_DEADLINE
 HOLDERS = 6
-SYNC_SECONDS = {"slow": 3, "hang": 100}
 #: Seconds between the faults of a batch, so that their elections do not compete for the processors.
 STAGGER = 0.6
-
-
-def inject(fault, cluster, lan, roles):
-    nodes = dict(zip("LFG", roles))
-    machines = {letter: cluster.machines[node] for letter, node in nodes.items()} | {"C": lan.local}
-    match fault.split(":"):
-        case "kill", target:
-            cluster.kill(nodes[target])
-        case "restart", target:
-            cluster.start(nodes[target])
-            time.sleep(0.3)
-        case "freeze", target:
-            cluster.processes[nodes[target]].send_signal(signal.SIGSTOP)
-        case "deafen", target:
-            lan.drop(lan.machines, [machines[target]])
-        case "cut", target, others:
-            lan.separate([machines[letter] for letter in others], [machines[target]])
-        case kind, target:
-            cluster.disks.set_delay([nodes[target]], SYNC_SECONDS[kind])
-
-
-def heal(cluster, lan):
-    lan.heal()
-    cluster.disks.set_delay(NODES, 0)
-    for process in cluster.processes.values():
-        process.send_signal(signal.SIGCONT)
 
 
 def trial(lab, outage, name, folder, delay):

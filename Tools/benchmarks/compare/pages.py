@@ -9,8 +9,8 @@ import textwrap
 
 import report
 import scenario_report
+from harness.outages import OUTAGES
 from harness.paths import TOP
-from outages import OUTAGES
 from scenario_report import Row, format_gap, format_time
 
 DATA = pathlib.Path(__file__).resolve().with_name("results.json")

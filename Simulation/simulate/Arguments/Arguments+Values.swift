@@ -9,6 +9,9 @@ extension Arguments {
         try integer("jobs", in: 1...256) ?? ProcessInfo.processInfo.activeProcessorCount
     }
 
+    /// The value of `--events`.
+    func eventBudget() throws(CommandError) -> Int? { try integer("events", in: 1...Int.max) }
+
     /// The value of `--failures`. Creates the directory.
     func failureDirectory() throws(CommandError) -> String? {
         guard let directory = text("failures") else { return nil }

@@ -11,6 +11,8 @@ extension Flag {
     static let json = Flag.boolean("json", "print JSON instead of text")
     /// Number of child processes.
     static let jobs = Flag.value("jobs", "N", "number of parallel processes (default: the number of processors)")
+    /// The budget of a sample.
+    static let events = Flag.value("events", "N", "start no further seeds after this many simulated events")
     /// Where replay files are written.
     static let failures = Flag.value("failures", "DIR", "write a replay file for each failed seed")
     /// Real time limit of a seed.

@@ -8,7 +8,7 @@ extension Subcommand {
         "enumerate",
         flags: [
             .value("first", "SEED", "the first seed, which decides the timing of all cases (default 0)"),
-            .value("cases", "N", "run only a sample of N cases"),
+            .value("cases", "N", "run only a sample of N cases"), .events,
             .boolean("mistakes", "run the sequences of an operator's mistakes instead"), .jobs, .failures,
         ],
         summary: "Runs every combination of lasting faults that leaves a healthy majority.",
@@ -32,13 +32,16 @@ extension Subcommand {
             first: first, last: first + UInt64(count - 1), duration: nil,
             profiles: [arguments.has("mistakes") ? .sequences : .lasting],
             jobs: try arguments.jobs(), timeout: 120_000)
+        fleet.eventBudget = try arguments.eventBudget()
         fleet.failureDirectory = try arguments.failureDirectory()
         try convertingErrors { try fleet.run() }
         let summary = FleetSummary(
             fleet.results, firstSeed: first, seedsAsked: fleet.seedCount, elapsed: fleet.elapsed,
             interrupted: Interruption.isRequested)
         for line in summary.lines { Terminal.printLine(line) }
-        if count < total { Terminal.printLine("This was a sample of \(count) of the \(total) cases.") }
+        if fleet.results.seedCount < total {
+            Terminal.printLine("This was a sample of \(fleet.results.seedCount) of the \(total) cases.")
+        }
         return summary.outcome.exitCode
     }
 }

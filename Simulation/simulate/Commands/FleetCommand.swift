@@ -8,7 +8,7 @@ extension Subcommand {
         flags: [
             .value("seeds", "A..B", "seeds to run, including both ends"),
             .value("duration", "TIME", "start no further seeds after this real time; without --seeds, uses new seeds"),
-            .jobs,
+            .events, .jobs,
             .value("profile", "P", "one profile, or all (default), which take turns"), .time, .timeout,
             .value("verify", "N", "run one seed in N twice and compare the runs (default 0: never)"),
             .failures, .json,
@@ -36,6 +36,7 @@ extension Subcommand {
             first: range?.lowerBound ?? fresh, last: range?.upperBound, duration: duration, profiles: profiles,
             jobs: try arguments.jobs(),
             timeout: try arguments.time("timeout") ?? 120_000)
+        fleet.eventBudget = try arguments.eventBudget()
         fleet.faultDuration = try arguments.faultDuration()
         fleet.verificationInterval = try arguments.integer("verify", in: 0...1_000_000_000) ?? 0
         fleet.failureDirectory = try arguments.failureDirectory()

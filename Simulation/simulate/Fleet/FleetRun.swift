@@ -10,6 +10,9 @@ package struct FleetRun {
     var last: UInt64?
     /// Real time in milliseconds after which no further seed is started.
     var duration: Int?
+    /// Number of simulated events after which no further seed is started. Unlike real time, it is the same on every
+    /// machine.
+    var eventBudget: Int?
     /// The profiles, used in turn.
     var profiles: [Profile]
     /// Number of parallel processes.
@@ -55,6 +58,7 @@ package struct FleetRun {
                 if let job = again.popLast() { return job }
                 guard let current = seed else { return nil }
                 if let duration, began.duration(to: .now) >= .milliseconds(duration) { return nil }
+                if let eventBudget, results.statistics.events >= eventBudget { return nil }
                 seed = current == last ?? .max ? nil : current + 1
                 number += 1
                 var job = Job(

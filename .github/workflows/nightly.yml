@@ -4,6 +4,10 @@ on:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+    inputs:
+      release:
+        description: Run the checks before a release, and not the nightly ones
+        type: boolean
 
 permissions:
   contents: read
@@ -19,7 +23,9 @@ jobs:
           persist-credentials: false
       # The steps on Kubernetes need cgroup v1, which hosted runners lack. Run them on another machine.
       - id: list
-        run: echo "names=$(Tools/scripts/nightly --list | grep -v ^kubernetes- | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        env:
+          LIST: ${{ inputs.release && '--release' || '' }}
+        run: echo "names=$(Tools/scripts/nightly --list ${LIST:+"$LIST"} | grep -v ^kubernetes- | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
 
   check:
     name: ${{ matrix.step }}
@@ -29,7 +35,7 @@ jobs:
       matrix:
         step: ${{ fromJSON(needs.list.outputs.names) }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 40
+    timeout-minutes: 100
     container:
       image: swift:6.3-bookworm
       # End-to-end tests create network namespaces, mount small file systems, and keep data in /dev/shm.

@@ -9,7 +9,6 @@ extension Subcommand {
         flags: [
             .value("bug", "NAME[,NAME…]", "only these bugs (default: all)"),
             .value("budget", "N", "only bugs with at most this seed limit"),
-            .value("part", "K/N", "only every Nth bug, beginning with the Kth"),
             .value("rounds", "N", "number of rounds, each with other seeds (default 5)"),
             .value("seeds", "A", "first seed of the first round (default 1)"),
             .value("most", "N", "maximum number of seeds per bug and round"),
@@ -64,13 +63,6 @@ extension Subcommand {
         }
         if let budget = try arguments.integer("budget", in: 1...1_000_000) {
             bugs.removeAll { $0.trial.seeds > budget }
-        }
-        if let part = arguments.text("part") {
-            let numbers = part.split(separator: "/").map { Int($0) ?? 0 }
-            guard numbers.count == 2, numbers[0] >= 1, numbers[0] <= numbers[1] else {
-                throw CommandError("--part must be K/N with K from 1 to N, such as 2/4, not '\(part)'")
-            }
-            bugs = bugs.indices.filter { $0 % numbers[1] == numbers[0] - 1 }.map { bugs[$0] }
         }
         guard !bugs.isEmpty else { throw CommandError("no bug matches; see simulate mutants --list") }
         if arguments.has("list") {

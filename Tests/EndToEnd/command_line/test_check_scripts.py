@@ -14,10 +14,13 @@ def nightly(tmp_path, capsys):
     """Runs the nightly script with other steps. Returns its exit status, and the results in its table."""
     main = runpy.run_path(TOP / "Tools/scripts/nightly")["main"]
 
-    def run(steps, *words, limit=60):
-        main.__globals__.update(STEPS=steps, LIMIT_SECONDS=limit, GRACE_SECONDS=1)
+    def run(steps, *words, limit=60, commit="first", release=()):
+        main.__globals__.update(STEPS=steps, NIGHTLY=[name for name in steps if name not in release], BEFORE_A_RELEASE=release)
+        main.__globals__.update(LIMIT_SECONDS=limit, GRACE_SECONDS=1, current_commit=lambda: commit)
         status = main([*words, "--folder", str(tmp_path)])
-        return status, [row[32:44].strip() for row in capsys.readouterr().out.partition("COMMIT\n")[2].splitlines()]
+        *rows, total = capsys.readouterr().out.partition("COMMIT\n")[2].splitlines()
+        assert total.startswith("total ")
+        return status, [row[32:44].strip() + (", stale" if row.endswith(" stale") else "") for row in rows]
 
     return run
 
@@ -40,6 +43,24 @@ def test_nightly_resumes_with_the_steps_that_have_not_passed(nightly):
     assert nightly(steps, "--table") == (1, ["passed", "not run"])
     assert nightly(steps, "--resume") == (0, ["passed", "passed"])
     assert nightly(steps) == (1, ["failed", "passed"])
+
+
+def test_nightly_accepts_no_pass_of_another_commit(nightly):
+    assert nightly({"a": "true"}) == (0, ["passed"])
+    assert nightly({"a": "false"}, "--table", commit="second") == (1, ["passed, stale"])
+    assert nightly({"a": "false"}, "--resume", commit="second") == (1, ["failed"])
+
+
+def test_nightly_runs_one_of_its_two_lists(nightly):
+    steps = {"a": "true", "b": "false"}
+    assert nightly(steps, release=["b"]) == (0, ["passed"])
+    assert nightly(steps, "--release", release=["b"]) == (1, ["failed"])
+
+
+def test_each_group_of_nightly_tests_has_a_step():
+    script = runpy.run_path(TOP / "Tools/scripts/nightly")
+    for step, paths in script["TESTS_OF_STEP"].items():
+        assert all((TESTS / path).exists() and f" {path} " in script["STEPS"][step] for path in paths), step
 
 
 @pytest.mark.parametrize("words", [["unti"], ["--since"], ["--since", "no-such-commit"], ["--part"], ["--part", "2"]])

@@ -174,23 +174,27 @@ let simulation: [Target] = [
         swiftSettings: relaxed + [.enableUpcomingFeature("InternalImportsByDefault")]),
 ]
 
+/// The tests of the SDK and of the repository use Swift Testing. All others use XCTest, with which they compile in a
+/// third of the time.
 let tests: [Target] = [
     .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
-    .testTarget(name: "LeaseholdBaseTests", dependencies: ["LeaseholdBase"], swiftSettings: forTests),
-    .testTarget(name: "RaftTests", dependencies: ["LeaseholdBase", "Raft"], swiftSettings: forTests),
+    .testTarget(name: "TestSupport", dependencies: ["LeaseholdBase"], swiftSettings: relaxed),
+    .testTarget(name: "LeaseholdBaseTests", dependencies: ["LeaseholdBase", "TestSupport"], swiftSettings: forTests),
+    .testTarget(name: "RaftTests", dependencies: ["LeaseholdBase", "Raft", "TestSupport"], swiftSettings: forTests),
     .testTarget(
-        name: "LeaseStateMachineTests", dependencies: ["LeaseholdBase", "LeaseModel", "LeaseStateMachine"],
+        name: "LeaseStateMachineTests",
+        dependencies: ["LeaseholdBase", "LeaseModel", "LeaseStateMachine", "TestSupport"],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdWireTests",
         dependencies: [
             "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
-            "LeaseholdReplica",
+            "LeaseholdReplica", "TestSupport",
         ],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdJournalTests",
-        dependencies: ["LeaseholdBase", "Raft", "LeaseholdJournal", "DiskSimulator"],
+        dependencies: ["LeaseholdBase", "Raft", "LeaseholdJournal", "DiskSimulator", "TestSupport"],
         swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdReplicaTests",
@@ -198,14 +202,14 @@ let tests: [Target] = [
             "CAllocationCounter", "LeaseholdBase", "Raft", "LeaseModel", "LeaseStateMachine", "LeaseholdWire",
             "LeaseholdPeerWire",
             "LeaseholdJournal",
-            "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdHTTP", "DiskSimulator", "Simulator",
+            "LeaseholdReplica", "LeaseholdClientCore", "LeaseholdHTTP", "DiskSimulator", "Simulator", "TestSupport",
         ], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdClientCoreTests",
         dependencies: [
             "LeaseholdBase", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdPeerWire",
             "LeaseholdReplica",
-            "LeaseholdClientCore",
+            "LeaseholdClientCore", "TestSupport",
         ],
         swiftSettings: forTests),
     .testTarget(
@@ -213,13 +217,14 @@ let tests: [Target] = [
         dependencies: [
             "LeaseholdBase", "LeaseModel", "LeaseStateMachine", "LeaseholdWire", "LeaseholdClientCore",
             "LeaseholdReports",
-            "LeaseholdHTTP",
+            "LeaseholdHTTP", "TestSupport",
         ], swiftSettings: forTests),
     .testTarget(
-        name: "LeaseholdSystemTests", dependencies: ["LeaseholdBase", "LeaseholdSystem"], swiftSettings: forTests),
+        name: "LeaseholdSystemTests", dependencies: ["LeaseholdBase", "LeaseholdSystem", "TestSupport"],
+        swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdServerTests",
-        dependencies: everyPureTarget + ["LeaseholdSystem", "LeaseholdServer"], swiftSettings: forTests),
+        dependencies: everyPureTarget + ["LeaseholdSystem", "LeaseholdServer", "TestSupport"], swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdTests",
         dependencies: everyPureTarget + ["LeaseholdSystem", "LeaseholdServer", "Leasehold", "DiskSimulator"],
@@ -227,16 +232,18 @@ let tests: [Target] = [
     .testTarget(
         name: "LeaseholdTestingTests", dependencies: ["Leasehold", "LeaseholdTesting"], swiftSettings: forTests),
     .testTarget(
-        name: "SimulatorTests", dependencies: everyPureTarget + ["DiskSimulator", "Simulator"], swiftSettings: forTests),
+        name: "SimulatorTests", dependencies: everyPureTarget + ["DiskSimulator", "Simulator", "TestSupport"],
+        swiftSettings: forTests),
     .testTarget(
         name: "LeaseholdCommandTests",
         dependencies: everyPureTarget + [
             "CommandLineToolkit", "LeaseholdReports", "LeaseholdHTTP", "LeaseholdSystem", "Leasehold",
-            "LeaseholdCommand",
+            "LeaseholdCommand", "TestSupport",
         ],
         swiftSettings: forTests),
     .testTarget(
-        name: "SimulateCommandTests", dependencies: ["CommandLineToolkit", "LeaseholdBase", "Simulator", "simulate"],
+        name: "SimulateCommandTests",
+        dependencies: ["CommandLineToolkit", "LeaseholdBase", "Simulator", "simulate", "TestSupport"],
         swiftSettings: forTests),
     // These tests read the object files of everything in `Sources`.
     .testTarget(

@@ -1,34 +1,35 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
-struct ArithmeticTests {
-    @Test func typedNumbersSaturate() {
-        #expect(LogIndex(.max).next == LogIndex(.max))
-        #expect(LogIndex(0).previous == LogIndex(0))
-        #expect(LogIndex(3) - LogIndex(5) == 0)
-        #expect(LogIndex(5) - LogIndex(3) == 2)
+final class ArithmeticTests: XCTestCase {
+    func testTypedNumbersSaturate() {
+        XCTAssertEqual(LogIndex(.max).next, LogIndex(.max))
+        XCTAssertEqual(LogIndex(0).previous, LogIndex(0))
+        XCTAssertEqual(LogIndex(3) - LogIndex(5), 0)
+        XCTAssertEqual(LogIndex(5) - LogIndex(3), 2)
     }
 
-    @Test func instantsAndDurationsSaturate() {
-        #expect(LogTime(5) + Nanoseconds(-9) == .zero)
-        #expect(LogTime(.max) + Nanoseconds(1) == .never)
-        #expect(LogTime(3) - LogTime(10) == Nanoseconds(-7))
-        #expect(LogTime(.max) - LogTime(0) == .max)
-        #expect(Nanoseconds.seconds(.max) == .max)
-        #expect(Nanoseconds.max + Nanoseconds(1) == .max)
-        #expect(Nanoseconds(.min) - Nanoseconds(1) == Nanoseconds(.min))
+    func testInstantsAndDurationsSaturate() {
+        XCTAssertEqual(LogTime(5) + Nanoseconds(-9), .zero)
+        XCTAssertEqual(LogTime(.max) + Nanoseconds(1), .never)
+        XCTAssertEqual(LogTime(3) - LogTime(10), Nanoseconds(-7))
+        XCTAssertEqual(LogTime(.max) - LogTime(0), .max)
+        XCTAssertEqual(Nanoseconds.seconds(.max), .max)
+        XCTAssertEqual(Nanoseconds.max + Nanoseconds(1), .max)
+        XCTAssertEqual(Nanoseconds(.min) - Nanoseconds(1), Nanoseconds(.min))
     }
 
-    @Test func randomNumbersDependOnlyOnTheSeed() {
+    func testRandomNumbersDependOnlyOnTheSeed() {
         var first = RandomSource(seed: 42)
         var second = RandomSource(seed: 42)
         var third = RandomSource(seed: 43)
         let draws = (0..<100).map { _ in first.next() }
-        #expect(draws == (0..<100).map { _ in second.next() })
-        #expect(draws != (0..<100).map { _ in third.next() })
+        XCTAssertEqual(draws, (0..<100).map { _ in second.next() })
+        XCTAssertNotEqual(draws, (0..<100).map { _ in third.next() })
         for _ in 0..<1000 {
-            #expect((3...7).contains(first.integer(in: 3...7)))
-            #expect(first.below(5) < 5)
+            assertContains((3...7), first.integer(in: 3...7))
+            XCTAssertLessThan(first.below(5), 5)
         }
     }
 }

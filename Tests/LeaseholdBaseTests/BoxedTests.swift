@@ -1,26 +1,26 @@
-import Testing
+import XCTest
 
 @testable import LeaseholdBase
 
-struct BoxedTests {
-    @Test func copiesAreIndependent() {
+final class BoxedTests: XCTestCase {
+    func testCopiesAreIndependent() {
         var first = Boxed([1, 2])
         var second = first
         second.value.append(3)
         first.value[0] = 7
-        #expect(first.value == [7, 2])
-        #expect(second.value == [1, 2, 3])
+        XCTAssertEqual(first.value, [7, 2])
+        XCTAssertEqual(second.value, [1, 2, 3])
     }
 
-    @Test func changesKeepTheMemory() {
+    func testChangesKeepTheMemory() {
         var box = Boxed([1, 2])
         let before = address(of: box)
         box.value.append(3)
-        #expect(address(of: box) == before)
+        XCTAssertEqual(address(of: box), before)
         let copy = box
         box.value.append(4)
-        #expect(address(of: box) != before)
-        #expect(copy.value == [1, 2, 3])
+        XCTAssertNotEqual(address(of: box), before)
+        XCTAssertEqual(copy.value, [1, 2, 3])
     }
 
     private func address(of box: Boxed<[Int]>) -> UnsafePointer<[Int]>? {

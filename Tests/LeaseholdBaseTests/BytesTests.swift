@@ -1,8 +1,9 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
-struct BytesTests {
-    @Test func writtenFieldsAreReadBack() throws {
+final class BytesTests: XCTestCase {
+    func testWrittenFieldsAreReadBack() throws {
         var bytes: [UInt8] = []
         bytes.append(7)
         bytes.append(uint16: 0xBEEF)
@@ -18,41 +19,47 @@ struct BytesTests {
         let slice = try reader.slice(4)
         try reader.expectEnd()
         let sliceCount = slice.byteCount
-        #expect(byte == 7 && short == 0xBEEF && word == 0xDEAD_BEEF && long == .max - 1 && sliceCount == 4)
+        XCTAssertEqual(byte, 7)
+        XCTAssertEqual(short, 0xBEEF)
+        XCTAssertEqual(word, 0xDEAD_BEEF)
+        XCTAssertEqual(long, .max - 1)
+        XCTAssertEqual(sliceCount, 4)
     }
 
-    @Test func truncatedInputThrowsAndKeepsTheOffset() throws {
+    func testTruncatedInputThrowsAndKeepsTheOffset() throws {
         let bytes: [UInt8] = [1, 2, 3]
         var reader = ByteReader(bytes.span.bytes)
         do {
             _ = try reader.uint32()
-            Issue.record("four bytes were read from three")
+            XCTFail("four bytes were read from three")
         } catch {
-            #expect(error == .truncated)
+            XCTAssertEqual(error, .truncated)
         }
         let remaining = reader.remaining
-        #expect(remaining == 3)
+        XCTAssertEqual(remaining, 3)
         do {
             _ = try reader.slice(-1)
-            Issue.record("a negative count was read")
+            XCTFail("a negative count was read")
         } catch {
-            #expect(error == .truncated)
+            XCTAssertEqual(error, .truncated)
         }
     }
 
-    @Test func overwritingChangesOnlyItsField() {
+    func testOverwritingChangesOnlyItsField() {
         var bytes = [UInt8](repeating: 9, count: 13)
         bytes.overwrite(uint32: 0, at: 0)
         bytes.overwrite(uint64: 0, at: 4)
-        #expect(bytes == [UInt8](repeating: 0, count: 12) + [9])
+        XCTAssertEqual(bytes, [UInt8](repeating: 0, count: 12) + [9])
     }
 
-    @Test(arguments: 0..<17) func tailIsTheLittleEndianNumberOfTheLastBytes(length: Int) {
-        let bytes = (0..<length).map { UInt8(0xA1 + $0) }
-        for offset in max(length - 7, 0)...length {
-            let tail = bytes.span.bytes.tail(from: offset)
-            let expected: UInt64 = bytes[offset...].reversed().reduce(0) { $0 << 8 | UInt64($1) }
-            #expect(tail == expected)
+    func testTailIsTheLittleEndianNumberOfTheLastBytes() {
+        forEachCase(0..<17) { length in
+            let bytes = (0..<length).map { UInt8(0xA1 + $0) }
+            for offset in max(length - 7, 0)...length {
+                let tail = bytes.span.bytes.tail(from: offset)
+                let expected: UInt64 = bytes[offset...].reversed().reduce(0) { $0 << 8 | UInt64($1) }
+                XCTAssertEqual(tail, expected)
+            }
         }
     }
 }

@@ -1,35 +1,36 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
-struct ConnectionLifetimeTests {
+final class ConnectionLifetimeTests: XCTestCase {
     private let end = WallTime.zero + .seconds(800)
 
-    @Test func connectionIsReplacedOnceAndEndsWithTheOtherCertificate() {
+    func testConnectionIsReplacedOnceAndEndsWithTheOtherCertificate() {
         var random = RandomSource(seed: 1)
         var lifetime = ConnectionLifetime(otherEnd: end, ownEnd: .never, now: .zero, &random)
         let actions = [399, 700, 799, 800].map { lifetime.takeAction(now: .zero + .seconds($0)) }
-        #expect(actions == [nil, .replace, nil, .close])
+        XCTAssertEqual(actions, [nil, .replace, nil, .close])
     }
 
-    @Test func replacementsAreSpreadBeforeTheOwnEnd() {
+    func testReplacementsAreSpreadBeforeTheOwnEnd() {
         var random = RandomSource(seed: 1)
         let times = (0..<100).map { _ in ConnectionLifetime(otherEnd: .never, ownEnd: end, now: .zero, &random).deadline
         }
-        #expect(Set(times.map { $0.rawValue / 50_000_000_000 }) == Set(8..<14))
+        XCTAssertEqual(Set(times.map { $0.rawValue / 50_000_000_000 }), Set(8..<14))
     }
 
-    @Test func withoutARenewalFewReplacementsLeadToTheEnd() {
+    func testWithoutARenewalFewReplacementsLeadToTheEnd() {
         var (random, now, count) = (RandomSource(seed: 1), WallTime.zero, 0)
         let end = now + .seconds(365 * 86_400)
         while now < end, count < 100 {
             now = ConnectionLifetime(otherEnd: end, ownEnd: end, now: now, &random).deadline
             count += 1
         }
-        #expect((8...25).contains(count))
+        assertContains((8...25), count)
     }
 
-    @Test func ownCertificateThatHasExpiredIsIgnored() {
+    func testOwnCertificateThatHasExpiredIsIgnored() {
         var random = RandomSource(seed: 1)
-        #expect(ConnectionLifetime(otherEnd: .never, ownEnd: .zero, now: end, &random) == ConnectionLifetime())
+        XCTAssertEqual(ConnectionLifetime(otherEnd: .never, ownEnd: .zero, now: end, &random), ConnectionLifetime())
     }
 }

@@ -1,42 +1,42 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
-struct FlowControlTests {
+final class FlowControlTests: XCTestCase {
     private let limits = ConnectionLimits(maxOutputBytes: 800)
 
-    @Test func outputBeyondTheLimitIsRejected() {
+    func testOutputBeyondTheLimitIsRejected() {
         let flow = FlowControl(limits: limits)
-        #expect(flow.canEnqueue(800, behind: 0))
-        #expect(!flow.canEnqueue(801, behind: 0))
-        #expect(flow.canEnqueue(1, behind: 799))
-        #expect(!flow.canEnqueue(1, behind: 800))
+        XCTAssertTrue(flow.canEnqueue(800, behind: 0))
+        XCTAssertFalse(flow.canEnqueue(801, behind: 0))
+        XCTAssertTrue(flow.canEnqueue(1, behind: 799))
+        XCTAssertFalse(flow.canEnqueue(1, behind: 800))
     }
 
-    @Test func readingPausesUntilThePeerReads() {
+    func testReadingPausesUntilThePeerReads() {
         var flow = FlowControl(limits: limits)
         flow.recordWrite(remainingBytes: 400)
-        #expect(flow.shouldRead(unconsumedBytes: 0))
+        XCTAssertTrue(flow.shouldRead(unconsumedBytes: 0))
         flow.recordWrite(remainingBytes: 401)
-        #expect(!flow.shouldRead(unconsumedBytes: 0))
+        XCTAssertFalse(flow.shouldRead(unconsumedBytes: 0))
         flow.recordWrite(remainingBytes: 101)
-        #expect(!flow.shouldRead(unconsumedBytes: 0))
+        XCTAssertFalse(flow.shouldRead(unconsumedBytes: 0))
         flow.recordWrite(remainingBytes: 100)
-        #expect(flow.shouldRead(unconsumedBytes: 0))
+        XCTAssertTrue(flow.shouldRead(unconsumedBytes: 0))
     }
 
-    @Test func incompleteWriteBlocksUntilWritable() {
+    func testIncompleteWriteBlocksUntilWritable() {
         var flow = FlowControl(limits: limits)
         flow.recordWrite(remainingBytes: 0)
-        #expect(!flow.isWriteBlocked)
+        XCTAssertFalse(flow.isWriteBlocked)
         flow.recordWrite(remainingBytes: 1)
-        #expect(flow.isWriteBlocked)
+        XCTAssertTrue(flow.isWriteBlocked)
         flow.markWritable()
-        #expect(!flow.isWriteBlocked)
+        XCTAssertFalse(flow.isWriteBlocked)
     }
 
-    @Test func fullInputPausesReading() {
+    func testFullInputPausesReading() {
         let flow = FlowControl()
-        #expect(flow.shouldRead(unconsumedBytes: flow.limits.maxInputBytes - 1))
-        #expect(!flow.shouldRead(unconsumedBytes: flow.limits.maxInputBytes))
+        XCTAssertTrue(flow.shouldRead(unconsumedBytes: flow.limits.maxInputBytes - 1))
+        XCTAssertFalse(flow.shouldRead(unconsumedBytes: flow.limits.maxInputBytes))
     }
 }

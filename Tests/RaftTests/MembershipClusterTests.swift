@@ -1,5 +1,6 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
@@ -54,7 +55,7 @@ extension SimulatedCluster {
     }
 }
 
-struct MembershipClusterTests {
+final class MembershipClusterTests: XCTestCase {
     /// Few seeds in an unoptimised build, which is ten times slower.
     #if DEBUG
     private static let seeds = UInt64(1)...6
@@ -62,7 +63,7 @@ struct MembershipClusterTests {
     private static let seeds = UInt64(1)...100
     #endif
 
-    @Test func membershipChangesLoseNothingUnderFaults() throws {
+    func testMembershipChangesLoseNothingUnderFaults() throws {
         var changes = 0
         var joints = 0
         var marks = MarkSet<RaftMark>()
@@ -77,14 +78,14 @@ struct MembershipClusterTests {
                 if cluster.randomNumber(below: 2) == 0, case .appended = try cluster.changeSomething() { changes += 1 }
             }
             let isHealed = try cluster.healAndConverge()
-            #expect(cluster.failures == [], "seed \(seed)")
-            #expect(isHealed, "seed \(seed)\n\(cluster.report)")
+            XCTAssertEqual(cluster.failures, [], "seed \(seed)")
+            XCTAssertTrue(isHealed, "seed \(seed)\n\(cluster.report)")
             joints += cluster.checker.joints
             for id in cluster.ids { if let raft = cluster.raft(id) { marks.formUnion(raft.marks) } }
             if !cluster.failures.isEmpty || !isHealed { break }
         }
-        #expect(changes > 3 * Self.seeds.count)
-        #expect(joints > Self.seeds.count)
+        XCTAssertGreaterThan(changes, 3 * Self.seeds.count)
+        XCTAssertGreaterThan(joints, Self.seeds.count)
         // Few runs do not reach every case.
         guard Self.seeds.count >= 100 else { return }
         let wanted: [RaftMark] = [
@@ -92,11 +93,11 @@ struct MembershipClusterTests {
             .promotionTooEarly,
             .membershipRolledBack, .removedLeaderTransferred, .removedPeerNotified, .removalNoticeSent,
         ]
-        #expect(wanted.filter { !marks.contains($0) } == [])
+        XCTAssertEqual(wanted.filter { !marks.contains($0) }, [])
     }
 
     /// Grows the cluster from three nodes to five, shrinks it again, and replaces each of the original nodes.
-    @Test func clusterSurvivesTheReplacementOfAllMembers() throws {
+    func testClusterSurvivesTheReplacementOfAllMembers() throws {
         for seed in 1...3 as ClosedRange<UInt64> {
             let cluster = try SimulatedCluster(3, spares: 5, seed: seed)
             func ids(_ values: [UInt64]) -> [NodeID] { values.map { NodeID($0) } }
@@ -106,35 +107,35 @@ struct MembershipClusterTests {
                 .replace(NodeID(1), with: NodeID(6)), .addLearner(newMember(7)), .addLearner(newMember(8)),
                 .replace(NodeID(2), with: NodeID(7)), .replace(NodeID(3), with: NodeID(8)),
             ]
-            for change in plan { #expect(cluster.achieve(change), "\(change), seed \(seed)\n\(cluster.report)") }
+            for change in plan { XCTAssertTrue(cluster.achieve(change), "\(change), seed \(seed)\n\(cluster.report)") }
             cluster.run(2_000)
-            #expect(cluster.checker.membership?.voters == ids([6, 7, 8]))
-            #expect(cluster.failures == [])
+            XCTAssertEqual(cluster.checker.membership?.voters, ids([6, 7, 8]))
+            XCTAssertEqual(cluster.failures, [])
             // Removed leaders transferred their leadership, so nobody had to wait for an election.
-            #expect(cluster.elections <= 5)
+            XCTAssertLessThanOrEqual(cluster.elections, 5)
         }
     }
 
-    @Test func returningRemovedNodeDoesNotDisruptTheCluster() throws {
+    func testReturningRemovedNodeDoesNotDisruptTheCluster() throws {
         for seed in 1...4 as ClosedRange<UInt64> {
             let cluster = try SimulatedCluster(3, seed: seed)
-            #expect(cluster.run(atMost: 3_000) { cluster.leader != nil })
+            XCTAssertTrue(cluster.run(atMost: 3_000) { cluster.leader != nil })
             cluster.run(100)
-            let leader = try #require(cluster.leader)
-            let away = try #require(cluster.ids.first { $0 != leader })
+            let leader = try XCTUnwrap(cluster.leader)
+            let away = try XCTUnwrap(cluster.ids.first { $0 != leader })
             cluster.partition([away])
             cluster.run(300)
-            #expect(cluster.achieve(.remove(away)))
+            XCTAssertTrue(cluster.achieve(.remove(away)))
             // Longer than a leader tries to notify a removed node.
             cluster.run(10_000)
             let (elections, term) = (cluster.elections, cluster.raft(leader)?.term)
             cluster.blockedLinks = []
             cluster.run(5_000)
-            #expect((cluster.elections, cluster.leader) == (elections, leader))
-            #expect(cluster.raft(leader)?.term == term)
-            #expect(cluster.raft(away)?.hasReceivedRemovalNotice == true)
-            #expect(cluster.raft(away)?.currentRole == .follower)
-            #expect(cluster.failures == [])
+            assertEqual((cluster.elections, cluster.leader), (elections, leader), by: ==)
+            XCTAssertEqual(cluster.raft(leader)?.term, term)
+            XCTAssertEqual(cluster.raft(away)?.hasReceivedRemovalNotice, true)
+            XCTAssertEqual(cluster.raft(away)?.currentRole, .follower)
+            XCTAssertEqual(cluster.failures, [])
         }
     }
 }

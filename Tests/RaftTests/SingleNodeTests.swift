@@ -1,31 +1,31 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Raft
 
-struct SingleNodeTests {
-    @Test func singleNodeElectsItselfAndCommitsDurableEntries() throws {
+final class SingleNodeTests: XCTestCase {
+    func testSingleNodeElectsItselfAndCommitsDurableEntries() throws {
         var bench = ScriptedNode(1, try recovery(membership([1])))
         bench.tick()
-        #expect(bench.raft.currentRole == .candidate)
+        XCTAssertEqual(bench.raft.currentRole, .candidate)
         bench.persistAll()
-        #expect(bench.raft.currentRole == .leader)
-        #expect(bench.committed == nil)
+        XCTAssertEqual(bench.raft.currentRole, .leader)
+        XCTAssertNil(bench.committed)
         bench.persistAll()
-        #expect(bench.committed == LogIndex(2))
-        #expect(bench.propose() == .appended(LogIndex(3), Term(2)))
+        XCTAssertEqual(bench.committed, LogIndex(2))
+        XCTAssertEqual(bench.propose(), .appended(LogIndex(3), Term(2)))
         bench.persistAll()
-        #expect(bench.committed == LogIndex(3))
+        XCTAssertEqual(bench.committed, LogIndex(3))
     }
 
-    @Test func leaderOfThreeCommitsWithOneFollower() throws {
+    func testLeaderOfThreeCommitsWithOneFollower() throws {
         var bench = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         bench.elect(by: [2])
         bench.accept(2, term: 2, from: 2)
-        #expect(bench.committed == LogIndex(2))
+        XCTAssertEqual(bench.committed, LogIndex(2))
         _ = bench.propose()
         bench.persistAll()
         bench.accept(3, term: 2, from: 3)
-        #expect(bench.committed == LogIndex(3))
+        XCTAssertEqual(bench.committed, LogIndex(3))
     }
 }

@@ -1,9 +1,9 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Raft
 
-struct SnapshotClusterTests {
+final class SnapshotClusterTests: XCTestCase {
     /// Few seeds in an unoptimised build, which is ten times slower.
     #if DEBUG
     private static let seeds = UInt64(1)...5
@@ -13,7 +13,7 @@ struct SnapshotClusterTests {
 
     /// Snapshots are created, sent, lost and installed, logs are compacted early or late, and members change, all under
     /// faults.
-    @Test func snapshotsReplaceTheLogUnderFaults() throws {
+    func testSnapshotsReplaceTheLogUnderFaults() throws {
         var taken = 0
         var installed = 0
         var marks = MarkSet<RaftMark>()
@@ -33,15 +33,15 @@ struct SnapshotClusterTests {
             }
             let isHealed = try cluster.healAndConverge()
             cluster.run(100)
-            #expect(cluster.failures == [], "seed \(seed)")
-            #expect(isHealed, "seed \(seed)\n\(cluster.report)")
+            XCTAssertEqual(cluster.failures, [], "seed \(seed)")
+            XCTAssertTrue(isHealed, "seed \(seed)\n\(cluster.report)")
             taken += cluster.snapshotsTaken
             installed += cluster.snapshotsInstalled
             for id in cluster.ids { if let raft = cluster.raft(id) { marks.formUnion(raft.marks) } }
             if !cluster.failures.isEmpty || !isHealed { break }
         }
-        #expect(taken > 10 * Self.seeds.count)
-        #expect(installed > Self.seeds.count)
+        XCTAssertGreaterThan(taken, 10 * Self.seeds.count)
+        XCTAssertGreaterThan(installed, Self.seeds.count)
         // Few runs do not reach every case.
         guard Self.seeds.count >= 80 else { return }
         let wanted: [RaftMark] = [
@@ -49,6 +49,6 @@ struct SnapshotClusterTests {
             .snapshotObsolete,
             .snapshotReplacedLog, .journalEntriesSent, .jointMembershipLeft,
         ]
-        #expect(wanted.filter { !marks.contains($0) } == [])
+        XCTAssertEqual(wanted.filter { !marks.contains($0) }, [])
     }
 }

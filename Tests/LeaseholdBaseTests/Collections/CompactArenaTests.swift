@@ -1,7 +1,7 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
-struct CompactArenaTests {
+final class CompactArenaTests: XCTestCase {
     /// An arena, and the strings by their owners.
     private struct Strings {
         var arena = CompactArena()
@@ -24,7 +24,7 @@ struct CompactArenaTests {
         }
     }
 
-    @Test func stringsSurviveMovesAndCopies() {
+    func testStringsSurviveMovesAndCopies() {
         var strings = Strings()
         var copies: [Strings] = []
         for step in 0..<3_000 as Range<UInt64> {
@@ -33,11 +33,12 @@ struct CompactArenaTests {
             if step % 4 > 0 { strings.insert(owner, length: [0, 1, 9, 100, 101, 4_096][Int(mix64(step + 7) % 6)]) }
             if step % 1_000 == 500 { copies.append(strings) }
         }
-        #expect(strings.isIntact && copies.allSatisfy(\.isIntact))
+        XCTAssertTrue(strings.isIntact)
+        XCTAssertTrue(copies.allSatisfy(\.isIntact))
     }
 
     /// A client fills its quota with one size after the other, and keeps a string in every page.
-    @Test func memoryFollowsTheStoredBytes() {
+    func testMemoryFollowsTheStoredBytes() {
         var strings = Strings()
         var next: UInt32 = 0
         let quota = 256 << 10
@@ -47,6 +48,7 @@ struct CompactArenaTests {
             for owner in owners where Int(owner) % (16_384 / length) > 0 { strings.remove(owner) }
             next = owners.upperBound
         }
-        #expect(strings.isIntact && strings.arena.reservedBytes < 2 * quota)
+        XCTAssertTrue(strings.isIntact)
+        XCTAssertLessThan(strings.arena.reservedBytes, 2 * quota)
     }
 }

@@ -1,51 +1,57 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
-struct ChunkedTableTests {
-    @Test func copiesAreIndependent() {
+final class ChunkedTableTests: XCTestCase {
+    func testCopiesAreIndependent() {
         var table = ChunkedTable<UInt64>()
         for number in 0..<1_000 { table.append(UInt64(number)) }
         let kept = table
         for number in stride(from: 0, to: 1_000, by: 7) { table[number] += 5_000 }
         for _ in 0..<300 { _ = table.popLast() }
         for _ in 0..<600 { table.append(9) }
-        #expect(kept.count == 1_000 && table.count == 1_300)
-        #expect((0..<1_000).allSatisfy { kept[$0] == UInt64($0) })
-        #expect((0..<700).allSatisfy { table[$0] == UInt64($0) + ($0 % 7 == 0 ? 5_000 : 0) })
+        XCTAssertEqual(kept.count, 1_000)
+        XCTAssertEqual(table.count, 1_300)
+        assertAll((0..<1_000)) { kept[$0] == UInt64($0) }
+        assertAll((0..<700)) { table[$0] == UInt64($0) + ($0 % 7 == 0 ? 5_000 : 0) }
     }
 
-    @Test func emptyTableHasNoRecords() {
+    func testEmptyTableHasNoRecords() {
         var table = ChunkedTable<UInt8>()
-        #expect(table.popLast() == nil && table.count == 0)
+        XCTAssertNil(table.popLast())
+        XCTAssertEqual(table.count, 0)
         table.append(1)
-        #expect(table.popLast() == 1 && table.popLast() == nil && table.capacity == 128)
+        XCTAssertEqual(table.popLast(), 1)
+        XCTAssertNil(table.popLast())
+        XCTAssertEqual(table.capacity, 128)
     }
 }
 
-struct SlotPoolTests {
-    @Test func allocatedSlotsAreUnique() {
+final class SlotPoolTests: XCTestCase {
+    func testAllocatedSlotsAreUnique() {
         var random = RandomSource(seed: 3)
         var pool = SlotPool<UInt64>()
         var model: [UInt32: UInt64] = [:]
         var highest = 0
         for number in 0..<20_000 {
             if random.chance(1, in: 2), let slot = model.keys.min() {
-                #expect(pool[slot] == model[slot])
+                XCTAssertEqual(pool[slot], model[slot])
                 pool.remove(slot)
                 model[slot] = nil
             } else {
                 let slot = pool.insert(UInt64(number))
-                #expect(model[slot] == nil)
+                XCTAssertNil(model[slot])
                 model[slot] = UInt64(number)
             }
             highest = max(highest, model.count)
         }
-        #expect(pool.count == model.count && pool.slotCount == highest)
-        #expect(model.allSatisfy { pool[$0.key] == $0.value })
+        XCTAssertEqual(pool.count, model.count)
+        XCTAssertEqual(pool.slotCount, highest)
+        assertAll(model) { pool[$0.key] == $0.value }
     }
 }
 
-struct LookupTableTests {
+final class LookupTableTests: XCTestCase {
     private static func find(_ key: UInt64, in table: LookupTable, hash: UInt64, keys: [UInt64]) -> UInt32? {
         var probe = table.probe(hash)
         while let slot = table.next(&probe) {
@@ -55,58 +61,61 @@ struct LookupTableTests {
     }
 
     /// Hashes with few different bits cause long probe sequences and collisions, which test the removal.
-    @Test(arguments: [UInt64.max, 0xF000_0000_0000_000F, 0x0000_0000_FF00_0000, 0])
-    func lookupFindsExactlyTheStoredKeys(mask: UInt64) {
-        let hash = SeededHash(seed: 11)
-        var random = RandomSource(seed: mask)
-        var table = LookupTable(segmentBits: 2)
-        var kept = table
-        var keptIn: [Bool] = []
-        let keys = (0..<400).map { UInt64($0) }
-        var isIn = [Bool](repeating: false, count: keys.count)
-        for step in 0..<30_000 {
-            let slot = random.integer(in: 0...keys.count - 1)
-            let value = hash(keys[slot]) & mask
-            let found = Self.find(keys[slot], in: table, hash: value, keys: keys)
-            if found != (isIn[slot] ? UInt32(slot) : nil) {
-                Issue.record("step \(step): \(String(describing: found))")
-                return
-            }
-            // Grows and shrinks the table repeatedly.
-            if isIn[slot] {
-                if step / 3_000 % 2 == 1 || random.chance(1, in: 4) {
+    func testLookupFindsExactlyTheStoredKeys() {
+        let cases: [UInt64] = [UInt64.max, 0xF000_0000_0000_000F, 0x0000_0000_FF00_0000, 0]
+        forEachCase(cases) { mask in
+            let hash = SeededHash(seed: 11)
+            var random = RandomSource(seed: mask)
+            var table = LookupTable(segmentBits: 2)
+            var kept = table
+            var keptIn: [Bool] = []
+            let keys = (0..<400).map { UInt64($0) }
+            var isIn = [Bool](repeating: false, count: keys.count)
+            for step in 0..<30_000 {
+                let slot = random.integer(in: 0...keys.count - 1)
+                let value = hash(keys[slot]) & mask
+                let found = Self.find(keys[slot], in: table, hash: value, keys: keys)
+                if found != (isIn[slot] ? UInt32(slot) : nil) {
+                    XCTFail("step \(step): \(String(describing: found))")
+                    return
+                }
+                // Grows and shrinks the table repeatedly.
+                if isIn[slot] {
+                    if step / 3_000 % 2 == 1 || random.chance(1, in: 4) {
+                        let removed = table.remove(UInt32(slot), hash: value)
+                        XCTAssertTrue(removed)
+                        isIn[slot] = false
+                    }
+                } else {
                     let removed = table.remove(UInt32(slot), hash: value)
-                    #expect(removed)
-                    isIn[slot] = false
+                    XCTAssertFalse(removed)
+                    if step / 3_000 % 2 == 0 || random.chance(1, in: 4) {
+                        table.insert(UInt32(slot), hash: value)
+                        isIn[slot] = true
+                    }
                 }
-            } else {
-                let removed = table.remove(UInt32(slot), hash: value)
-                #expect(!removed)
-                if step / 3_000 % 2 == 0 || random.chance(1, in: 4) {
-                    table.insert(UInt32(slot), hash: value)
-                    isIn[slot] = true
-                }
+                if step == 2_500 { (kept, keptIn) = (table, isIn) }
             }
-            if step == 2_500 { (kept, keptIn) = (table, isIn) }
-        }
-        #expect(table.count == isIn.filter { $0 }.count)
-        for slot in keys.indices {
-            let found = Self.find(keys[slot], in: kept, hash: hash(keys[slot]) & mask, keys: keys)
-            #expect(found == (keptIn[slot] ? UInt32(slot) : nil))
+            XCTAssertEqual(table.count, isIn.filter { $0 }.count)
+            for slot in keys.indices {
+                let found = Self.find(keys[slot], in: kept, hash: hash(keys[slot]) & mask, keys: keys)
+                XCTAssertEqual(found, (keptIn[slot] ? UInt32(slot) : nil))
+            }
         }
     }
 
-    @Test func capacityFollowsTheNumberOfEntries() {
+    func testCapacityFollowsTheNumberOfEntries() {
         let hash = SeededHash(seed: 1)
         var table = LookupTable(segmentBits: 4)
         for slot in 0..<UInt32(20_000) { table.insert(slot, hash: hash(UInt64(slot))) }
-        #expect(table.capacity < 40_000)
+        XCTAssertLessThan(table.capacity, 40_000)
         for slot in 0..<UInt32(20_000) { table.remove(slot, hash: hash(UInt64(slot))) }
-        #expect(table.count == 0 && table.capacity < 2_000)
+        XCTAssertEqual(table.count, 0)
+        XCTAssertLessThan(table.capacity, 2_000)
     }
 }
 
-struct OrderedIndexTests {
+final class OrderedIndexTests: XCTestCase {
     private static func difference(
         _ key: [UInt8], _ index: OrderedIndex, _ keys: [[UInt8]]
     ) -> CriticalBit? {
@@ -125,7 +134,7 @@ struct OrderedIndexTests {
         return found
     }
 
-    @Test func cursorReturnsKeysInByteOrder() {
+    func testCursorReturnsKeysInByteOrder() {
         for seed in 0..<60 as Range<UInt64> {
             var random = RandomSource(seed: seed)
             let letters: [UInt8] = [0, 1, 0x61, 0x62, 0x7F, 0x80, 0xFF]
@@ -152,22 +161,23 @@ struct OrderedIndexTests {
                 isIn[slot].toggle()
             }
             let sorted = keys.indices.filter { isIn[$0] }.map { keys[$0] }.sorted { $0.lexicographicallyPrecedes($1) }
-            #expect(index.count == sorted.count)
+            XCTAssertEqual(index.count, sorted.count)
             for _ in 0..<30 {
                 let from = random.chance(1, in: 2) ? key() : keys[random.integer(in: 0...keys.count - 1)]
                 let later = sorted.filter { from.lexicographicallyPrecedes($0) }
-                #expect(Self.walk(index, from: from, strictly: true, keys) == later)
-                #expect(
-                    Self.walk(index, from: from, strictly: false, keys) == sorted.filter { $0 == from } + later)
+                XCTAssertEqual(Self.walk(index, from: from, strictly: true, keys), later)
+                XCTAssertEqual(
+                    Self.walk(index, from: from, strictly: false, keys), sorted.filter { $0 == from } + later)
             }
             for (slot, key) in keys.enumerated() where isIn[slot] { index.remove(UInt32(slot), key: key.span.bytes) }
-            #expect(index.count == 0 && Self.walk(index, from: [], strictly: false, keys) == [])
+            XCTAssertEqual(index.count, 0)
+            XCTAssertEqual(Self.walk(index, from: [], strictly: false, keys), [])
         }
     }
 }
 
-struct ByteArenaTests {
-    @Test func stringsOfAllLengthsAreStored() {
+final class ByteArenaTests: XCTestCase {
+    func testStringsOfAllLengthsAreStored() {
         var random = RandomSource(seed: 8)
         var arena = ByteArena()
         var model: [(slot: UInt32, bytes: [UInt8])] = []
@@ -187,15 +197,15 @@ struct ByteArenaTests {
         for _ in 0..<1_000 { _ = arena.insert([1, 2, 3].span.bytes) }
         for (slot, bytes) in model {
             let same = kept.bytes(slot, length: bytes.count).hasSameBytes(as: bytes.span.bytes)
-            #expect(same)
+            XCTAssertTrue(same)
         }
         for (slot, bytes) in model.dropFirst(1_000) {
             let same = arena.bytes(slot, length: bytes.count).hasSameBytes(as: bytes.span.bytes)
-            #expect(same)
+            XCTAssertTrue(same)
         }
     }
 
-    @Test func arenaWastesAtMostAQuarter() {
+    func testArenaWastesAtMostAQuarter() {
         for length in [9, 16, 17, 25, 64, 65, 97, 129, 255, 256, 257, 1_025, 2_047, 4_096] {
             let bytes = [UInt8](repeating: 1, count: length)
             var arena = ByteArena()
@@ -206,28 +216,28 @@ struct ByteArenaTests {
                 _ = arena.insert(bytes.span.bytes)
                 strings += 1
             }
-            #expect(chunk / (strings - 1) < length + max(8, length / 4 + 1), "\(length)")
-            #expect(chunk <= 8_192)
+            XCTAssertLessThan(chunk / (strings - 1), length + max(8, length / 4 + 1), "\(length)")
+            XCTAssertLessThanOrEqual(chunk, 8_192)
         }
     }
 }
 
-struct BorrowedBytesTests {
-    @Test func hashesDependOnBytesAndSeed() {
+final class BorrowedBytesTests: XCTestCase {
+    func testHashesDependOnBytesAndSeed() {
         let texts = ["", "a", "ab", "abcdefg", "abcdefgh", "abcdefghi", "abcdefgi", String(repeating: "x", count: 99)]
         let (one, two) = (SeededHash(seed: 1), SeededHash(seed: 2))
         var seen: Set<UInt64> = []
         for text in texts {
             let bytes = Array(text.utf8)
             let copy = Array(text.utf8)
-            #expect(one(bytes.span.bytes) == one(copy.span.bytes))
+            XCTAssertEqual(one(bytes.span.bytes), one(copy.span.bytes))
             seen.insert(one(bytes.span.bytes))
             seen.insert(two(bytes.span.bytes))
         }
-        #expect(seen.count == 2 * texts.count)
+        XCTAssertEqual(seen.count, 2 * texts.count)
     }
 
-    @Test func comparisonsCoverEveryByte() {
+    func testComparisonsCoverEveryByte() {
         let bytes = (0..<20).map { UInt8($0) }
         for position in 0..<20 {
             var other = bytes
@@ -238,7 +248,10 @@ struct BorrowedBytesTests {
             let hasPrefix = bytes.span.bytes.hasPrefix(prefix.span.bytes)
             let hasOther = bytes.span.bytes.hasPrefix(otherPrefix.span.bytes)
             let isLonger = prefix.span.bytes.hasPrefix(bytes.span.bytes)
-            #expect(!isSame && hasPrefix && !hasOther && !isLonger)
+            XCTAssertFalse(isSame)
+            XCTAssertTrue(hasPrefix)
+            XCTAssertFalse(hasOther)
+            XCTAssertFalse(isLonger)
         }
     }
 }

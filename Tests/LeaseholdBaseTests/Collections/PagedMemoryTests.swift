@@ -1,10 +1,11 @@
 import Dispatch
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseholdBase
 
 /// Copies of tables share memory, but must behave like independent values.
-struct PagedMemoryTests {
+final class PagedMemoryTests: XCTestCase {
     /// A table that can be compared with a simple model.
     private protocol Table {
         init()
@@ -51,7 +52,7 @@ struct PagedMemoryTests {
             for _ in 0..<random.below(60) {
                 let slot = UInt32(random.below(400))
                 if !isGrowing {
-                    #expect(table.remove(slot, hash: Self.hash(slot)) == (model.remove(slot) != nil))
+                    XCTAssertEqual(table.remove(slot, hash: Self.hash(slot)), (model.remove(slot) != nil))
                 } else if model.insert(slot).inserted {
                     table.insert(slot, hash: Self.hash(slot))
                 }
@@ -102,13 +103,13 @@ struct PagedMemoryTests {
             }
             guard step % 20 == 19 else { continue }
             for (index, value) in values.enumerated() where !value.isIntact {
-                Issue.record("\(type), seed \(seed), step \(step): copy \(index) has changed")
+                XCTFail("\(type), seed \(seed), step \(step): copy \(index) has changed")
                 return
             }
         }
     }
 
-    @Test func copiesOfCopiesAreIndependentInAnyOrderOfWrites() {
+    func testCopiesOfCopiesAreIndependentInAnyOrderOfWrites() {
         for seed in 0..<12 as Range<UInt64> {
             checkCopies(Records.self, seed: seed)
             checkCopies(Lookups.self, seed: seed)
@@ -117,39 +118,40 @@ struct PagedMemoryTests {
     }
 
     /// A table of the replicated state may only change while a snapshot of it exists.
-    @Test func writesDuringRepeatedSnapshotsKeepTheChainShort() {
+    func testWritesDuringRepeatedSnapshotsKeepTheChainShort() {
         var table = ChunkedTable<UInt64>()
         for number in 0..<1_000 as Range<UInt64> { table.append(number) }
         for round in 0..<100 as Range<UInt64> {
             let snapshot = table
             table[Int(round)] = round + 5_000
-            #expect(snapshot[Int(round)] == round && table[Int(round)] == round + 5_000)
+            XCTAssertEqual(snapshot[Int(round)], round)
+            XCTAssertEqual(table[Int(round)], round + 5_000)
             var length = 0
             var origin = table.memory.list.origin
             while let list = origin { (length, origin) = (length + 1, list.origin) }
-            #expect(length <= PageList.maxDepth)
+            XCTAssertLessThanOrEqual(length, PageList.maxDepth)
         }
-        #expect((0..<1_000).allSatisfy { table[$0] == UInt64($0) + ($0 < 100 ? 5_000 : 0) })
+        assertAll((0..<1_000)) { table[$0] == UInt64($0) + ($0 < 100 ? 5_000 : 0) }
     }
 
-    @Test func memoryIsTakenOverOnceAllCopiesAreGone() {
+    func testMemoryIsTakenOverOnceAllCopiesAreGone() {
         var table = ChunkedTable<UInt64>()
         for number in 0..<1_000 as Range<UInt64> { table.append(number) }
         var copies = [table]
         table[1] = 7
         copies.append(table)
         table[200] = 7
-        #expect(table.memory.list.origin != nil)
+        XCTAssertNotNil(table.memory.list.origin)
         let address = unsafe table.memory.pages[7].address
         copies.removeAll()
         table[1] = 8
-        #expect(table.memory.list.origin == nil)
+        XCTAssertNil(table.memory.list.origin)
         // The page was never copied.
-        #expect(unsafe table.memory.pages[7].address == address)
-        #expect((0..<1_000).allSatisfy { table[$0] == [1: 8, 200: 7][$0] ?? UInt64($0) })
+        XCTAssertEqual(unsafe table.memory.pages[7].address, address)
+        assertAll((0..<1_000)) { table[$0] == [1: 8, 200: 7][$0] ?? UInt64($0) }
     }
 
-    @Test func copiesCanBeWrittenOnSeveralThreads() {
+    func testCopiesCanBeWrittenOnSeveralThreads() {
         var original = Records()
         var random = RandomSource(seed: 1)
         for _ in 0..<50 { original.change(&random) }
@@ -162,7 +164,8 @@ struct PagedMemoryTests {
                 copy.change(&random)
                 if random.chance(1, in: 3) { copy = former }
             }
-            #expect(copy.isIntact && shared.isIntact)
+            XCTAssertTrue(copy.isIntact)
+            XCTAssertTrue(shared.isIntact)
         }
     }
 }

@@ -1,6 +1,7 @@
 import LeaseholdBase
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// Two clocks and a network between them. This node's clock shows real time.
 private struct Pair {
@@ -37,45 +38,48 @@ private struct Pair {
     }
 }
 
-struct ClockComparisonTests {
-    @Test(arguments: [-15_000, -9_000, 0, 9_000, 15_000] as [Int64])
-    func similarClocksAgreeOverAnyNetwork(gain: Int64) {
-        for delay in [100_000, 1_000_000, 100_000_000, 2_000_000_000] as [UInt64] {
-            var pair = Pair(gain: gain)
-            let verdicts = pair.run(seconds: 300, upTo: delay)
-            #expect(verdicts.isSubset(of: [.unknown, .agrees]), "within \(delay) ns")
-            if delay <= 1_000_000 { #expect(pair.comparison.verdict == .agrees) }
+final class ClockComparisonTests: XCTestCase {
+    func testSimilarClocksAgreeOverAnyNetwork() {
+        let cases: [Int64] = [-15_000, -9_000, 0, 9_000, 15_000]
+        forEachCase(cases) { gain in
+            for delay in [100_000, 1_000_000, 100_000_000, 2_000_000_000] as [UInt64] {
+                var pair = Pair(gain: gain)
+                let verdicts = pair.run(seconds: 300, upTo: delay)
+                XCTAssertTrue(verdicts.isSubset(of: [.unknown, .agrees]), "within \(delay) ns")
+                if delay <= 1_000_000 { XCTAssertEqual(pair.comparison.verdict, .agrees) }
+            }
         }
     }
 
-    @Test func fastClockIsAhead() {
+    func testFastClockIsAhead() {
         var pair = Pair(gain: 25_000)
-        #expect(!pair.run(seconds: 10, upTo: 1_000_000).contains(.behind))
-        #expect(pair.comparison.verdict == .ahead)
+        assertNotContains(pair.run(seconds: 10, upTo: 1_000_000), .behind)
+        XCTAssertEqual(pair.comparison.verdict, .ahead)
     }
 
-    @Test func slowClockIsBehind() {
+    func testSlowClockIsBehind() {
         var pair = Pair(gain: -25_000)
-        #expect(!pair.run(seconds: 10, upTo: 1_000_000).contains(.ahead))
-        #expect(pair.comparison.verdict == .behind)
+        assertNotContains(pair.run(seconds: 10, upTo: 1_000_000), .ahead)
+        XCTAssertEqual(pair.comparison.verdict, .behind)
     }
 
     /// A machine that is suspended together with its clock loses time once. That is not a different rate.
-    @Test(arguments: [-5_000, -600, 700, 20_000] as [Int64])
-    func singlePauseOrJumpIsNotADifferentRate(milliseconds: Int64) {
-        var pair = Pair(gain: 0)
-        pair.shift = 30_000_000_000
-        _ = pair.run(seconds: 5, upTo: 1_000_000)
-        for _ in 0..<20 {
-            pair.shift += milliseconds * 1_000_000
-            if milliseconds < 0 { pair.time += UInt64(-milliseconds) * 1_000_000 }
-            let verdicts = pair.run(seconds: 4, upTo: 1_000_000)
-            #expect(verdicts.isSubset(of: [.agrees, .unknown]))
+    func testSinglePauseOrJumpIsNotADifferentRate() {
+        forEachCase([-5_000, -600, 700, 20_000] as [Int64]) { milliseconds in
+            var pair = Pair(gain: 0)
+            pair.shift = 30_000_000_000
+            _ = pair.run(seconds: 5, upTo: 1_000_000)
+            for _ in 0..<20 {
+                pair.shift += milliseconds * 1_000_000
+                if milliseconds < 0 { pair.time += UInt64(-milliseconds) * 1_000_000 }
+                let verdicts = pair.run(seconds: 4, upTo: 1_000_000)
+                XCTAssertTrue(verdicts.isSubset(of: [.agrees, .unknown]))
+            }
+            XCTAssertEqual(pair.comparison.verdict, .agrees)
         }
-        #expect(pair.comparison.verdict == .agrees)
     }
 
-    @Test func verdictNeedsConsecutiveSpans() {
+    func testVerdictNeedsConsecutiveSpans() {
         var comparison = ClockComparison(driftPartsPerMillion: 10_000)
         let second: UInt64 = 1_000_000_000
         comparison.recordExchange(
@@ -85,53 +89,54 @@ struct ClockComparisonTests {
             comparison.recordExchange(
                 sentAt: MonotonicTime(sent), reading: MonotonicTime(index * second), receivedAt: MonotonicTime(sent + 5)
             )
-            #expect(comparison.evidence?.verdict == .behind)
-            #expect(comparison.evidence?.to == MonotonicTime(sent))
-            #expect(comparison.verdict == (index < 3 ? .unknown : .behind))
+            XCTAssertEqual(comparison.evidence?.verdict, .behind)
+            XCTAssertEqual(comparison.evidence?.to, MonotonicTime(sent))
+            XCTAssertEqual(comparison.verdict, (index < 3 ? .unknown : .behind))
         }
         // A single agreement clears the verdict.
         comparison.recordExchange(
             sentAt: MonotonicTime(9 * second), reading: MonotonicTime(5 * second),
             receivedAt: MonotonicTime(9 * second + 5))
-        #expect(comparison.verdict == .agrees && comparison.evidence == nil)
+        XCTAssertEqual(comparison.verdict, .agrees)
+        XCTAssertNil(comparison.evidence)
     }
 
-    @Test func verdictExpiresWithoutNewProof() {
+    func testVerdictExpiresWithoutNewProof() {
         var pair = Pair(gain: 50_000)
         _ = pair.run(seconds: 20, upTo: 1_000_000)
-        #expect(pair.comparison.verdict == .ahead)
+        XCTAssertEqual(pair.comparison.verdict, .ahead)
         // The clock may have been corrected meanwhile, but this network is too slow to tell.
         pair.gain = 21_000
         pair.shift = Int64(pair.time) / 1_000_000 * 29_000
         _ = pair.run(seconds: 120, upTo: 2_000_000_000)
-        #expect(pair.comparison.verdict == .unknown)
+        XCTAssertEqual(pair.comparison.verdict, .unknown)
     }
 
-    @Test func slowNetworkDelaysTheVerdict() {
+    func testSlowNetworkDelaysTheVerdict() {
         var pair = Pair(gain: 40_000)
-        #expect(pair.run(seconds: 2, upTo: 200_000_000) == [.unknown])
+        XCTAssertEqual(pair.run(seconds: 2, upTo: 200_000_000), [.unknown])
         _ = pair.run(seconds: 90, upTo: 200_000_000)
-        #expect(pair.comparison.verdict == .ahead)
+        XCTAssertEqual(pair.comparison.verdict, .ahead)
     }
 
-    @Test func correctedClockAgreesAgain() {
+    func testCorrectedClockAgreesAgain() {
         var pair = Pair(gain: 50_000)
         _ = pair.run(seconds: 60, upTo: 1_000_000)
-        #expect(pair.comparison.verdict == .ahead)
+        XCTAssertEqual(pair.comparison.verdict, .ahead)
         pair.gain = 0
         // The next reading is lower than the last one, so the comparison starts over.
         _ = pair.run(seconds: 120, upTo: 1_000_000)
-        #expect(pair.comparison.verdict == .agrees)
+        XCTAssertEqual(pair.comparison.verdict, .agrees)
     }
 
-    @Test func resetClearsTheVerdict() {
+    func testResetClearsTheVerdict() {
         var pair = Pair(gain: 50_000)
         _ = pair.run(seconds: 60, upTo: 1_000_000)
         pair.comparison.reset()
-        #expect(pair.comparison.verdict == .unknown)
+        XCTAssertEqual(pair.comparison.verdict, .unknown)
     }
 
-    @Test func extremeReadingsDoNotTrap() {
+    func testExtremeReadingsDoNotTrap() {
         var comparison = ClockComparison(driftPartsPerMillion: 5_000_000)
         let values: [UInt64] = [0, 1, .max / 2, .max - 1, .max]
         for sent in values {
@@ -143,6 +148,6 @@ struct ClockComparisonTests {
                 }
             }
         }
-        #expect(ClockComparison(driftPartsPerMillion: 0).verdict == .unknown)
+        XCTAssertEqual(ClockComparison(driftPartsPerMillion: 0).verdict, .unknown)
     }
 }

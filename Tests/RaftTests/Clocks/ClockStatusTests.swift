@@ -1,9 +1,10 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
-struct ClockStatusTests {
+final class ClockStatusTests: XCTestCase {
     typealias Verdict = ClockComparison.Verdict
 
     /// The status of node 1, given the verdicts of its comparisons with the other nodes.
@@ -26,23 +27,25 @@ struct ClockStatusTests {
         ([.behind, .behind, .agrees, .agrees], .normal), ([.behind, .behind, .ahead, .ahead], .unknown),
     ]
 
-    @Test(arguments: table) func quorumOfOtherClocksMakesANodeTheOutlier(verdicts: [Verdict], expected: ClockStatus) {
-        #expect(status(verdicts) == expected)
+    func testQuorumOfOtherClocksMakesANodeTheOutlier() {
+        forEachCase(Self.table) { verdicts, expected in
+            XCTAssertEqual(status(verdicts), expected)
+        }
     }
 
-    @Test func jointMembershipNeedsBothMajorities() {
+    func testJointMembershipNeedsBothMajorities() {
         let joint = membership([1, 2, 3], outgoing: [1, 4, 5])
-        #expect(status([.ahead, .ahead, .agrees, .agrees], in: joint) == .unknown)
-        #expect(status([.ahead, .ahead, .ahead, .ahead], in: joint) == .slow)
+        XCTAssertEqual(status([.ahead, .ahead, .agrees, .agrees], in: joint), .unknown)
+        XCTAssertEqual(status([.ahead, .ahead, .ahead, .ahead], in: joint), .slow)
     }
 
-    @Test func learnersDoNotCount() {
+    func testLearnersDoNotCount() {
         let members = membership([1, 2, 3], learners: [4, 5])
-        #expect(status([.ahead, .agrees, .ahead, .ahead], in: members) == .normal)
+        XCTAssertEqual(status([.ahead, .agrees, .ahead, .ahead], in: members), .normal)
     }
 
     /// Whatever the clock rates are, at least one node may lead.
-    @Test func atLeastOneVoterIsNoOutlier() {
+    func testAtLeastOneVoterIsNoOutlier() {
         var random = RandomSource(seed: 12)
         for _ in 0..<2_000 {
             let count = random.integer(in: 1...7)
@@ -55,7 +58,7 @@ struct ClockStatusTests {
                     return theirs > own + 1 ? .ahead : theirs + 1 < own ? .behind : .agrees
                 }.isOutlier
             }
-            #expect(odd.count < count)
+            XCTAssertLessThan(odd.count, count)
         }
     }
 }

@@ -1,45 +1,49 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
-struct EntryCodecTests {
+final class EntryCodecTests: XCTestCase {
     private let header = EntryHeader(
         index: LogIndex(0x0102_0304_0506_0708), term: Term(3), logTime: LogTime(4), wallTime: WallTime(.max),
         kind: .membership, payloadCount: 2)
 
     /// Journals and peers of every version depend on these bytes.
-    @Test func entryHasAFixedLayout() throws {
+    func testEntryHasAFixedLayout() throws {
         let payload: [UInt8] = [0xAA, 0xBB]
         var bytes: [UInt8] = []
         EntryCodec.encode(header, payload: payload.span.bytes, into: &bytes)
         let expected: [UInt8] =
             [1, 2, 0, 0, 2, 0, 0, 0] + [8, 7, 6, 5, 4, 3, 2, 1] + [3, 0, 0, 0, 0, 0, 0, 0] + [4, 0, 0, 0, 0, 0, 0, 0]
             + [UInt8](repeating: 0xFF, count: 8) + payload
-        #expect(bytes == expected)
-        #expect(MemoryLayout<EntryHeader>.size == EntryCodec.headerBytes)
+        XCTAssertEqual(bytes, expected)
+        XCTAssertEqual(MemoryLayout<EntryHeader>.size, EntryCodec.headerBytes)
         var reader = ByteReader(bytes.span.bytes)
         let decoded = try EntryCodec.decodeHeader(&reader)
-        #expect(decoded == header && decoded.kind == .membership && decoded.payloadCount == 2)
+        XCTAssertEqual(decoded, header)
+        XCTAssertEqual(decoded.kind, .membership)
+        XCTAssertEqual(decoded.payloadCount, 2)
     }
 
-    @Test(
-        arguments: [
+    func testInvalidHeaderIsRejected() {
+        let cases: [(offset: Int, value: UInt8, error: ByteDecodingError)] = [
             (0, 2, .unsupported), (1, 3, .unsupported), (2, 1, .invalid), (3, 1, .invalid), (4, 3, .truncated),
-        ] as [(Int, UInt8, ByteDecodingError)])
-    func invalidHeaderIsRejected(offset: Int, value: UInt8, error: ByteDecodingError) {
-        let payload: [UInt8] = [7, 7]
-        var bytes: [UInt8] = []
-        EntryCodec.encode(header, payload: payload.span.bytes, into: &bytes)
-        bytes[offset] = value
-        #expect(throws: error) {
-            var reader = ByteReader(bytes.span.bytes)
-            _ = try EntryCodec.decodeHeader(&reader)
+        ]
+        forEachCase(cases) { offset, value, error in
+            let payload: [UInt8] = [7, 7]
+            var bytes: [UInt8] = []
+            EntryCodec.encode(header, payload: payload.span.bytes, into: &bytes)
+            bytes[offset] = value
+            assertThrows(error) {
+                var reader = ByteReader(bytes.span.bytes)
+                _ = try EntryCodec.decodeHeader(&reader)
+            }
         }
     }
 
     /// The journal and every peer get the same bytes, wherever the entries come from.
-    @Test func logAndBatchCopyTheSameBytes() {
+    func testLogAndBatchCopyTheSameBytes() {
         var log = RaftLog(memoryLimit: 1 << 20)
         var batch = EntryBatch()
         var expected: [UInt8] = []
@@ -54,6 +58,7 @@ struct EntryCodecTests {
         var copies: ([UInt8], [UInt8]) = ([], [])
         log.copyEntries(LogIndex(101)..<LogIndex(151), into: &copies.0)
         batch.copyEntries(batch.count, into: &copies.1)
-        #expect(copies.0 == expected && copies.1 == expected)
+        XCTAssertEqual(copies.0, expected)
+        XCTAssertEqual(copies.1, expected)
     }
 }

@@ -1,15 +1,16 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
-struct LogTests {
+final class LogTests: XCTestCase {
     private func header(_ log: RaftLog, term: UInt64, count: Int) -> EntryHeader {
         EntryHeader(log.lastIndex.rawValue + 1, term: term, count: count)
     }
 
     /// Appends, truncates and releases entries, with payloads up to more than a page.
-    @Test func logMatchesAnArrayThroughGrowthTruncationAndRelease() {
+    func testLogMatchesAnArrayThroughGrowthTruncationAndRelease() {
         var released: UInt64 = 0
         for seed in 1...30 as ClosedRange<UInt64> {
             var random = RandomSource(seed: seed)
@@ -29,44 +30,46 @@ struct LogTests {
                     model.append((term, payload))
                 }
                 if random.chance(1, in: 10) { log.release(through: LogIndex(UInt64(model.count) / 2)) }
-                #expect(log.violations() == [])
-                #expect(log.lastIndex.rawValue == UInt64(model.count))
+                XCTAssertEqual(log.violations(), [])
+                XCTAssertEqual(log.lastIndex.rawValue, UInt64(model.count))
             }
             for (position, entry) in model.enumerated() {
                 let index = LogIndex(UInt64(position) + 1)
-                #expect(log.term(at: index) == Term(entry.term))
+                XCTAssertEqual(log.term(at: index), Term(entry.term))
                 if index > log.releasedIndex {
-                    #expect(log.bytes(at: index) == entry.payload)
-                    #expect(log.header(at: index)?.payloadCount == entry.payload.count)
+                    XCTAssertEqual(log.bytes(at: index), entry.payload)
+                    XCTAssertEqual(log.header(at: index)?.payloadCount, entry.payload.count)
                 } else {
-                    #expect(log.header(at: index) == nil)
+                    XCTAssertNil(log.header(at: index))
                 }
             }
             let inMemory = model.dropFirst(Int(log.releasedIndex.rawValue))
-            #expect(log.memoryBytes == inMemory.reduce(0) { $0 + $1.payload.count + RaftLog.entryOverheadBytes })
-            #expect(log.bytes(after: log.releasedIndex) == log.memoryBytes)
+            XCTAssertEqual(log.memoryBytes, inMemory.reduce(0) { $0 + $1.payload.count + RaftLog.entryOverheadBytes })
+            XCTAssertEqual(log.bytes(after: log.releasedIndex), log.memoryBytes)
             released += log.releasedIndex.rawValue
         }
-        #expect(released > 100)
+        XCTAssertGreaterThan(released, 100)
     }
 
     /// A buffer that doubled at 16 MiB paused all nodes with the same entry, and slow ones held an election.
-    @Test(arguments: [0, 100, 40_000, 70_000]) func logGrowsByPagesAndReusesThem(size: Int) {
-        let limit = 1 << 20
-        var log = RaftLog(memoryLimit: limit)
-        let payload = [UInt8](repeating: 1, count: size)
-        var largestStep = 0
-        for _ in 0..<3 * limit / (size + RaftLog.entryOverheadBytes) {
-            let before = log.allocatedBytes
-            log.append(header(log, term: 1, count: size), payload: payload.span.bytes)
-            largestStep = max(largestStep, log.allocatedBytes - before)
-            log.release(through: log.lastIndex)
+    func testLogGrowsByPagesAndReusesThem() {
+        forEachCase([0, 100, 40_000, 70_000]) { size in
+            let limit = 1 << 20
+            var log = RaftLog(memoryLimit: limit)
+            let payload = [UInt8](repeating: 1, count: size)
+            var largestStep = 0
+            for _ in 0..<3 * limit / (size + RaftLog.entryOverheadBytes) {
+                let before = log.allocatedBytes
+                log.append(header(log, term: 1, count: size), payload: payload.span.bytes)
+                largestStep = max(largestStep, log.allocatedBytes - before)
+                log.release(through: log.lastIndex)
+            }
+            XCTAssertLessThan(largestStep, 2 * PayloadPages.pageBytes)
+            XCTAssertLessThan(log.allocatedBytes, 2 * limit)
         }
-        #expect(largestStep < 2 * PayloadPages.pageBytes)
-        #expect(log.allocatedBytes < 2 * limit)
     }
 
-    @Test func copyOfALogKeepsItsEntriesWhenPagesAreReused() {
+    func testCopyOfALogKeepsItsEntriesWhenPagesAreReused() {
         var log = RaftLog(memoryLimit: 0)
         var copies: [RaftLog] = []
         for round in 0..<3 as Range<UInt8> {
@@ -76,13 +79,13 @@ struct LogTests {
             copies.append(log)
         }
         for (round, copy) in copies.enumerated() {
-            #expect(copy.violations() == [])
-            #expect(copy.bytes(at: copy.firstIndexInMemory) == [UInt8](repeating: UInt8(round), count: 1_000))
+            XCTAssertEqual(copy.violations(), [])
+            XCTAssertEqual(copy.bytes(at: copy.firstIndexInMemory), [UInt8](repeating: UInt8(round), count: 1_000))
         }
     }
 
     /// Appends, truncates, compacts and releases entries, and resets the log.
-    @Test func logMatchesAnArrayThroughCompactionAndReset() {
+    func testLogMatchesAnArrayThroughCompactionAndReset() {
         var compactions = 0
         for seed in 1...30 as ClosedRange<UInt64> {
             var random = RandomSource(seed: seed)
@@ -113,7 +116,7 @@ struct LogTests {
                     log.reset(
                         to: LogPosition(index: LogIndex(start.index), term: Term(start.term)),
                         logTime: LogTime(UInt64(step)))
-                    #expect(log.lastLogTime == LogTime(UInt64(step)))
+                    XCTAssertEqual(log.lastLogTime, LogTime(UInt64(step)))
                     if start.index == 0 { start.term = 0 }
                 case 3: log.release(through: LogIndex(start.index + UInt64(model.count) / 2))
                 case 4: term += 1
@@ -122,54 +125,55 @@ struct LogTests {
                     log.append(header(log, term: term, count: payload.count), payload: payload.span.bytes)
                     model.append(term)
                 }
-                #expect(log.violations() == [])
-                #expect(log.lastIndex.rawValue == start.index + UInt64(model.count))
-                #expect(log.lastTerm.rawValue == model.last ?? start.term)
+                XCTAssertEqual(log.violations(), [])
+                XCTAssertEqual(log.lastIndex.rawValue, start.index + UInt64(model.count))
+                XCTAssertEqual(log.lastTerm.rawValue, model.last ?? start.term)
             }
-            #expect(log.compactedPosition == LogPosition(index: LogIndex(start.index), term: Term(start.term)))
-            #expect(log.term(at: LogIndex(start.index)) == Term(start.term))
-            if start.index > 0 { #expect(log.term(at: LogIndex(start.index - 1)) == nil) }
+            XCTAssertEqual(log.compactedPosition, LogPosition(index: LogIndex(start.index), term: Term(start.term)))
+            XCTAssertEqual(log.term(at: LogIndex(start.index)), Term(start.term))
+            if start.index > 0 { XCTAssertNil(log.term(at: LogIndex(start.index - 1))) }
             for (position, term) in model.enumerated() {
                 let index = LogIndex(start.index + UInt64(position) + 1)
-                #expect(log.term(at: index) == Term(term))
-                #expect(index <= log.releasedIndex || log.header(at: index)?.term == Term(term))
+                XCTAssertEqual(log.term(at: index), Term(term))
+                XCTAssertTrue(index <= log.releasedIndex || log.header(at: index)?.term == Term(term))
                 // The search by terms finds the same index as a linear one.
                 for bound in [term, term - 1] {
                     let walked = (0...position).last { model[$0] <= bound }.map { start.index + UInt64($0) + 1 }
                     let expected = walked ?? (start.term <= bound ? start.index : 0)
-                    #expect(log.greatestIndex(atOrBelow: index, termAtMost: Term(bound)).index == LogIndex(expected))
+                    XCTAssertEqual(
+                        log.greatestIndex(atOrBelow: index, termAtMost: Term(bound)).index, LogIndex(expected))
                 }
             }
         }
-        #expect(compactions > 100)
+        XCTAssertGreaterThan(compactions, 100)
     }
 
-    @Test func releaseStopsAtTheIndexAndAtTheLimit() {
+    func testReleaseStopsAtTheIndexAndAtTheLimit() {
         var log = RaftLog(memoryLimit: 1_000)
         let payload = [UInt8](repeating: 7, count: 100)
         for _ in 0..<20 { log.append(header(log, term: 1, count: 100), payload: payload.span.bytes) }
         log.release(through: LogIndex(3))
-        #expect(log.releasedIndex == LogIndex(3))
+        XCTAssertEqual(log.releasedIndex, LogIndex(3))
         log.release(through: LogIndex(20))
-        #expect(log.memoryBytes <= 1_000)
-        #expect(log.releasedIndex < LogIndex(20))
-        #expect(log.lastIndex == LogIndex(20))
+        XCTAssertLessThanOrEqual(log.memoryBytes, 1_000)
+        XCTAssertLessThan(log.releasedIndex, LogIndex(20))
+        XCTAssertEqual(log.lastIndex, LogIndex(20))
     }
 
-    @Test func messageTakesAtLeastOneEntry() {
+    func testMessageTakesAtLeastOneEntry() {
         var log = RaftLog(memoryLimit: 1 << 20)
         let payload = [UInt8](repeating: 7, count: 100)
         for _ in 0..<5 { log.append(header(log, term: 1, count: 100), payload: payload.span.bytes) }
         let each = 100 + RaftLog.entryOverheadBytes
-        #expect(log.batchEnd(from: LogIndex(2), maxBytes: 1, maxEntries: 10).last == LogIndex(2))
-        #expect(log.batchEnd(from: LogIndex(2), maxBytes: 2 * each, maxEntries: 10).last == LogIndex(3))
-        #expect(log.batchEnd(from: LogIndex(2), maxBytes: 1_000_000, maxEntries: 10).last == LogIndex(5))
-        #expect(log.batchEnd(from: LogIndex(2), maxBytes: 1_000_000, maxEntries: 3).last == LogIndex(4))
-        #expect(log.bytes(after: LogIndex(3)) == 2 * each)
-        #expect(log.bytes(after: LogIndex(5)) == 0)
+        XCTAssertEqual(log.batchEnd(from: LogIndex(2), maxBytes: 1, maxEntries: 10).last, LogIndex(2))
+        XCTAssertEqual(log.batchEnd(from: LogIndex(2), maxBytes: 2 * each, maxEntries: 10).last, LogIndex(3))
+        XCTAssertEqual(log.batchEnd(from: LogIndex(2), maxBytes: 1_000_000, maxEntries: 10).last, LogIndex(5))
+        XCTAssertEqual(log.batchEnd(from: LogIndex(2), maxBytes: 1_000_000, maxEntries: 3).last, LogIndex(4))
+        XCTAssertEqual(log.bytes(after: LogIndex(3)), 2 * each)
+        XCTAssertEqual(log.bytes(after: LogIndex(5)), 0)
     }
 
-    @Test func termRunsMatchAnArray() {
+    func testTermRunsMatchAnArray() {
         var random = RandomSource(seed: 3)
         for _ in 0..<50 {
             var runs = TermRuns()
@@ -185,19 +189,19 @@ struct LogTests {
                 runs.append(LogIndex(UInt64(model.count)), Term(term))
             }
             for index in 1...model.count {
-                #expect(runs.term(at: LogIndex(UInt64(index))) == Term(model[index - 1]))
+                XCTAssertEqual(runs.term(at: LogIndex(UInt64(index))), Term(model[index - 1]))
                 for bound in 0...term {
                     let expected = (1...index).last { model[$0 - 1] <= bound } ?? 0
                     let found = runs.greatestIndex(atOrBelow: LogIndex(UInt64(index)), termAtMost: Term(bound))
-                    #expect(found == LogIndex(UInt64(expected)))
+                    XCTAssertEqual(found, LogIndex(UInt64(expected)))
                 }
             }
         }
     }
 }
 
-struct DequeTests {
-    @Test func dequeMatchesAnArray() {
+final class DequeTests: XCTestCase {
+    func testDequeMatchesAnArray() {
         var random = RandomSource(seed: 4)
         var deque = Deque<Int>()
         var model: [Int] = []
@@ -207,7 +211,7 @@ struct DequeTests {
                 deque.append(step)
                 model.append(step)
             case 3:
-                #expect(deque.popFirst() == model.first)
+                XCTAssertEqual(deque.popFirst(), model.first)
                 if !model.isEmpty { model.removeFirst() }
             default:
                 let count = Int(random.below(UInt64(min(3, model.count) + 1)))
@@ -219,13 +223,13 @@ struct DequeTests {
                     model.removeLast(count)
                 }
             }
-            #expect(deque.count == model.count)
-            #expect(deque.first == model.first)
-            #expect(deque.last == model.last)
+            XCTAssertEqual(deque.count, model.count)
+            XCTAssertEqual(deque.first, model.first)
+            XCTAssertEqual(deque.last, model.last)
         }
-        for position in model.indices { #expect(deque[position] == model[position]) }
+        for position in model.indices { XCTAssertEqual(deque[position], model[position]) }
         deque.removeAll()
-        #expect(deque.isEmpty)
-        #expect(deque.popFirst() == nil)
+        XCTAssertTrue(deque.isEmpty)
+        XCTAssertNil(deque.popFirst())
     }
 }

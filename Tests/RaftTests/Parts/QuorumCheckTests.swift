@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
 /// How far a leader's confirmation lags behind while many rounds are in flight.
-struct QuorumCheckTests {
+final class QuorumCheckTests: XCTestCase {
     /// The longest time since the send time of the newest confirmed round, in milliseconds. The heartbeat interval is
     /// 50 ms.
     private func longestLag(roundTrip: UInt64) -> Int64 {
@@ -28,7 +29,9 @@ struct QuorumCheckTests {
         return longest
     }
 
-    @Test(arguments: [1, 100, 220, 300, 400] as [UInt64]) func confirmationLagsByOneRoundTrip(roundTrip: UInt64) {
-        #expect(longestLag(roundTrip: roundTrip) <= Int64(roundTrip) + 100)
+    func testConfirmationLagsByOneRoundTrip() {
+        forEachCase([1, 100, 220, 300, 400] as [UInt64]) { roundTrip in
+            XCTAssertLessThanOrEqual(longestLag(roundTrip: roundTrip), Int64(roundTrip) + 100)
+        }
     }
 }

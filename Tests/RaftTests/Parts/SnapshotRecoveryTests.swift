@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
 /// Recovery from a journal together with a snapshot.
-struct SnapshotRecoveryTests {
+final class SnapshotRecoveryTests: XCTestCase {
     let three = membership([1, 2, 3])
 
     /// A journal that starts after index 5 with term 2, followed by entries with these terms.
@@ -20,90 +21,92 @@ struct SnapshotRecoveryTests {
         return recovery
     }
 
-    @Test func logWithTheSnapshotsLastEntryIsKept() throws {
+    func testLogWithTheSnapshotsLastEntryIsKept() throws {
         for index in 5...8 as ClosedRange<UInt64> {
             var recovery = try begun([3, 3, 3])
             try recovery.finish(with: snapshot(index, term: index == 5 ? 2 : 3, three))
-            #expect(recovery.log.lastIndex == LogIndex(8))
-            #expect((recovery.commitIndex, recovery.appliedIndex) == (LogIndex(index), LogIndex(index)))
-            #expect(recovery.membership == three)
+            XCTAssertEqual(recovery.log.lastIndex, LogIndex(8))
+            assertEqual((recovery.commitIndex, recovery.appliedIndex), (LogIndex(index), LogIndex(index)), by: ==)
+            XCTAssertEqual(recovery.membership, three)
             let node = ScriptedNode(1, recovery)
-            #expect(node.raft.durableIndex == LogIndex(8))
-            #expect(node.raft.term == Term(9) && node.raft.votedFor == NodeID(2))
+            XCTAssertEqual(node.raft.durableIndex, LogIndex(8))
+            XCTAssertEqual(node.raft.term, Term(9))
+            XCTAssertEqual(node.raft.votedFor, NodeID(2))
         }
     }
 
-    @Test func logWithoutItIsReplacedInTheJournalToo() throws {
+    func testLogWithoutItIsReplacedInTheJournalToo() throws {
         for (terms, point) in [([3, 3, 3], snapshot(20, term: 4, three)), ([3, 3, 3], snapshot(7, term: 4, three))]
             as [([UInt64], SnapshotMetadata)]
         {
             var recovery = try begun(terms)
             try recovery.finish(with: point)
-            #expect(recovery.log.lastIndex == point.index)
-            #expect(recovery.log.lastLogTime == point.logTime)
+            XCTAssertEqual(recovery.log.lastIndex, point.index)
+            XCTAssertEqual(recovery.log.lastLogTime, point.logTime)
             var node = ScriptedNode(1, recovery)
-            #expect(node.raft.durableIndex == point.index)
+            XCTAssertEqual(node.raft.durableIndex, point.index)
             node.endTurn()
-            #expect(node.persists.map(\.resetPosition) == [point.position])
-            #expect(node.persists.map(\.hardState) == [nil])
+            XCTAssertEqual(node.persists.map(\.resetPosition), [point.position])
+            XCTAssertEqual(node.persists.map(\.hardState), [nil])
             node.persistAll()
             node.forgetEffects()
             node.endTurn()
-            #expect(node.effects == [])
+            XCTAssertEqual(node.effects, [])
         }
     }
 
-    @Test func newerSnapshotTermIsPersisted() throws {
+    func testNewerSnapshotTermIsPersisted() throws {
         var recovery = try begun([3])
         try recovery.finish(with: snapshot(20, term: 12, three))
         var node = ScriptedNode(1, recovery)
-        #expect(node.raft.term == Term(12) && node.raft.votedFor == nil)
+        XCTAssertEqual(node.raft.term, Term(12))
+        XCTAssertNil(node.raft.votedFor)
         node.endTurn()
-        #expect(node.persists.map(\.hardState) == [HardState(term: Term(12), votedFor: nil)])
+        XCTAssertEqual(node.persists.map(\.hardState), [HardState(term: Term(12), votedFor: nil)])
     }
 
-    @Test func inconsistentJournalAndSnapshotAreRejected() throws {
+    func testInconsistentJournalAndSnapshotAreRejected() throws {
         // The log starts after an entry that no snapshot contains.
         let start = LogPosition(index: LogIndex(5), term: Term(2))
         for point in [nil, snapshot(4, term: 2, three)] {
             var recovery = try begun([3])
-            #expect(throws: RecoveryError.snapshotMissing(start)) { try recovery.finish(with: point) }
+            assertThrows(RecoveryError.snapshotMissing(start)) { try recovery.finish(with: point) }
         }
         // The committed log has another entry than the snapshot.
         var committed = try begun([3, 3, 3], commit: 7)
         let other = snapshot(7, term: 4, three)
-        #expect(throws: RecoveryError.snapshotDiffers(other.position)) { try committed.finish(with: other) }
+        assertThrows(RecoveryError.snapshotDiffers(other.position)) { try committed.finish(with: other) }
         var torn = try begun([3, 3, 3], commit: 7)
-        #expect(throws: RecoveryError.truncatedCommitted(LogIndex(6))) {
+        assertThrows(RecoveryError.truncatedCommitted(LogIndex(6))) {
             try torn.startLog(after: LogPosition(index: LogIndex(6), term: Term(3)))
         }
         var ahead = try begun([3])
-        #expect(throws: RecoveryError.term(at: LogIndex(30))) {
+        assertThrows(RecoveryError.term(at: LogIndex(30))) {
             try ahead.startLog(after: LogPosition(index: LogIndex(30), term: Term(10)))
         }
         // A truncation before the start of the log.
-        #expect(throws: RecoveryError.truncatedCommitted(LogIndex(4))) { try ahead.truncate(after: LogIndex(4)) }
+        assertThrows(RecoveryError.truncatedCommitted(LogIndex(4))) { try ahead.truncate(after: LogIndex(4)) }
     }
 
-    @Test func resetLogForgetsEarlierEntries() throws {
+    func testResetLogForgetsEarlierEntries() throws {
         var recovery = try recovery(membership([1, 2, 3, 4]), terms: [1, 1, 1], term: 7)
         try recovery.startLog(after: LogPosition(index: LogIndex(50), term: Term(6)))
         let rest = EntryBatch(after: 50, terms: [7])
         try recovery.append(rest.headers[0], payload: rest.payload(at: 0))
         try recovery.finish(with: snapshot(50, term: 6, three))
-        #expect(recovery.log.compactedPosition.index == LogIndex(50))
-        #expect(recovery.log.lastIndex == LogIndex(51))
-        #expect(recovery.membership == three)
+        XCTAssertEqual(recovery.log.compactedPosition.index, LogIndex(50))
+        XCTAssertEqual(recovery.log.lastIndex, LogIndex(51))
+        XCTAssertEqual(recovery.membership, three)
         var leader = ScriptedNode(1, recovery)
         leader.elect(by: [2])
-        #expect(leader.raft.header(at: LogIndex(52))?.term == Term(8))
+        XCTAssertEqual(leader.raft.header(at: LogIndex(52))?.term, Term(8))
     }
 
-    @Test func recoveryWithoutASnapshotKeepsTheLog() throws {
+    func testRecoveryWithoutASnapshotKeepsTheLog() throws {
         var recovery = try recovery(three, terms: [1, 1], commit: 2)
         try recovery.finish(with: nil)
-        #expect(recovery.log.lastIndex == LogIndex(3))
-        #expect(recovery.commitIndex == LogIndex(2))
-        #expect(ScriptedNode(1, recovery).raft.membership == three)
+        XCTAssertEqual(recovery.log.lastIndex, LogIndex(3))
+        XCTAssertEqual(recovery.commitIndex, LogIndex(2))
+        XCTAssertEqual(ScriptedNode(1, recovery).raft.membership, three)
     }
 }

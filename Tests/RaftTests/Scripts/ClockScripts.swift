@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
 /// A node whose clock disagrees with the other voters' clocks.
-struct ClockScripts {
+final class ClockScripts: XCTestCase {
     private func leader(of count: UInt64 = 3) throws -> ScriptedNode {
         var leader = ScriptedNode(1, try recovery(membership((1...count).map { $0 })))
         leader.elect(by: Array(2...count / 2 + 1))
@@ -21,67 +22,70 @@ struct ClockScripts {
         for peer in peers { leader.accept(leader.raft.lastIndex.rawValue, round: round, term: 2, from: peer) }
     }
 
-    @Test func leaderTransfersToAVoterWithAnotherClock() throws {
+    func testLeaderTransfersToAVoterWithAnotherClock() throws {
         var leader = try leader(of: 5)
         leader.step(.clockChecked(differingFrom: [NodeID(3), NodeID(4), NodeID(5)]))
         tick(&leader, answeredBy: [2, 3, 4, 5])
-        #expect(leader.raft.isClockOutlier && leader.raft.isTransferring)
-        #expect(leader.sent(to: 2).contains(.timeoutNow) == false)
-        #expect([3, 4, 5].filter { leader.sent(to: $0).contains(.timeoutNow) }.count == 1)
+        XCTAssertTrue(leader.raft.isClockOutlier)
+        XCTAssertTrue(leader.raft.isTransferring)
+        XCTAssertEqual(leader.sent(to: 2).contains(.timeoutNow), false)
+        XCTAssertEqual([3, 4, 5].filter { leader.sent(to: $0).contains(.timeoutNow) }.count, 1)
     }
 
-    @Test func leaderStepsDownWhenTheTransferTimesOut() throws {
+    func testLeaderStepsDownWhenTheTransferTimesOut() throws {
         var leader = try leader()
         leader.step(.clockChecked(differingFrom: [NodeID(2), NodeID(3)]))
         let begin = leader.time
         while leader.raft.isLeader, leader.time < begin + 2_000 { tick(&leader, answeredBy: [2, 3]) }
-        #expect(leader.raft.currentRole == .follower)
-        #expect(leader.time >= begin + 500 && leader.time <= begin + 600)
+        XCTAssertEqual(leader.raft.currentRole, .follower)
+        XCTAssertGreaterThanOrEqual(leader.time, begin + 500)
+        XCTAssertLessThanOrEqual(leader.time, begin + 600)
     }
 
-    @Test func leaderWithoutATargetStepsDownAtOnce() throws {
+    func testLeaderWithoutATargetStepsDownAtOnce() throws {
         var leader = try leader(of: 5)
         while leader.time < 2_000 { tick(&leader, answeredBy: [2, 3]) }
         leader.step(.clockChecked(differingFrom: [NodeID(4), NodeID(5)]))
         leader.tick()
-        #expect(leader.raft.currentRole == .follower)
+        XCTAssertEqual(leader.raft.currentRole, .follower)
     }
 
-    @Test func nodeSkipsElectionsButStillVotes() throws {
+    func testNodeSkipsElectionsButStillVotes() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         node.step(.clockChecked(differingFrom: [NodeID(2), NodeID(3)]))
         for _ in 0..<OwnClockState.maxSkippedElections {
             node.tick()
-            #expect(node.raft.currentRole == .follower && node.sends.isEmpty)
+            XCTAssertEqual(node.raft.currentRole, .follower)
+            assertEmpty(node.sends)
         }
         node.receive(.requestPreVote(lastIndex: LogIndex(1), lastTerm: Term(1)), term: 2, from: 2)
-        #expect(node.sent(to: 2) == [.preVoteResponse(granted: true)])
+        XCTAssertEqual(node.sent(to: 2), [.preVoteResponse(granted: true)])
         // Nobody was elected. A leader with a wrong clock is better than none.
         node.tick()
-        #expect(node.raft.currentRole == .preCandidate)
+        XCTAssertEqual(node.raft.currentRole, .preCandidate)
     }
 
-    @Test func leaderContactResetsTheSkippedElections() throws {
+    func testLeaderContactResetsTheSkippedElections() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         node.step(.clockChecked(differingFrom: [NodeID(2), NodeID(3)]))
         for _ in 0..<3 {
             for _ in 0..<OwnClockState.maxSkippedElections { node.tick() }
-            #expect(node.raft.currentRole == .follower)
+            XCTAssertEqual(node.raft.currentRole, .follower)
             node.append(after: 1, 1, term: 2, from: 2)
         }
     }
 
-    @Test func nodeCampaignsOnceItsClockIsNormal() throws {
+    func testNodeCampaignsOnceItsClockIsNormal() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         node.step(.clockChecked(differingFrom: [NodeID(2), NodeID(3)]))
         node.tick()
         node.step(.clockChecked(differingFrom: []))
-        #expect(!node.raft.isClockOutlier)
+        XCTAssertFalse(node.raft.isClockOutlier)
         node.tick()
-        #expect(node.raft.currentRole == .preCandidate)
+        XCTAssertEqual(node.raft.currentRole, .preCandidate)
     }
 
-    @Test func reelectedLeaderKeepsLeadingForAWhile() throws {
+    func testReelectedLeaderKeepsLeadingForAWhile() throws {
         var leader = try leader()
         leader.step(.clockChecked(differingFrom: [NodeID(2), NodeID(3)]))
         while leader.raft.isLeader { tick(&leader, answeredBy: [2, 3]) }
@@ -91,7 +95,8 @@ struct ClockScripts {
         let term = leader.raft.term.rawValue
         let round = leader.raft.role.leaderState?.round ?? 0
         leader.accept(leader.raft.lastIndex.rawValue, round: round, term: term, from: 2)
-        #expect(leader.raft.isLeader && !leader.raft.isTransferring)
+        XCTAssertTrue(leader.raft.isLeader)
+        XCTAssertFalse(leader.raft.isTransferring)
         var turns = 0
         while !leader.raft.isTransferring, leader.raft.isLeader, turns < 2_000 {
             turns += 1
@@ -99,16 +104,17 @@ struct ClockScripts {
             let round = leader.raft.role.leaderState?.round ?? 0
             leader.accept(leader.raft.lastIndex.rawValue, round: round, term: term, from: 2)
         }
-        #expect(leader.raft.isTransferring)
-        #expect(leader.time - gaveUp >= 29_900 && leader.time - gaveUp <= 30_200)
+        XCTAssertTrue(leader.raft.isTransferring)
+        XCTAssertGreaterThanOrEqual(leader.time - gaveUp, 29_900)
+        XCTAssertLessThanOrEqual(leader.time - gaveUp, 30_200)
     }
 
-    @Test func requestedTransferIsNotReplaced() throws {
+    func testRequestedTransferIsNotReplaced() throws {
         var leader = try leader()
         leader.step(.transferLeadership(to: NodeID(2)))
         leader.step(.clockChecked(differingFrom: [NodeID(2), NodeID(3)]))
         tick(&leader, answeredBy: [3])
-        #expect(leader.raft.role.leaderState?.transfer?.target == NodeID(2))
-        #expect(leader.raft.role.leaderState?.transfer?.cause == .request)
+        XCTAssertEqual(leader.raft.role.leaderState?.transfer?.target, NodeID(2))
+        XCTAssertEqual(leader.raft.role.leaderState?.transfer?.cause, .request)
     }
 }

@@ -1,30 +1,30 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
-struct RemovalScripts {
-    @Test func removedNodeGetsEntriesUntilItKnows() throws {
+final class RemovalScripts: XCTestCase {
+    func testRemovedNodeGetsEntriesUntilItKnows() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
-        #expect(leader.change(.remove(NodeID(3))) == .appended(LogIndex(3), Term(2)))
+        XCTAssertEqual(leader.change(.remove(NodeID(3))), .appended(LogIndex(3), Term(2)))
         leader.commitAll(with: [2, 3])
-        #expect(leader.membership == membership([1, 2], highest: 3))
-        #expect(leader.raft.contacts.map(\.id) == [NodeID(2), NodeID(3)])
+        XCTAssertEqual(leader.membership, membership([1, 2], highest: 3))
+        XCTAssertEqual(leader.raft.contacts.map(\.id), [NodeID(2), NodeID(3)])
         // The next heartbeat tells the removed node that its removal is committed.
         leader.forgetEffects()
         leader.tick(after: 60)
-        #expect(
-            leader.sent(to: 3).contains {
-                if case .appendEntries(_, _, LogIndex(4), 2..., 0) = $0 { true } else { false }
-            })
+        assertAny(leader.sent(to: 3)) {
+            if case .appendEntries(_, _, LogIndex(4), 2..., 0) = $0 { true } else { false }
+        }
         leader.commitAll(with: [2, 3])
-        #expect(leader.raft.contacts.map(\.id) == [NodeID(2)])
+        XCTAssertEqual(leader.raft.contacts.map(\.id), [NodeID(2)])
         leader.forgetEffects()
         leader.tick(after: 60)
-        #expect(leader.sends.map(\.to) == [2])
+        XCTAssertEqual(leader.sends.map(\.to), [2])
     }
 
-    @Test func unreachableRemovedNodeIsDroppedAfterATimeout() throws {
+    func testUnreachableRemovedNodeIsDroppedAfterATimeout() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
         _ = leader.change(.remove(NodeID(3)))
         leader.commitAll(with: [2])
@@ -32,40 +32,40 @@ struct RemovalScripts {
             leader.tick(after: 40)
             leader.commitAll(with: [2])
         }
-        #expect(leader.raft.isLeader)
-        #expect(leader.raft.contacts.map(\.id) == [NodeID(2)])
+        XCTAssertTrue(leader.raft.isLeader)
+        XCTAssertEqual(leader.raft.contacts.map(\.id), [NodeID(2)])
     }
 
-    @Test func notifiedNodeDoesNotCampaign() throws {
+    func testNotifiedNodeDoesNotCampaign() throws {
         var node = ScriptedNode(3, try recovery(membership([1, 2, 3])))
         node.receive(
             .appendEntries(previousIndex: LogIndex(1), previousTerm: Term(1), commit: .zero, round: 1, entryCount: 1),
             term: 1,
             from: 1, entries: EntryBatch(membership([1, 2], outgoing: [1, 2, 3]), at: 2, term: 1))
-        #expect(node.raft.membershipRole == .outgoing)
+        XCTAssertEqual(node.raft.membershipRole, .outgoing)
         node.receive(
             .appendEntries(
                 previousIndex: LogIndex(2), previousTerm: Term(1), commit: LogIndex(2), round: 2, entryCount: 1),
             term: 1, from: 1, entries: EntryBatch(membership([1, 2]), at: 3, term: 1))
-        #expect(node.raft.membershipRole == .nonMember)
+        XCTAssertEqual(node.raft.membershipRole, .nonMember)
         node.persistAll()
         // The removal may be uncommitted, and the other nodes may need this one as their leader.
         node.tick()
-        #expect(node.raft.currentRole == .preCandidate)
-        #expect(node.sends.last?.to == 2)
+        XCTAssertEqual(node.raft.currentRole, .preCandidate)
+        XCTAssertEqual(node.sends.last?.to, 2)
         // A node that hears from the leader knows that the removal is committed.
         node.receive(.removalNotice(index: LogIndex(3), indexTerm: Term(1)), term: 1, from: 2)
-        #expect(node.committed == LogIndex(3))
-        #expect(node.raft.currentRole == .follower)
+        XCTAssertEqual(node.committed, LogIndex(3))
+        XCTAssertEqual(node.raft.currentRole, .follower)
         node.forgetEffects()
         for _ in 0..<4 { node.tick() }
-        #expect(node.sends.isEmpty)
-        #expect(node.raft.currentRole == .follower)
+        assertEmpty(node.sends)
+        XCTAssertEqual(node.raft.currentRole, .follower)
     }
 
     /// Node 1 is replaced by node 2, and crashes as the only node that has the final membership. Node 2 lacks that
     /// entry, so it does not get node 1's vote. Only node 1 can be elected, and replicates the entry.
-    @Test func removedNodeWithTheOnlyCopyOfItsRemovalCanLead() throws {
+    func testRemovedNodeWithTheOnlyCopyOfItsRemovalCanLead() throws {
         let joint = membership([2], outgoing: [1])
         func outgoing() throws -> ScriptedNode {
             var recovered = try recovery(joint)
@@ -77,26 +77,26 @@ struct RemovalScripts {
         var two = ScriptedNode(2, try recovery(joint))
         one.receive(.requestVote(lastIndex: LogIndex(1), lastTerm: Term(1), transfer: false), term: 2, from: 2)
         one.persistAll()
-        #expect(one.sent(to: 2).last == .voteResponse(granted: false))
+        XCTAssertEqual(one.sent(to: 2).last, .voteResponse(granted: false))
         one = try outgoing()
         one.tick()
-        #expect(one.sent(to: 2) == [.requestPreVote(lastIndex: LogIndex(2), lastTerm: Term(1))])
+        XCTAssertEqual(one.sent(to: 2), [.requestPreVote(lastIndex: LogIndex(2), lastTerm: Term(1))])
         one.receive(.preVoteResponse(granted: true), term: 2, from: 2)
         one.persistAll()
         // Its own vote does not count in the final membership.
-        #expect(one.raft.currentRole == .candidate)
+        XCTAssertEqual(one.raft.currentRole, .candidate)
         one.receive(.voteResponse(granted: true), term: 2, from: 2)
-        #expect(one.raft.isLeader)
+        XCTAssertTrue(one.raft.isLeader)
         one.persistAll()
-        #expect(one.committed == nil)
+        XCTAssertNil(one.committed)
         for index in 2...3 as ClosedRange<UInt64> { one.replicate(index, to: &two, from: 1) }
-        #expect(one.committed == LogIndex(3))
-        #expect(one.sent(to: 2).last == .timeoutNow)
-        #expect(two.membership == membership([2]))
+        XCTAssertEqual(one.committed, LogIndex(3))
+        XCTAssertEqual(one.sent(to: 2).last, .timeoutNow)
+        XCTAssertEqual(two.membership, membership([2]))
     }
 
     /// Somebody else may control the removed node. Whatever it sends, the others keep their term, vote, leader and log.
-    @Test func trap10_removedNodeChangesNothing() throws {
+    func testTrap10_removedNodeChangesNothing() throws {
         var follower = ScriptedNode(2, try recovery(membership([1, 2, 4], highest: 4), commit: 1))
         follower.append(after: 1, 1, terms: [2], commit: 2, term: 2, from: 1)
         var leader = try ScriptedNode.leader(membership([1, 2, 4], highest: 4), heard: [2, 4])
@@ -113,8 +113,10 @@ struct RemovalScripts {
                     let before = (node.raft.term, node.raft.votedFor, node.raft.leader, node.raft.lastIndex)
                     node.forgetEffects()
                     node.receive(body, term: term, from: 3)
-                    #expect((node.raft.term, node.raft.votedFor, node.raft.leader, node.raft.lastIndex) == before)
-                    #expect(node.sent(to: 3).isEmpty && !node.raft.hasReceivedRemovalNotice)
+                    assertEqual(
+                        (node.raft.term, node.raft.votedFor, node.raft.leader, node.raft.lastIndex), before, by: ==)
+                    assertEmpty(node.sent(to: 3))
+                    XCTAssertFalse(node.raft.hasReceivedRemovalNotice)
                 }
             }
         }
@@ -123,22 +125,23 @@ struct RemovalScripts {
         let role = follower.raft.currentRole
         follower.forgetEffects()
         follower.receive(.requestPreVote(lastIndex: far, lastTerm: Term(99)), term: 99, from: 3)
-        #expect(follower.raft.currentRole == role)
-        #expect(
-            follower.sent(to: 3) == [
+        XCTAssertEqual(follower.raft.currentRole, role)
+        XCTAssertEqual(
+            follower.sent(to: 3),
+            [
                 .preVoteResponse(granted: false), .removalNotice(index: LogIndex(1), indexTerm: Term(1)),
             ])
         // Its acknowledgements count: the leader stops sending when it knows.
         leader.forgetEffects()
-        #expect(leader.change(.remove(NodeID(4))) != .refused(.notLeader))
+        XCTAssertNotEqual(leader.change(.remove(NodeID(4))), .refused(.notLeader))
         leader.commitAll(with: [2, 4])
         leader.tick(after: 60)
         leader.commitAll(with: [2, 4])
-        #expect(leader.raft.contacts.map(\.id) == [NodeID(2)])
+        XCTAssertEqual(leader.raft.contacts.map(\.id), [NodeID(2)])
     }
 
     /// It has led the term legitimately, and nobody follows it any longer than the term.
-    @Test func trap33_removedLeaderCanStillNameItsSuccessor() throws {
+    func testTrap33_removedLeaderCanStillNameItsSuccessor() throws {
         var node = ScriptedNode(2, try recovery(membership([1, 2, 3]), commit: 1))
         node.receive(
             .appendEntries(previousIndex: LogIndex(1), previousTerm: Term(1), commit: .zero, round: 1, entryCount: 1),
@@ -149,33 +152,35 @@ struct RemovalScripts {
             term: 2, from: 1, entries: EntryBatch(membership([2, 3], highest: 3), at: 3, term: 2))
         node.append(after: 3, 2, commit: 3, round: 3, term: 2, from: 1)
         node.persistAll()
-        #expect(node.raft.isRemoved(NodeID(1)) && node.raft.leader == NodeID(1))
+        XCTAssertTrue(node.raft.isRemoved(NodeID(1)))
+        XCTAssertEqual(node.raft.leader, NodeID(1))
         node.receive(.timeoutNow, term: 2, from: 1)
-        #expect(node.raft.currentRole == .candidate && node.raft.term == Term(3))
+        XCTAssertEqual(node.raft.currentRole, .candidate)
+        XCTAssertEqual(node.raft.term, Term(3))
     }
 
-    @Test func removalNoticeHoldsUntilTheLogReachesItsIndex() throws {
+    func testRemovalNoticeHoldsUntilTheLogReachesItsIndex() throws {
         var node = ScriptedNode(3, try recovery(membership([1, 2, 3]), terms: [1, 1]))
         node.tick()
-        #expect(node.raft.currentRole == .preCandidate)
+        XCTAssertEqual(node.raft.currentRole, .preCandidate)
         node.receive(.removalNotice(index: LogIndex(5), indexTerm: Term(2)), term: 2, from: 1)
-        #expect(node.raft.currentRole == .follower)
-        #expect(node.raft.hasReceivedRemovalNotice)
+        XCTAssertEqual(node.raft.currentRole, .follower)
+        XCTAssertTrue(node.raft.hasReceivedRemovalNotice)
         node.forgetEffects()
         for _ in 0..<4 { node.tick() }
-        #expect(node.sends.isEmpty)
+        assertEmpty(node.sends)
         // An older notice than the log has no effect.
         node.receive(.removalNotice(index: LogIndex(2), indexTerm: Term(1)), term: 2, from: 1)
         // The node is added again, hears from a leader, and may campaign.
         node.append(after: 3, 1, terms: [2, 2, 2], term: 2, from: 1)
-        #expect(!node.raft.hasReceivedRemovalNotice)
-        #expect(node.raft.removalNotice == (LogIndex(5), Term(2)))
+        XCTAssertFalse(node.raft.hasReceivedRemovalNotice)
+        assertEqual(node.raft.removalNotice, (LogIndex(5), Term(2)), by: ==)
         node.persistAll()
         node.tick()
-        #expect(node.raft.currentRole == .preCandidate)
+        XCTAssertEqual(node.raft.currentRole, .preCandidate)
     }
 
-    @Test func removalNoticeNeedsACommittedMembership() throws {
+    func testRemovalNoticeNeedsACommittedMembership() throws {
         func asked(_ membership: Membership, terms: [UInt64], commit: UInt64, by asker: UInt64, last: UInt64) throws
             -> [RaftMessage.Body]
         {
@@ -185,33 +190,35 @@ struct RemovalScripts {
         }
         let removed = RaftMessage.Body.removalNotice(index: LogIndex(1), indexTerm: Term(1))
         let refused = RaftMessage.Body.preVoteResponse(granted: false)
-        #expect(try asked(membership([1, 2]), terms: [], commit: 1, by: 3, last: 0) == [refused, removed])
-        #expect(try asked(membership([1, 2]), terms: [1], commit: 2, by: 3, last: 1) == [refused, removed])
+        XCTAssertEqual(try asked(membership([1, 2]), terms: [], commit: 1, by: 3, last: 0), [refused, removed])
+        XCTAssertEqual(try asked(membership([1, 2]), terms: [1], commit: 2, by: 3, last: 1), [refused, removed])
         // No notice for a member, and none based on an uncommitted or joint membership.
-        #expect(try asked(membership([1, 2]), terms: [], commit: 1, by: 2, last: 0) == [refused])
-        #expect(try asked(membership([1, 2]), terms: [], commit: 0, by: 3, last: 0) == [refused])
-        #expect(try asked(membership([1, 2], outgoing: [1, 4]), terms: [], commit: 1, by: 3, last: 0) == [refused])
+        XCTAssertEqual(try asked(membership([1, 2]), terms: [], commit: 1, by: 2, last: 0), [refused])
+        XCTAssertEqual(try asked(membership([1, 2]), terms: [], commit: 0, by: 3, last: 0), [refused])
+        XCTAssertEqual(
+            try asked(membership([1, 2], outgoing: [1, 4]), terms: [], commit: 1, by: 3, last: 0), [refused])
         // A node without a membership sends no notices.
         var joining = ScriptedNode(9, RaftRecovery(logMemoryBytes: 1 << 20))
         joining.receive(.requestPreVote(lastIndex: .zero, lastTerm: .zero), term: 0, from: 3)
-        #expect(joining.sent(to: 3) == [refused])
+        XCTAssertEqual(joining.sent(to: 3), [refused])
     }
 
     /// A node that was unreachable meanwhile would expect the old data directory under the ID, and ignore the new one.
-    @Test func trap36_nodeIDsAreNotReused() throws {
+    func testTrap36_nodeIDsAreNotReused() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3], learners: [4]), heard: [2, 3, 4])
-        #expect(leader.change(.remove(NodeID(4))) == .appended(LogIndex(3), Term(2)))
+        XCTAssertEqual(leader.change(.remove(NodeID(4))), .appended(LogIndex(3), Term(2)))
         leader.commitAll(with: [2, 3])
         var learner = newMember(4)
         learner.incarnation = Incarnation(4444)
-        #expect(leader.change(.addLearner(learner)) == .refused(.idUsed(highest: NodeID(4))))
+        XCTAssertEqual(leader.change(.addLearner(learner)), .refused(.idUsed(highest: NodeID(4))))
         learner.id = NodeID(5)
-        #expect(leader.change(.addLearner(learner)) == .appended(LogIndex(4), Term(2)))
+        XCTAssertEqual(leader.change(.addLearner(learner)), .appended(LogIndex(4), Term(2)))
         // The highest ID is also part of the encoded membership.
         leader.commitAll(with: [2, 3])
-        #expect(leader.change(.remove(NodeID(5))) == .appended(LogIndex(5), Term(2)))
+        XCTAssertEqual(leader.change(.remove(NodeID(5))), .appended(LogIndex(5), Term(2)))
         let recovered = try Membership(payload: leader.membership.encoded().span.bytes)
-        #expect(recovered == leader.membership)
-        #expect(recovered.highestID == NodeID(5) && recovered.members.map(\.id) == [1, 2, 3].map { NodeID($0) })
+        XCTAssertEqual(recovered, leader.membership)
+        XCTAssertEqual(recovered.highestID, NodeID(5))
+        XCTAssertEqual(recovered.members.map(\.id), [1, 2, 3].map { NodeID($0) })
     }
 }

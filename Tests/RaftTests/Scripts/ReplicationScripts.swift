@@ -1,20 +1,21 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
 /// A leader and its followers, message by message.
-struct ReplicationScripts {
+final class ReplicationScripts: XCTestCase {
     /// The search for the conflict takes one message per term, not one per entry.
     ///
     ///     index      1 2 3 4 5 6 7 8
     ///     leader     1 2 2 2 5 5 5 6
     ///     follower   1 2 2 3 3 3 3
-    @Test func conflictIsFoundWithOneMessagePerTerm() throws {
+    func testConflictIsFoundWithOneMessagePerTerm() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3]), terms: [2, 2, 2, 5, 5, 5]))
         var follower = ScriptedNode(2, try recovery(membership([1, 2, 3]), terms: [2, 2, 3, 3, 3, 3], term: 4))
         leader.elect(by: [3])
-        #expect(leader.raft.term == Term(6))
+        XCTAssertEqual(leader.raft.term, Term(6))
         var exchanges = 0
         while follower.raft.log.termList != leader.raft.log.termList, exchanges < 10 {
             if leader.sends.isEmpty { leader.tick() }
@@ -23,13 +24,13 @@ struct ReplicationScripts {
             deliver(from: &follower, 2, to: &leader, 1)
             exchanges += 1
         }
-        #expect(follower.raft.log.termList == [1, 2, 2, 2, 5, 5, 5, 6])
-        #expect(exchanges <= 4)
-        #expect(leader.raft.commitIndex == LogIndex(8))
+        XCTAssertEqual(follower.raft.log.termList, [1, 2, 2, 2, 5, 5, 5, 6])
+        XCTAssertLessThanOrEqual(exchanges, 4)
+        XCTAssertEqual(leader.raft.commitIndex, LogIndex(8))
     }
 
     /// The search always ends, and takes no more messages than there are terms.
-    @Test func anyTwoLogsConverge() throws {
+    func testAnyTwoLogsConverge() throws {
         var random = RandomSource(seed: 9)
         func history(_ shared: [UInt64], _ terms: [UInt64]) -> [UInt64] {
             var all = shared
@@ -51,74 +52,75 @@ struct ReplicationScripts {
                 deliver(from: &follower, 2, to: &leader, 1)
                 exchanges += 1
             }
-            #expect(follower.raft.log.termList == leader.raft.log.termList, "round \(round)")
-            #expect(exchanges <= 9, "round \(round)")
+            XCTAssertEqual(follower.raft.log.termList, leader.raft.log.termList, "round \(round)")
+            XCTAssertLessThanOrEqual(exchanges, 9, "round \(round)")
         }
     }
 
-    @Test func probedPeerGetsOneMessageThenAPipeline() throws {
+    func testProbedPeerGetsOneMessageThenAPipeline() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3]))) {
             ($0.maxInFlightMessages, $0.maxAppendEntries) = (3, 1)
         }
         leader.elect(by: [3])
         for _ in 0..<6 { _ = leader.propose() }
-        #expect(leader.sent(to: 2).isEmpty)
+        assertEmpty(leader.sent(to: 2))
         leader.accept(1, round: 1, term: 2, from: 2)
         func entries() -> [LogIndex] {
             leader.sent(to: 2).compactMap {
                 if case .appendEntries(let previous, _, _, _, 1) = $0 { previous.next } else { nil }
             }
         }
-        #expect(entries() == [LogIndex(3), LogIndex(4), LogIndex(5)])
+        XCTAssertEqual(entries(), [LogIndex(3), LogIndex(4), LogIndex(5)])
         leader.accept(4, round: 1, term: 2, from: 2)
-        #expect(entries() == (3...7).map { LogIndex($0) })
+        XCTAssertEqual(entries(), (3...7).map { LogIndex($0) })
     }
 
-    @Test func bytesInFlightAreLimited() throws {
+    func testBytesInFlightAreLimited() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3]))) {
             ($0.maxInFlightBytes, $0.maxAppendEntries) = (1_000, 1)
         }
         leader.elect(by: [3])
         leader.accept(2, round: 1, term: 2, from: 2)
         for _ in 0..<8 { _ = leader.propose([UInt8](repeating: 1, count: 400)) }
-        #expect(leader.sent(to: 2).count == 3)
+        XCTAssertEqual(leader.sent(to: 2).count, 3)
     }
 
-    @Test func proposalsAreRefusedAboveTheUncommittedLimit() throws {
+    func testProposalsAreRefusedAboveTheUncommittedLimit() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3]))) { $0.maxUncommittedBytes = 1_000 }
         leader.elect(by: [2])
         leader.accept(2, round: 1, term: 2, from: 2)
         let payload = [UInt8](repeating: 1, count: 600)
-        #expect(leader.propose(payload) == .appended(LogIndex(3), Term(2)))
-        #expect(leader.propose(payload) == .tooManyUncommitted)
+        XCTAssertEqual(leader.propose(payload), .appended(LogIndex(3), Term(2)))
+        XCTAssertEqual(leader.propose(payload), .tooManyUncommitted)
         leader.accept(3, round: 1, term: 2, from: 2)
         leader.persistAll()
-        #expect(leader.propose(payload) == .appended(LogIndex(4), Term(2)))
+        XCTAssertEqual(leader.propose(payload), .appended(LogIndex(4), Term(2)))
     }
 
-    @Test func uncommittedBytesStayWithinTheirLimit() throws {
+    func testUncommittedBytesStayWithinTheirLimit() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3]))) { $0.maxUncommittedBytes = 1_000 }
         leader.elect(by: [2])
         var taken = 0
         while leader.propose([UInt8](repeating: 1, count: 50)) != .tooManyUncommitted { taken += 1 }
-        #expect(taken > 2 && leader.raft.uncommittedBytes > 500)
-        #expect(leader.raft.uncommittedBytes <= leader.raft.uncommittedBytesLimit)
+        XCTAssertGreaterThan(taken, 2)
+        XCTAssertGreaterThan(leader.raft.uncommittedBytes, 500)
+        XCTAssertLessThanOrEqual(leader.raft.uncommittedBytes, leader.raft.uncommittedBytesLimit)
     }
 
-    @Test func proposalsOfATurnAreSentAndPersistedTogether() throws {
+    func testProposalsOfATurnAreSentAndPersistedTogether() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         leader.elect(by: [2, 3])
         for peer in [2, 3] as [UInt64] { leader.accept(2, round: 1, term: 2, from: peer) }
         leader.forgetEffects()
         for _ in 0..<50 { _ = leader.propose(endTurn: false) }
         leader.endTurn()
-        #expect(leader.sends.map(\.to) == [2, 3])
-        #expect(leader.persists.map(\.entries) == [LogIndex(3)..<LogIndex(53)])
+        XCTAssertEqual(leader.sends.map(\.to), [2, 3])
+        XCTAssertEqual(leader.persists.map(\.entries), [LogIndex(3)..<LogIndex(53)])
         // The messages come first, so that a slow disk does not delay them.
-        if case .persist = leader.effects.last {} else { Issue.record("the last effect is no persist") }
+        if case .persist = leader.effects.last {} else { XCTFail("the last effect is no persist") }
     }
 
-    @Test func releasedEntriesAreReadFromTheJournal() throws {
+    func testReleasedEntriesAreReadFromTheJournal() throws {
         var recovered = try recovery(
             membership([1, 2, 3]), terms: [2, 2, 2, 2, 2], commit: 6, logMemoryBytes: 100)
         recovered.markApplied(through: LogIndex(6))
@@ -128,32 +130,32 @@ struct ReplicationScripts {
             .appendEntriesResponse(
                 .rejected(previousIndex: LogIndex(6), hintIndex: LogIndex(2), hintTerm: Term(2)), round: 1),
             term: 3, from: 2)
-        #expect(leader.effects.contains(.readEntries(for: NodeID(2), from: LogIndex(3), maxBytes: 256 << 10)))
+        assertContains(leader.effects, .readEntries(for: NodeID(2), from: LogIndex(3), maxBytes: 256 << 10))
         leader.forgetEffects()
         leader.endTurn()
-        #expect(leader.effects.isEmpty)
+        assertEmpty(leader.effects)
         leader.step(
             .entriesRead(for: NodeID(2), from: LogIndex(3), EntryBatch(after: 2, terms: [2, 2])), endTurn: false)
         guard case .send(let to, let message, let first, let source) = leader.effects.first else {
-            Issue.record("nothing was sent")
+            XCTFail("nothing was sent")
             return
         }
-        #expect((to, first, source) == (NodeID(2), LogIndex(3), .readBack))
-        #expect(
-            message.body
-                == .appendEntries(
-                    previousIndex: LogIndex(2), previousTerm: Term(2), commit: LogIndex(6), round: 1, entryCount: 2))
+        assertEqual((to, first, source), (NodeID(2), LogIndex(3), .readBack), by: ==)
+        XCTAssertEqual(
+            message.body,
+            .appendEntries(
+                previousIndex: LogIndex(2), previousTerm: Term(2), commit: LogIndex(6), round: 1, entryCount: 2))
         // A failed read is repeated in the next round, not earlier.
         leader.accept(4, round: 1, term: 3, from: 2)
         leader.forgetEffects()
         leader.step(.entriesRead(for: NodeID(2), from: LogIndex(5), EntryBatch()))
         leader.endTurn()
-        #expect(leader.effects.isEmpty)
+        assertEmpty(leader.effects)
         leader.tick()
-        #expect(leader.effects.contains(.readEntries(for: NodeID(2), from: LogIndex(5), maxBytes: 256 << 10)))
+        assertContains(leader.effects, .readEntries(for: NodeID(2), from: LogIndex(5), maxBytes: 256 << 10))
     }
 
-    @Test func staleResponsesChangeNothing() throws {
+    func testStaleResponsesChangeNothing() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         leader.elect(by: [3])
         leader.accept(2, round: 1, term: 2, from: 2)
@@ -165,17 +167,17 @@ struct ReplicationScripts {
             .appendEntriesResponse(.rejected(previousIndex: LogIndex(4), hintIndex: .zero, hintTerm: .zero), round: 0),
             term: 2,
             from: 2)
-        #expect(leader.raft.role.leaderState?.peers[0].matchIndex == LogIndex(5))
-        #expect(leader.raft.role.leaderState?.peers[0].nextIndex == LogIndex(6))
-        #expect(leader.raft.role.leaderState?.peers[0].state == .replicate)
-        #expect(leader.sends.isEmpty)
+        XCTAssertEqual(leader.raft.role.leaderState?.peers[0].matchIndex, LogIndex(5))
+        XCTAssertEqual(leader.raft.role.leaderState?.peers[0].nextIndex, LogIndex(6))
+        XCTAssertEqual(leader.raft.role.leaderState?.peers[0].state, .replicate)
+        assertEmpty(leader.sends)
         // A response of an earlier term has no effect.
         leader.accept(5, round: 1, term: 1, from: 3)
-        #expect(leader.raft.role.leaderState?.peers[1].matchIndex == .zero)
+        XCTAssertEqual(leader.raft.role.leaderState?.peers[1].matchIndex, .zero)
     }
 
     /// Whatever a broken peer sends, the node answers or drops it, and never traps.
-    @Test func extremeValuesAreDropped() throws {
+    func testExtremeValuesAreDropped() throws {
         let extremes: [UInt64] = [0, 1, 2, 3, UInt64(Int64.max), .max - 1, .max]
         for leads in [false, true] {
             for first in extremes {
@@ -208,7 +210,7 @@ struct ReplicationScripts {
                         node.tick()
                         node.persistAll()
                         node.tick()
-                        #expect(node.raft.term <= Term(.max))
+                        XCTAssertLessThanOrEqual(node.raft.term, Term(.max))
                     }
                 }
             }

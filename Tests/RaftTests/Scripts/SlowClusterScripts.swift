@@ -1,10 +1,11 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
 /// Slow disks and late responses.
-struct SlowClusterScripts {
+final class SlowClusterScripts: XCTestCase {
     private let usual = Nanoseconds.milliseconds(500)
 
     private func leader(_ configure: (inout RaftConfiguration) -> Void = { _ in }) throws -> ScriptedNode {
@@ -29,98 +30,108 @@ struct SlowClusterScripts {
         return node
     }
 
-    @Test func leaderStaysWhileNoFollowerIsAhead() throws {
+    func testLeaderStaysWhileNoFollowerIsAhead() throws {
         var leader = try leader()
         _ = leader.propose()
         run(&leader, for: 20_000, match: 2)
         // The other disks return a moment earlier.
         run(&leader, for: 1_000, match: 3)
-        #expect(leader.raft.isLeader && !leader.raft.marks.contains(.transferBegun))
+        XCTAssertTrue(leader.raft.isLeader)
+        assertNotContains(leader.raft.marks, .transferBegun)
     }
 
-    @Test func trap26_leaderWithAStalledDiskTransfersThenStepsDown() throws {
+    func testTrap26_leaderWithAStalledDiskTransfersThenStepsDown() throws {
         var leader = try leader()
         _ = leader.propose()
         run(&leader, for: 2_100, match: 3)
-        #expect(leader.committed == LogIndex(3) && !leader.raft.isTransferring)
+        XCTAssertEqual(leader.committed, LogIndex(3))
+        XCTAssertFalse(leader.raft.isTransferring)
         run(&leader, for: 300, match: 3)
-        #expect(leader.sent(to: 2).contains(.timeoutNow))
+        assertContains(leader.sent(to: 2), .timeoutNow)
         run(&leader, for: 500, match: 3)
-        #expect(leader.raft.currentRole == .follower)
+        XCTAssertEqual(leader.raft.currentRole, .follower)
         // The node does not campaign while its disk is stalled.
         for _ in 0..<5 { leader.tick() }
-        #expect(leader.raft.currentRole == .follower)
+        XCTAssertEqual(leader.raft.currentRole, .follower)
     }
 
-    @Test func leaderGivesWayAtItsMemoryBound() throws {
+    func testLeaderGivesWayAtItsMemoryBound() throws {
         var leader = try leader { $0.maxUnsyncedBytes = 1_000 }
         for index: UInt64 in [3, 4] {
-            #expect(leader.propose([UInt8](repeating: 0, count: 600)) == .appended(LogIndex(index), Term(2)))
+            XCTAssertEqual(leader.propose([UInt8](repeating: 0, count: 600)), .appended(LogIndex(index), Term(2)))
             run(&leader, for: 100, match: index)
         }
-        #expect(leader.propose() == .transferring && leader.raft.isYieldingForStall)
+        XCTAssertEqual(leader.propose(), .transferring)
+        XCTAssertTrue(leader.raft.isYieldingForStall)
     }
 
-    @Test func candidateWaitsForItsOwnDiskAndAsLongForOthers() throws {
+    func testCandidateWaitsForItsOwnDiskAndAsLongForOthers() throws {
         var node = try candidate()
         node.tick(after: 1_200)
         node.persistAll()
         node.tick(after: 1_200)
         node.receive(.voteResponse(granted: true), term: 2, from: 2)
-        #expect(node.raft.isLeader)
+        XCTAssertTrue(node.raft.isLeader)
     }
 
-    @Test func lateVoteCountsAndLengthensTheTimeoutForAWhile() throws {
+    func testLateVoteCountsAndLengthensTheTimeoutForAWhile() throws {
         var node = try candidate()
         node.persistAll()
         node.tick(after: 1_100)
-        #expect(node.raft.currentRole == .preCandidate && node.raft.responseTimeout == usual)
+        XCTAssertEqual(node.raft.currentRole, .preCandidate)
+        XCTAssertEqual(node.raft.responseTimeout, usual)
         node.receive(.voteResponse(granted: true), term: 2, from: 2)
-        #expect(node.raft.isLeader && node.raft.responseTimeout == .seconds(2))
-        #expect(node.raft.leadershipConfirmedAt(now: node.now) == nil, "the voter may be in a later term by now")
+        XCTAssertTrue(node.raft.isLeader)
+        XCTAssertEqual(node.raft.responseTimeout, .seconds(2))
+        XCTAssertNil(node.raft.leadershipConfirmedAt(now: node.now), "the voter may be in a later term by now")
         node.tick(after: 12_000)
-        #expect(node.raft.responseTimeout == usual)
+        XCTAssertEqual(node.raft.responseTimeout, usual)
     }
 
-    @Test func lateVoteDoesNotCountOnceTheTermHasALeader() throws {
+    func testLateVoteDoesNotCountOnceTheTermHasALeader() throws {
         var node = try candidate()
         node.persistAll()
         node.tick(after: 1_100)
         node.append(after: 1, 1, term: 2, from: 3)
         node.receive(.voteResponse(granted: true), term: 2, from: 2)
-        #expect(node.raft.currentRole == .follower)
+        XCTAssertEqual(node.raft.currentRole, .follower)
     }
 
-    @Test func slowDiskDoesNotDelayTheQuorumCheck() throws {
+    func testSlowDiskDoesNotDelayTheQuorumCheck() throws {
         var leader = try leader()
         _ = leader.propose()
         run(&leader, for: 1_900, match: 3)
         leader.persistAll()
         leader.tick(after: 500)
-        #expect(!leader.raft.isLeader && leader.raft.responseTimeout > usual)
+        XCTAssertFalse(leader.raft.isLeader)
+        XCTAssertGreaterThan(leader.raft.responseTimeout, usual)
     }
 
-    @Test func latePreVoteCountsInTheNextRound() throws {
+    func testLatePreVoteCountsInTheNextRound() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         for _ in 0..<100 { node.tick() }
         node.receive(.preVoteResponse(granted: true), term: 2, from: 2)
-        #expect(node.raft.currentRole == .candidate && node.raft.responseTimeout == usual)
+        XCTAssertEqual(node.raft.currentRole, .candidate)
+        XCTAssertEqual(node.raft.responseTimeout, usual)
     }
 
-    @Test(arguments: [(600, true), (60_000, false)])
-    func responseAfterTheQuorumCheckCountsUnlessAPartitionHeldIt(delay: Int64, grows: Bool) throws {
-        var leader = try leader()
-        leader.tick(after: delay)
-        leader.accept(2, round: 1, term: 2, from: 2)
-        #expect(!leader.raft.isLeader && (leader.raft.responseTimeout > usual) == grows)
+    func testResponseAfterTheQuorumCheckCountsUnlessAPartitionHeldIt() {
+        let cases: [(delay: Int64, grows: Bool)] = [(600, true), (60_000, false)]
+        forEachCase(cases) { delay, grows in
+            var leader = try leader()
+            leader.tick(after: delay)
+            leader.accept(2, round: 1, term: 2, from: 2)
+            XCTAssertFalse(leader.raft.isLeader)
+            XCTAssertEqual((leader.raft.responseTimeout > usual), grows)
+        }
     }
 
-    @Test func followerMissesItsLeaderAsSoonWithTheLongestTimeout() throws {
+    func testFollowerMissesItsLeaderAsSoonWithTheLongestTimeout() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         for _ in 0..<10 { node.raft.adaptiveTimeout.recordDelay(.seconds(3_600), at: node.now.monotonic) }
         node.append(after: 1, 1, term: 1, from: 2)
-        #expect(node.raft.responseTimeout == AdaptiveTimeout.limit)
+        XCTAssertEqual(node.raft.responseTimeout, AdaptiveTimeout.limit)
         node.tick(after: 1_001)
-        #expect(node.raft.currentRole == .preCandidate)
+        XCTAssertEqual(node.raft.currentRole, .preCandidate)
     }
 }

@@ -1,5 +1,5 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Raft
 

@@ -1,5 +1,5 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Raft
 
@@ -9,7 +9,7 @@ extension ScriptedNode {
         _ change: MembershipChange
     ) -> MembershipResult {
         let result = raft.proposeMembershipChange(change, now: now)
-        #expect(raft.violations() == [])
+        XCTAssertEqual(raft.violations(), [])
         endTurn()
         return result
     }
@@ -36,7 +36,7 @@ extension ScriptedNode {
         var bench = ScriptedNode(1, try recovery(membership), configure: configure)
         bench.elect(by: heard.filter { membership.isVoter(NodeID($0)) })
         bench.commitAll(with: heard)
-        #expect(bench.raft.hasCommittedInTerm)
+        XCTAssertTrue(bench.raft.hasCommittedInTerm)
         bench.forgetEffects()
         return bench
     }
@@ -46,7 +46,7 @@ extension ScriptedNode {
     /// Replicates one entry to another node, which persists and acknowledges it.
     mutating func replicate(_ index: UInt64, to other: inout ScriptedNode, from id: UInt64) {
         guard let header = raft.header(at: LogIndex(index)) else {
-            Issue.record("no entry \(index)")
+            XCTFail("no entry \(index)")
             return
         }
         var batch = EntryBatch()

@@ -1,5 +1,5 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Raft
 
@@ -27,7 +27,7 @@ extension ScriptedNode {
     var installedSnapshots: [LogIndex] {
         effects.compactMap { if case .installSnapshot(let point) = $0 { point.index } else { nil } }
     }
-    func state(of peer: UInt64) -> Progress.State? {
+    func state(of peer: UInt64) -> Raft.Progress.State? {
         raft.role.leaderState?.peers.first { $0.id == NodeID(peer) }?.state
     }
 }

@@ -1,5 +1,5 @@
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import Raft
 
@@ -23,13 +23,13 @@ struct ScriptedNode {
     /// Sends an event, and ends the turn unless told otherwise.
     mutating func step(_ event: RaftEvent, endTurn: Bool = true) {
         raft.step(event, now: now, into: &effects)
-        #expect(raft.violations() == [])
+        XCTAssertEqual(raft.violations(), [])
         if endTurn { self.endTurn() }
     }
 
     mutating func endTurn() {
         raft.endTurn(now: now, into: &effects)
-        #expect(raft.violations() == [])
+        XCTAssertEqual(raft.violations(), [])
     }
 
     mutating func receive(
@@ -73,7 +73,7 @@ struct ScriptedNode {
 
     mutating func propose(_ bytes: [UInt8] = [1, 2, 3], endTurn: Bool = true) -> ProposalResult {
         let result = raft.propose(.command, payload: bytes.span.bytes, now: now)
-        #expect(raft.violations() == [])
+        XCTAssertEqual(raft.violations(), [])
         if endTurn { self.endTurn() }
         return result
     }
@@ -81,7 +81,7 @@ struct ScriptedNode {
     /// Starts a read, which must not be refused. Does not end the turn.
     mutating func read() throws -> ReadNumber {
         let number = raft.requestRead(now: now)
-        return try #require(number)
+        return try XCTUnwrap(number)
     }
 
     mutating func refusesRead() -> Bool { raft.requestRead(now: now) == nil }
@@ -97,7 +97,7 @@ struct ScriptedNode {
         for voter in voters where raft.currentRole == .candidate {
             receive(.voteResponse(granted: true), term: raft.term.rawValue, from: voter)
         }
-        #expect(raft.isLeader)
+        XCTAssertTrue(raft.isLeader)
         persistAll()
         effects.removeAll()
     }

@@ -1,200 +1,202 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
 /// Traps 27 to 36: membership changes.
-struct MembershipTraps {
-    @Test func trap27_noMembershipChangeBeforeACommitInTheTerm() throws {
+final class MembershipTraps: XCTestCase {
+    func testTrap27_noMembershipChangeBeforeACommitInTheTerm() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3]), terms: [1, 1], commit: 3))
         leader.elect(by: [2])
-        #expect(leader.change(.remove(NodeID(3))) == .refused(.nothingCommittedInTerm))
-        #expect(leader.raft.lastIndex == LogIndex(4))
+        XCTAssertEqual(leader.change(.remove(NodeID(3))), .refused(.nothingCommittedInTerm))
+        XCTAssertEqual(leader.raft.lastIndex, LogIndex(4))
         leader.commitAll(with: [2])
-        #expect(leader.change(.remove(NodeID(3))) == .appended(LogIndex(5), Term(2)))
+        XCTAssertEqual(leader.change(.remove(NodeID(3))), .appended(LogIndex(5), Term(2)))
     }
 
     /// An earlier leader's change may be on a minority of nodes only. The first entry of the new term decides whether
     /// it counts.
-    @Test func trap27_inheritedJointMembershipStaysUntilACommitInTheTerm() throws {
+    func testTrap27_inheritedJointMembershipStaysUntilACommitInTheTerm() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2], outgoing: [1, 2, 3]), commit: 1))
         leader.elect(by: [2])
         leader.tick(after: 20)
-        #expect(leader.raft.membership.isJoint)
+        XCTAssertTrue(leader.raft.membership.isJoint)
         leader.commitAll(with: [2])
-        #expect(leader.raft.membership == membership([1, 2], highest: 3))
+        XCTAssertEqual(leader.raft.membership, membership([1, 2], highest: 3))
     }
 
-    @Test func trap28_membershipTakesEffectWhenAppended() throws {
+    func testTrap28_membershipTakesEffectWhenAppended() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         let wider = membership([1, 2, 3, 4, 5], outgoing: [1, 2, 3])
         node.receive(
             .appendEntries(previousIndex: LogIndex(1), previousTerm: Term(1), commit: .zero, round: 1, entryCount: 1),
             term: 2,
             from: 2, entries: EntryBatch(wider, at: 2, term: 2))
-        #expect(node.raft.membership == wider)
-        #expect(node.raft.commitIndex == .zero)
+        XCTAssertEqual(node.raft.membership, wider)
+        XCTAssertEqual(node.raft.commitIndex, .zero)
         node.persistAll()
         node.forgetEffects()
         node.step(.connectionLost(NodeID(2)))
         node.tick()
-        #expect(node.sends.map(\.to) == [2, 3, 4, 5])
+        XCTAssertEqual(node.sends.map(\.to), [2, 3, 4, 5])
     }
 
-    @Test func trap29_truncationRollsBackTheMembership() throws {
+    func testTrap29_truncationRollsBackTheMembership() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         node.receive(
             .appendEntries(previousIndex: LogIndex(1), previousTerm: Term(1), commit: .zero, round: 1, entryCount: 1),
             term: 2,
             from: 2, entries: EntryBatch(membership([1, 2, 3, 4], outgoing: [1, 2, 3]), at: 2, term: 2))
-        #expect(node.raft.membership.isJoint)
+        XCTAssertTrue(node.raft.membership.isJoint)
         node.append(after: 1, 1, terms: [3], term: 3, from: 3)
-        #expect(node.raft.membership == membership([1, 2, 3]))
+        XCTAssertEqual(node.raft.membership, membership([1, 2, 3]))
     }
 
-    @Test func trap31_learnerDoesNotCountButGrantsVotes() throws {
+    func testTrap31_learnerDoesNotCountButGrantsVotes() throws {
         var leader = ScriptedNode(1, try recovery(membership([1, 2, 3], learners: [4, 5])))
         leader.elect(by: [2])
         leader.accept(2, round: 1, term: 2, from: 4)
         leader.accept(2, round: 1, term: 2, from: 5)
-        #expect(leader.committed == nil)
+        XCTAssertNil(leader.committed)
         leader.accept(2, round: 1, term: 2, from: 3)
-        #expect(leader.committed == LogIndex(2))
+        XCTAssertEqual(leader.committed, LogIndex(2))
         // The learner may have been promoted without knowing it. If it refused to vote, the cluster could be without a
         // majority.
         var learner = ScriptedNode(4, try recovery(membership([1, 2, 3], learners: [4])))
         learner.receive(.requestVote(lastIndex: LogIndex(1), lastTerm: Term(1), transfer: false), term: 2, from: 1)
         learner.persistAll()
-        #expect(learner.sent(to: 1) == [.voteResponse(granted: true)])
+        XCTAssertEqual(learner.sent(to: 1), [.voteResponse(granted: true)])
         for _ in 0..<3 { learner.tick() }
-        #expect(learner.raft.currentRole == .follower)
+        XCTAssertEqual(learner.raft.currentRole, .follower)
     }
 
     /// Leader 1 is an outgoing voter. It leads until a quorum that it does not belong to has committed the final
     /// membership.
-    @Test func trap32_replacedLeaderLeadsUntilTheJointMembershipEnds() throws {
+    func testTrap32_replacedLeaderLeadsUntilTheJointMembershipEnds() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3], learners: [4]), heard: [2, 3, 4])
-        #expect(leader.change(.replace(NodeID(1), with: NodeID(4))) == .appended(LogIndex(3), Term(2)))
-        #expect(leader.membership == membership([2, 3, 4], outgoing: [1, 2, 3]))
+        XCTAssertEqual(leader.change(.replace(NodeID(1), with: NodeID(4))), .appended(LogIndex(3), Term(2)))
+        XCTAssertEqual(leader.membership, membership([2, 3, 4], outgoing: [1, 2, 3]))
         leader.persistAll()
         for peer in [2, 4] as [UInt64] { leader.accept(3, term: 2, from: peer) }
-        #expect(leader.committed == LogIndex(3))
-        #expect(leader.membership == membership([2, 3, 4]))
-        #expect(leader.raft.isLeader && !leader.raft.isTransferring)
+        XCTAssertEqual(leader.committed, LogIndex(3))
+        XCTAssertEqual(leader.membership, membership([2, 3, 4]))
+        XCTAssertTrue(leader.raft.isLeader)
+        XCTAssertFalse(leader.raft.isTransferring)
         leader.forgetEffects()
         // Its own disk and one of the three voters are not a quorum.
         leader.persistAll()
         leader.accept(4, term: 2, from: 2)
-        #expect(leader.committed == nil)
-        #expect(leader.propose() == .appended(LogIndex(5), Term(2)))
+        XCTAssertNil(leader.committed)
+        XCTAssertEqual(leader.propose(), .appended(LogIndex(5), Term(2)))
         leader.accept(4, term: 2, from: 3)
-        #expect(leader.committed == LogIndex(4))
+        XCTAssertEqual(leader.committed, LogIndex(4))
         // Then it transfers leadership to a node that has the whole log, and refuses proposals.
-        #expect(leader.raft.isTransferring)
-        #expect(leader.propose() == .transferring)
-        #expect(!leader.sent(to: 3).contains(.timeoutNow))
+        XCTAssertTrue(leader.raft.isTransferring)
+        XCTAssertEqual(leader.propose(), .transferring)
+        assertNotContains(leader.sent(to: 3), .timeoutNow)
         leader.accept(5, term: 2, from: 2)
         leader.accept(5, term: 2, from: 3)
-        #expect(leader.sends.contains { $0.message.body == .timeoutNow })
+        assertAny(leader.sends) { $0.message.body == .timeoutNow }
         leader.receive(
             .appendEntriesResponse(.rejected(previousIndex: LogIndex(5), hintIndex: .zero, hintTerm: .zero), round: 0),
             term: 3,
             from: 2)
-        #expect(leader.raft.currentRole == .follower)
+        XCTAssertEqual(leader.raft.currentRole, .follower)
         leader.forgetEffects()
         for _ in 0..<4 { leader.tick() }
-        #expect(leader.sends.isEmpty)
+        assertEmpty(leader.sends)
     }
 
-    @Test func trap33_removedLeaderStepsDownWhenItsTransferFails() throws {
+    func testTrap33_removedLeaderStepsDownWhenItsTransferFails() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
-        #expect(leader.change(.remove(NodeID(1))) == .appended(LogIndex(3), Term(2)))
+        XCTAssertEqual(leader.change(.remove(NodeID(1))), .appended(LogIndex(3), Term(2)))
         leader.commitAll(with: [2, 3])
-        #expect(leader.raft.isTransferring)
+        XCTAssertTrue(leader.raft.isTransferring)
         let transfer = leader.raft.role.leaderState?.transfer
-        #expect(transfer?.isTimeoutNowSent == true)
+        XCTAssertEqual(transfer?.isTimeoutNowSent, true)
         for _ in 0..<14 where leader.raft.isLeader {
             leader.tick(after: 40)
             leader.commitAll(with: [2, 3])
         }
-        #expect(leader.raft.currentRole == .follower)
-        #expect(leader.raft.membershipRole == .nonMember)
+        XCTAssertEqual(leader.raft.currentRole, .follower)
+        XCTAssertEqual(leader.raft.membershipRole, .nonMember)
     }
 
     /// Removing the leader of two nodes needs both for the joint membership, and only the other one for the final
     /// membership.
-    @Test func trap33_eitherNodeOfTwoCanBeRemoved() throws {
+    func testTrap33_eitherNodeOfTwoCanBeRemoved() throws {
         var leader = try ScriptedNode.leader(membership([1, 2]), heard: [2])
         var other = ScriptedNode(2, try recovery(membership([1, 2])))
-        #expect(leader.change(.remove(NodeID(1))) == .appended(LogIndex(3), Term(2)))
+        XCTAssertEqual(leader.change(.remove(NodeID(1))), .appended(LogIndex(3), Term(2)))
         for index in 2...3 as ClosedRange<UInt64> { leader.replicate(index, to: &other, from: 1) }
-        #expect(leader.membership == membership([2]))
-        #expect(leader.raft.isLeader)
+        XCTAssertEqual(leader.membership, membership([2]))
+        XCTAssertTrue(leader.raft.isLeader)
         leader.replicate(4, to: &other, from: 1)
-        #expect(leader.sent(to: 2).last == .timeoutNow)
+        XCTAssertEqual(leader.sent(to: 2).last, .timeoutNow)
         other.receive(.timeoutNow, term: 2, from: 1)
         other.persistAll()
-        #expect(other.raft.isLeader)
+        XCTAssertTrue(other.raft.isLeader)
         other.persistAll()
-        #expect(other.committed == other.raft.lastIndex)
+        XCTAssertEqual(other.committed, other.raft.lastIndex)
 
         var remaining = try ScriptedNode.leader(membership([1, 2]), heard: [2])
         _ = remaining.change(.remove(NodeID(2)))
         remaining.commitAll(with: [2])
-        #expect(remaining.membership == membership([1], highest: 2))
+        XCTAssertEqual(remaining.membership, membership([1], highest: 2))
         _ = remaining.propose()
         remaining.persistAll()
-        #expect(remaining.committed == LogIndex(5))
+        XCTAssertEqual(remaining.committed, LogIndex(5))
     }
 
-    @Test func trap34_newMembersAddressIsInItsMembershipEntry() throws {
+    func testTrap34_newMembersAddressIsInItsMembershipEntry() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3]), heard: [2, 3])
         _ = leader.change(.addLearner(newMember(4)))
         var node = ScriptedNode(2, try recovery(membership([1, 2, 3])))
         for index in 2...3 as ClosedRange<UInt64> { leader.replicate(index, to: &node, from: 1) }
-        #expect(node.membership.member(NodeID(4)) == newMember(4))
-        #expect(node.raft.contacts.map(\.id) == [1, 3, 4].map { NodeID($0) })
+        XCTAssertEqual(node.membership.member(NodeID(4)), newMember(4))
+        XCTAssertEqual(node.raft.contacts.map(\.id), [1, 3, 4].map { NodeID($0) })
     }
 
-    @Test func trap34_laggingNodeFollowsAnUnknownLeader() throws {
+    func testTrap34_laggingNodeFollowsAnUnknownLeader() throws {
         var node = ScriptedNode(1, try recovery(membership([1, 2, 3])))
         node.append(after: 1, 1, terms: [5], commit: 2, term: 5, from: 77)
         node.persistAll()
-        #expect(node.raft.leader == NodeID(77))
-        #expect(node.raft.commitIndex == LogIndex(2))
-        #expect(node.sent(to: 77) == [.appendEntriesResponse(.accepted(match: LogIndex(2)), round: 1)])
+        XCTAssertEqual(node.raft.leader, NodeID(77))
+        XCTAssertEqual(node.raft.commitIndex, LogIndex(2))
+        XCTAssertEqual(node.sent(to: 77), [.appendEntriesResponse(.accepted(match: LogIndex(2)), round: 1)])
         node.step(.connectionLost(NodeID(77)))
         node.receive(.requestVote(lastIndex: LogIndex(9), lastTerm: Term(5), transfer: false), term: 6, from: 78)
         node.persistAll()
-        #expect(node.sent(to: 78) == [.voteResponse(granted: true)])
+        XCTAssertEqual(node.sent(to: 78), [.voteResponse(granted: true)])
     }
 
-    @Test func trap35_restartInAJointMembershipNeedsBothMajorities() throws {
+    func testTrap35_restartInAJointMembershipNeedsBothMajorities() throws {
         let joint = membership([1, 2, 3], outgoing: [1, 4, 5])
         var leader = ScriptedNode(1, try recovery(joint))
         leader.elect(by: [2, 4])
         leader.accept(2, round: 1, term: 2, from: 2)
         leader.accept(2, round: 1, term: 2, from: 3)
-        #expect(leader.committed == nil)
+        XCTAssertNil(leader.committed)
         leader.accept(2, round: 1, term: 2, from: 5)
-        #expect(leader.committed == LogIndex(2))
+        XCTAssertEqual(leader.committed, LogIndex(2))
         var candidate = ScriptedNode(1, try recovery(joint))
         candidate.tick()
         candidate.receive(.preVoteResponse(granted: true), term: 2, from: 2)
         candidate.receive(.preVoteResponse(granted: true), term: 2, from: 3)
-        #expect(candidate.raft.currentRole == .preCandidate)
+        XCTAssertEqual(candidate.raft.currentRole, .preCandidate)
         candidate.receive(.preVoteResponse(granted: false), term: 1, from: 4)
         candidate.receive(.preVoteResponse(granted: false), term: 1, from: 5)
-        #expect(candidate.raft.currentRole == .follower)
+        XCTAssertEqual(candidate.raft.currentRole, .follower)
     }
 
-    @Test func trap36_wipedDirectoryNeitherCampaignsNorVotes() throws {
+    func testTrap36_wipedDirectoryNeitherCampaignsNorVotes() throws {
         var wiped = ScriptedNode(1, try recovery(membership([1, 2, 3]))) { $0.incarnation = Incarnation(999) }
         for _ in 0..<4 { wiped.tick() }
-        #expect(wiped.raft.currentRole == .follower)
+        XCTAssertEqual(wiped.raft.currentRole, .follower)
         wiped.receive(.requestPreVote(lastIndex: LogIndex(1), lastTerm: Term(1)), term: 2, from: 2)
         wiped.receive(.requestVote(lastIndex: LogIndex(1), lastTerm: Term(1), transfer: false), term: 2, from: 2)
         wiped.persistAll()
-        #expect(wiped.sent(to: 2) == [.preVoteResponse(granted: false), .voteResponse(granted: false)])
+        XCTAssertEqual(wiped.sent(to: 2), [.preVoteResponse(granted: false), .voteResponse(granted: false)])
     }
 }

@@ -1,46 +1,47 @@
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import Raft
 
 /// Traps 16, 29, 30, 35 and 38: snapshots.
-struct SnapshotTraps {
+final class SnapshotTraps: XCTestCase {
     let three = membership([1, 2, 3])
     let joint = membership([2, 3, 4], outgoing: [1, 2, 3])
 
-    @Test func trap16_compactedEntriesHaveNoTermExceptTheLast() throws {
+    func testTrap16_compactedEntriesHaveNoTermExceptTheLast() throws {
         var node = ScriptedNode(3, try recovery(three, terms: [1, 1, 2, 2]))
         node.append(after: 1, 1, term: 6, from: 1)
         node.receiveSnapshot(snapshot(9, term: 5, three), from: 1)
-        #expect(node.raft.log.term(at: LogIndex(4)) == nil)
-        #expect(node.raft.log.term(at: .zero) == nil)
-        #expect(node.raft.log.term(at: LogIndex(9)) == Term(5))
-        #expect(node.raft.log.term(at: LogIndex(10)) == nil)
-        #expect(node.raft.log.lastTerm == Term(5))
+        XCTAssertNil(node.raft.log.term(at: LogIndex(4)))
+        XCTAssertNil(node.raft.log.term(at: .zero))
+        XCTAssertEqual(node.raft.log.term(at: LogIndex(9)), Term(5))
+        XCTAssertNil(node.raft.log.term(at: LogIndex(10)))
+        XCTAssertEqual(node.raft.log.lastTerm, Term(5))
         // A candidate with a longer log of an earlier term is still refused.
         node.step(.connectionLost(NodeID(1)))
         node.receive(.requestPreVote(lastIndex: LogIndex(50), lastTerm: Term(4)), term: 7, from: 2)
-        #expect(node.sent(to: 2) == [.preVoteResponse(granted: false)])
+        XCTAssertEqual(node.sent(to: 2), [.preVoteResponse(granted: false)])
     }
 
-    @Test func trap29_snapshotHasTheMembershipAtItsIndex() throws {
+    func testTrap29_snapshotHasTheMembershipAtItsIndex() throws {
         var leader = try ScriptedNode.leader(membership([1, 2, 3], learners: [4]), heard: [2, 3, 4])
         leader.step(.applied(through: LogIndex(2)))
         _ = leader.change(.replace(NodeID(1), with: NodeID(4)))
-        #expect(leader.membership.isJoint)
+        XCTAssertTrue(leader.membership.isJoint)
         let before = leader.raft.snapshotMetadata(at: LogIndex(2), logTime: LogTime(2))
-        #expect(before?.membership == membership([1, 2, 3], learners: [4]))
+        XCTAssertEqual(before?.membership, membership([1, 2, 3], learners: [4]))
         // The change is committed but not applied, so the state is still the one before it.
         leader.persistAll()
         for peer in [2, 3, 4] as [UInt64] { leader.accept(3, term: 2, from: peer) }
-        #expect(leader.committed == LogIndex(3))
-        #expect(leader.raft.snapshotMetadata(at: LogIndex(2), logTime: LogTime(2)) == before)
+        XCTAssertEqual(leader.committed, LogIndex(3))
+        XCTAssertEqual(leader.raft.snapshotMetadata(at: LogIndex(2), logTime: LogTime(2)), before)
         // The change is applied. A snapshot can contain a joint membership.
         leader.step(.applied(through: LogIndex(3)))
-        #expect(leader.raft.snapshotMetadata(at: LogIndex(3), logTime: LogTime(3))?.membership == joint)
+        XCTAssertEqual(leader.raft.snapshotMetadata(at: LogIndex(3), logTime: LogTime(3))?.membership, joint)
     }
 
-    @Test func trap30_installedSnapshotReplacesOlderMemberships() throws {
+    func testTrap30_installedSnapshotReplacesOlderMemberships() throws {
         // A deposed leader started a change at an index after the snapshot.
         var node = ScriptedNode(3, try recovery(three, terms: [2, 2]))
         let stale = EntryBatch(membership([1, 2, 3, 5], outgoing: [1, 2, 3]), at: 4, term: 2)
@@ -48,20 +49,20 @@ struct SnapshotTraps {
             .appendEntries(previousIndex: LogIndex(3), previousTerm: Term(2), commit: .zero, round: 1, entryCount: 1),
             term: 2,
             from: 2, entries: stale)
-        #expect(node.membership.isJoint)
+        XCTAssertTrue(node.membership.isJoint)
         node.append(after: 2, 1, round: 1, term: 4, from: 1)
         node.receiveSnapshot(snapshot(3, term: 3, joint), from: 1)
-        #expect(node.membership == joint)
-        #expect(node.raft.memberships.versions.map(\.index) == [LogIndex(3)])
+        XCTAssertEqual(node.membership, joint)
+        XCTAssertEqual(node.raft.memberships.versions.map(\.index), [LogIndex(3)])
         // The change does not come back after a restart either.
         var recovered = try recovery(three, terms: [2, 2], term: 4)
         try recovered.append(stale.headers[0], payload: stale.payload(at: 0))
         try recovered.finish(with: snapshot(3, term: 3, joint))
-        #expect(recovered.membership == joint)
-        #expect(recovered.log.lastIndex == LogIndex(3))
+        XCTAssertEqual(recovered.membership, joint)
+        XCTAssertEqual(recovered.log.lastIndex, LogIndex(3))
     }
 
-    @Test func trap30_membershipAfterTheSnapshotIsKept() throws {
+    func testTrap30_membershipAfterTheSnapshotIsKept() throws {
         var node = ScriptedNode(3, try recovery(three, terms: [2, 2]))
         let next = EntryBatch(membership([1, 2], outgoing: [1, 2, 3]), at: 4, term: 2)
         node.receive(
@@ -69,11 +70,11 @@ struct SnapshotTraps {
             term: 2,
             from: 1, entries: next)
         node.receiveSnapshot(snapshot(3, term: 2, three), from: 1)
-        #expect(node.membership == membership([1, 2], outgoing: [1, 2, 3]))
-        #expect(node.raft.memberships.versions.map(\.index) == [LogIndex(3), LogIndex(4)])
+        XCTAssertEqual(node.membership, membership([1, 2], outgoing: [1, 2, 3]))
+        XCTAssertEqual(node.raft.memberships.versions.map(\.index), [LogIndex(3), LogIndex(4)])
     }
 
-    @Test func trap35_restartFromASnapshotKeepsTheJointMembership() throws {
+    func testTrap35_restartFromASnapshotKeepsTheJointMembership() throws {
         var recovered = RaftRecovery(logMemoryBytes: 1 << 20)
         try recovered.recordHardState(term: Term(3), votedFor: nil)
         try recovered.startLog(after: LogPosition(index: LogIndex(7), term: Term(3)))
@@ -81,39 +82,39 @@ struct SnapshotTraps {
         var leader = ScriptedNode(2, recovered)
         leader.elect(by: [3])
         leader.accept(8, round: 1, term: 4, from: 4)
-        #expect(leader.committed == nil)
+        XCTAssertNil(leader.committed)
         leader.accept(8, round: 1, term: 4, from: 1)
-        #expect(leader.committed == LogIndex(8))
-        #expect(leader.membership == membership([2, 3, 4]))
+        XCTAssertEqual(leader.committed, LogIndex(8))
+        XCTAssertEqual(leader.membership, membership([2, 3, 4]))
     }
 
-    @Test func trap38_snapshotBehindTheCommitIndexChangesNothing() throws {
+    func testTrap38_snapshotBehindTheCommitIndexChangesNothing() throws {
         var node = ScriptedNode(3, try recovery(three))
         node.append(after: 1, 1, terms: [2, 2, 2, 2], commit: 4, term: 2, from: 1)
         node.persistAll()
         node.forgetEffects()
         for index in [3, 4] as [UInt64] { node.receiveSnapshot(snapshot(index, term: 2, three), from: 1) }
-        #expect(node.installedSnapshots == [])
-        #expect((node.raft.commitIndex, node.raft.appliedIndex) == (LogIndex(4), .zero))
+        XCTAssertEqual(node.installedSnapshots, [])
+        assertEqual((node.raft.commitIndex, node.raft.appliedIndex), (LogIndex(4), .zero), by: ==)
         // The leader gets an acknowledgement.
-        #expect(node.sent(to: 1).allSatisfy { $0 == .appendEntriesResponse(.accepted(match: LogIndex(5)), round: 1) })
-        #expect(!node.sent(to: 1).isEmpty)
+        assertAll(node.sent(to: 1)) { $0 == .appendEntriesResponse(.accepted(match: LogIndex(5)), round: 1) }
+        XCTAssertFalse(node.sent(to: 1).isEmpty)
     }
 
-    @Test func trap38_laterOfTwoSnapshotsWins() throws {
+    func testTrap38_laterOfTwoSnapshotsWins() throws {
         var node = ScriptedNode(3, try recovery(three))
         node.append(after: 1, 1, term: 2, from: 1)
         node.receiveSnapshot(snapshot(20, term: 2, three), from: 1)
         node.receiveSnapshot(snapshot(30, term: 2, three), from: 1)
         node.receiveSnapshot(snapshot(20, term: 2, three), from: 1)
         node.receiveSnapshot(snapshot(30, term: 2, three), from: 1)
-        #expect(node.installedSnapshots == [LogIndex(20), LogIndex(30)])
-        #expect(node.persists.compactMap(\.resetPosition?.index) == [LogIndex(20), LogIndex(30)])
+        XCTAssertEqual(node.installedSnapshots, [LogIndex(20), LogIndex(30)])
+        XCTAssertEqual(node.persists.compactMap(\.resetPosition?.index), [LogIndex(20), LogIndex(30)])
         node.persistAll()
-        #expect(node.raft.durableIndex == LogIndex(30))
+        XCTAssertEqual(node.raft.durableIndex, LogIndex(30))
     }
 
-    @Test func trap38_installationKeepsTheOrderOfAppliedEntries() throws {
+    func testTrap38_installationKeepsTheOrderOfAppliedEntries() throws {
         var node = ScriptedNode(3, try recovery(three))
         node.append(after: 1, 1, terms: [2, 2], commit: 3, term: 2, from: 1, endTurn: false)
         node.step(.snapshotReceived(from: NodeID(1), snapshot(9, term: 2, three)), endTurn: false)
@@ -125,12 +126,12 @@ struct SnapshotTraps {
             default: nil
             }
         }
-        #expect(order == ["commit 3", "install 9", "commit 10"])
+        XCTAssertEqual(order, ["commit 3", "install 9", "commit 10"])
         // A single request contains the reset and the new entries.
-        #expect(node.persists.map(\.resetPosition?.index) == [LogIndex(9)])
-        #expect(node.persists.map(\.entries) == [LogIndex(10)..<LogIndex(11)])
+        XCTAssertEqual(node.persists.map(\.resetPosition?.index), [LogIndex(9)])
+        XCTAssertEqual(node.persists.map(\.entries), [LogIndex(10)..<LogIndex(11)])
         // A late report of applied entries changes nothing.
         node.step(.applied(through: LogIndex(3)))
-        #expect(node.raft.appliedIndex == LogIndex(9))
+        XCTAssertEqual(node.raft.appliedIndex, LogIndex(9))
     }
 }

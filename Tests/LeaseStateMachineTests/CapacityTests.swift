@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 /// Claims of one lease with different capacities. In these tests, client n makes claim n.
-struct CapacityTests {
+final class CapacityTests: XCTestCase {
     private static let (reader, writer) = (Limits.shared, UInt32(1))
 
     /// A log in which claims with these capacities have asked for the lease "a" in turn.
@@ -16,106 +17,120 @@ struct CapacityTests {
 
     private func holders(_ log: TestLog) -> [UInt64] { log.machine.lease(named: "a").holders.map(\.claimID.rawValue) }
 
-    @Test func waitingWriterHoldsBackLaterReaders() {
+    func testWaitingWriterHoldsBackLaterReaders() {
         var log = log([Self.reader, Self.reader, Self.writer, Self.reader, Self.reader])
-        #expect(holders(log) == [1, 2])
-        #expect(
-            log.acquireWithOptions("a", 6, capacity: Self.reader, wait: .none)
-                == held("a", 1, .seconds(10), holder: "h1", waiter: "h3"))
+        XCTAssertEqual(holders(log), [1, 2])
+        XCTAssertEqual(
+            log.acquireWithOptions("a", 6, capacity: Self.reader, wait: .none),
+            held("a", 1, .seconds(10), holder: "h1", waiter: "h3"))
         log.release(1, 1)
-        #expect(holders(log) == [2])
+        XCTAssertEqual(holders(log), [2])
         log.release(2, 2)
         log.pulse()
-        #expect(holders(log) == [3])
+        XCTAssertEqual(holders(log), [3])
         log.release(3, 3)
-        #expect(holders(log) == [4], "each grant needs its own token")
+        XCTAssertEqual(holders(log), [4], "each grant needs its own token")
         log.pulse()
-        #expect(holders(log) == [4, 5] && log.violations == [])
+        XCTAssertEqual(holders(log), [4, 5])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func readersFollowWhenAWriterLeavesTheQueue() {
+    func testReadersFollowWhenAWriterLeavesTheQueue() {
         var released = log([Self.reader, Self.writer, Self.reader])
         released.release(2, 2)
-        #expect(holders(released) == [1, 3] && released.violations == [])
+        XCTAssertEqual(holders(released), [1, 3])
+        XCTAssertEqual(released.violations, [])
 
         var timedOut = log([Self.reader])
         timedOut.acquireWithOptions("a", 2, wait: .upTo(.seconds(1)))
         timedOut.acquireWithOptions("a", 3, capacity: Self.reader)
         timedOut.pulse(after: .seconds(1))
-        #expect(holders(timedOut) == [1, 3] && timedOut.violations == [])
+        XCTAssertEqual(holders(timedOut), [1, 3])
+        XCTAssertEqual(timedOut.violations, [])
     }
 
-    @Test func semaphoreGrowsWhenItsLastSmallHolderHasLeft() {
+    func testSemaphoreGrowsWhenItsLastSmallHolderHasLeft() {
         var log = log([2, 4, 4, 4, 4, 4])
-        #expect(holders(log) == [1, 2] && log.machine.lease(named: "a").capacity == 2)
+        XCTAssertEqual(holders(log), [1, 2])
+        XCTAssertEqual(log.machine.lease(named: "a").capacity, 2)
         log.release(1, 1)
         for _ in 0..<4 { log.pulse() }
-        #expect(holders(log) == [2, 3, 4, 5] && log.machine.lease(named: "a").capacity == 4)
-        #expect(log.violations == [])
+        XCTAssertEqual(holders(log), [2, 3, 4, 5])
+        XCTAssertEqual(log.machine.lease(named: "a").capacity, 4)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func semaphoreShrinksWithoutEndingAHolder() {
+    func testSemaphoreShrinksWithoutEndingAHolder() {
         var log = log([3, 3, 3, 2, 3])
         log.release(1, 1)
-        #expect(holders(log) == [2, 3])
+        XCTAssertEqual(holders(log), [2, 3])
         log.release(2, 2)
         log.pulse()
-        #expect(holders(log) == [3, 4] && log.machine.lease(named: "a").holders.map(\.capacity) == [3, 2])
-        #expect(log.violations == [])
+        XCTAssertEqual(holders(log), [3, 4])
+        XCTAssertEqual(log.machine.lease(named: "a").holders.map(\.capacity), [3, 2])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test(arguments: [(writer, reader), (reader, writer), (2, 1)])
-    func lockDelayKeepsTheCapacityOfItsClaim(ended: UInt32, waiting: UInt32) {
-        var log = TestLog()
-        log.acquireWithOptions("a", 1, capacity: ended, lockDelay: .seconds(5))
-        log.acquireWithOptions("a", 2, capacity: waiting, ttl: .seconds(60))
-        log.pulse(after: .seconds(14))
-        #expect(holders(log) == [])
-        log.pulse(after: .seconds(1))
-        #expect(holders(log) == [2] && log.violations == [])
-    }
-
-    @Test func newReaderDoesNotEndTheLockDelayOfAnother() {
-        var log = TestLog()
-        log.acquireWithOptions("a", 1, capacity: Self.reader, lockDelay: .seconds(5))
-        log.pulse(after: .seconds(10))
-        #expect(log.acquireWithOptions("a", 3, capacity: Self.reader) == granted(3))
-        log.release(3, 3)
-        #expect(log.acquireWithOptions("a", 5) == queued(5, at: 1))
-        #expect(log.machine.suggestedQuarantine == .seconds(15) && log.violations == [])
-    }
-
-    @Test(arguments: [writer, 5, reader])
-    func membersOfAServiceDoNotMixWithOtherClaims(capacity: UInt32) {
-        for (first, second) in [(Limits.unlimited, capacity), (capacity, Limits.unlimited)] {
-            var log = log([first])
-            #expect(log.acquireWithOptions("a", 2, capacity: second) == .refused(.capacityMismatch))
+    func testLockDelayKeepsTheCapacityOfItsClaim() {
+        let cases: [(ended: UInt32, waiting: UInt32)] = [
+            (Self.writer, Self.reader), (Self.reader, Self.writer), (2, 1),
+        ]
+        forEachCase(cases) { ended, waiting in
+            var log = TestLog()
+            log.acquireWithOptions("a", 1, capacity: ended, lockDelay: .seconds(5))
+            log.acquireWithOptions("a", 2, capacity: waiting, ttl: .seconds(60))
+            log.pulse(after: .seconds(14))
+            XCTAssertEqual(holders(log), [])
+            log.pulse(after: .seconds(1))
+            XCTAssertEqual(holders(log), [2])
+            XCTAssertEqual(log.violations, [])
         }
     }
 
-    @Test func transferObeysTheCapacityOfItsRecipient() {
+    func testNewReaderDoesNotEndTheLockDelayOfAnother() {
+        var log = TestLog()
+        log.acquireWithOptions("a", 1, capacity: Self.reader, lockDelay: .seconds(5))
+        log.pulse(after: .seconds(10))
+        XCTAssertEqual(log.acquireWithOptions("a", 3, capacity: Self.reader), granted(3))
+        log.release(3, 3)
+        XCTAssertEqual(log.acquireWithOptions("a", 5), queued(5, at: 1))
+        XCTAssertEqual(log.machine.suggestedQuarantine, .seconds(15))
+        XCTAssertEqual(log.violations, [])
+    }
+
+    func testMembersOfAServiceDoNotMixWithOtherClaims() {
+        forEachCase([Self.writer, 5, Self.reader]) { (capacity: UInt32) in
+            for (first, second) in [(Limits.unlimited, capacity), (capacity, Limits.unlimited)] {
+                var log = log([first])
+                XCTAssertEqual(log.acquireWithOptions("a", 2, capacity: second), .refused(.capacityMismatch))
+            }
+        }
+    }
+
+    func testTransferObeysTheCapacityOfItsRecipient() {
         var log = log([Self.reader, Self.reader, Self.writer])
-        #expect(log.transfer(1, to: 3, 1) == .refused(.transferBlocked))
+        XCTAssertEqual(log.transfer(1, to: 3, 1), .refused(.transferBlocked))
         log.release(2, 2)
-        #expect(log.transfer(1, to: 3, 1) == .transferred(to: ClaimID(3), token: FencingToken(6)))
-        #expect(log.violations == [])
+        XCTAssertEqual(log.transfer(1, to: 3, 1), .transferred(to: ClaimID(3), token: FencingToken(6)))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func transferNeverOvertakesASmallerCapacity() {
+    func testTransferNeverOvertakesASmallerCapacity() {
         var log = log([Self.writer, Self.reader, Self.writer, Self.reader, Self.writer])
-        #expect(log.transfer(1, to: 4, 1) == .refused(.transferBlocked))
-        #expect(log.transfer(1, to: 5, 1) == .transferred(to: ClaimID(5), token: FencingToken(7)))
-        #expect(log.violations == [])
+        XCTAssertEqual(log.transfer(1, to: 4, 1), .refused(.transferBlocked))
+        XCTAssertEqual(log.transfer(1, to: 5, 1), .transferred(to: ClaimID(5), token: FencingToken(7)))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func transferToAReaderAdmitsTheReadersBeforeIt() {
+    func testTransferToAReaderAdmitsTheReadersBeforeIt() {
         var log = log([Self.writer, Self.reader, Self.reader])
         log.transfer(1, to: 3, 1)
         log.pulse()
-        #expect(holders(log) == [2, 3] && log.violations == [])
+        XCTAssertEqual(holders(log), [2, 3])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func onlyAnExclusiveHolderWritesTheRecordWithoutItsVersion() {
+    func testOnlyAnExclusiveHolderWritesTheRecordWithoutItsVersion() {
         var log = log([Self.reader, Self.writer])
         func write(as claim: UInt64) -> Outcome? {
             log.apply(
@@ -123,16 +138,16 @@ struct CapacityTests {
                     log.header(claim), .writeRecord(RecordWrite(name: "a", content: [1], claim: .keep(ClaimID(claim)))))
             )
         }
-        #expect(write(as: 1) == .refused(.versionRequired))
+        XCTAssertEqual(write(as: 1), .refused(.versionRequired))
         log.release(1, 1)
-        #expect(write(as: 2) == .recordWritten(version: 5, claim: ClaimID(2), holding(4)))
+        XCTAssertEqual(write(as: 2), .recordWritten(version: 5, claim: ClaimID(2), holding(4)))
     }
 
-    @Test func checkAndQueueReportTheCapacityOfEachClaim() {
+    func testCheckAndQueueReportTheCapacityOfEachClaim() {
         let (log, name) = (log([Self.reader, 2, 7]), Array("a".utf8))
         let validity = log.machine.validity(of: FencingToken(1), ofLeaseNamed: name.span.bytes)
         let queue = log.machine.queue(ofLeaseNamed: name.span.bytes)
-        #expect(validity == .current(validFor: .seconds(10), capacity: Self.reader))
-        #expect(queue.waiters.map(\.capacity) == [7])
+        XCTAssertEqual(validity, .current(validFor: .seconds(10), capacity: Self.reader))
+        XCTAssertEqual(queue.waiters.map(\.capacity), [7])
     }
 }

@@ -1,37 +1,38 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
-struct MachineCodecTests {
-    @Test func commandsRoundTrip() throws {
+final class MachineCodecTests: XCTestCase {
+    func testCommandsRoundTrip() throws {
         for command in Fixtures.commands {
-            #expect(try Command(decoding: command.bytes.span.bytes) == command)
+            XCTAssertEqual(try Command(decoding: command.bytes.span.bytes), command)
         }
     }
 
-    @Test func outcomesRoundTrip() throws {
+    func testOutcomesRoundTrip() throws {
         var statuses: [ClaimStatus] = []
         for outcome in Fixtures.outcomes {
             let all = Fixtures.statuses
             var bytes: [UInt8] = []
             outcome.encode(statuses: all.span, into: &bytes)
             var reader = ByteReader(bytes.span.bytes)
-            #expect(try Outcome(decoding: &reader, statuses: &statuses) == outcome)
+            XCTAssertEqual(try Outcome(decoding: &reader, statuses: &statuses), outcome)
             try reader.expectEnd()
-            #expect(statuses == (outcome == .renewed ? Fixtures.statuses : []))
+            XCTAssertEqual(statuses, (outcome == .renewed ? Fixtures.statuses : []))
         }
     }
 
-    @Test func pagesRoundTrip() throws {
+    func testPagesRoundTrip() throws {
         var bytes: [UInt8] = []
         Fixtures.page.encode(into: &bytes)
         var reader = ByteReader(bytes.span.bytes)
-        #expect(try LeaseViewPage(decoding: &reader) == Fixtures.page)
+        XCTAssertEqual(try LeaseViewPage(decoding: &reader), Fixtures.page)
         try reader.expectEnd()
     }
 
-    @Test func directEncodingOfAViewMatchesItsValue() throws {
+    func testDirectEncodingOfAViewMatchesItsValue() throws {
         var log = TestLog()
         log.acquire("a/b", holder: "é", value: [1, 2])
         log.acquire("gone", ttl: .seconds(1))
@@ -42,15 +43,17 @@ struct MachineCodecTests {
             var byValue: [UInt8] = []
             log.machine.encodeLease(named: Array(name.utf8).span.bytes, into: &inPlace)
             log.machine.lease(named: name).encode(into: &byValue)
-            #expect(inPlace == byValue)
+            XCTAssertEqual(inPlace, byValue)
         }
-        let holder = try #require(log.machine.lease(named: "a/b").holders.first)
-        #expect(holder.claimID == ClaimID(1) && holder.label == "é" && holder.value == [1, 2])
-        #expect(holder.remaining == holder.ttl - .seconds(2))
-        #expect(log.machine.lease(named: "gone").holders.isEmpty)
+        let holder = try XCTUnwrap(log.machine.lease(named: "a/b").holders.first)
+        XCTAssertEqual(holder.claimID, ClaimID(1))
+        XCTAssertEqual(holder.label, "é")
+        XCTAssertEqual(holder.value, [1, 2])
+        XCTAssertEqual(holder.remaining, holder.ttl - .seconds(2))
+        assertEmpty(log.machine.lease(named: "gone").holders)
     }
 
-    @Test func partOfACombinedRenewalIsACompleteOutcome() throws {
+    func testPartOfACombinedRenewalIsACompleteOutcome() throws {
         var log = TestLog()
         for name in ["a", "b", "c"] { log.acquire(name) }
         log.renew(1, 2, 3)
@@ -58,24 +61,24 @@ struct MachineCodecTests {
         log.output.encodeRenewal(of: 1..<3, into: &bytes)
         var statuses: [ClaimStatus] = []
         var reader = ByteReader(bytes.span.bytes)
-        #expect(try Outcome(decoding: &reader, statuses: &statuses) == .renewed)
-        #expect(statuses == Array(log.output.statuses[1...]))
+        XCTAssertEqual(try Outcome(decoding: &reader, statuses: &statuses), .renewed)
+        XCTAssertEqual(statuses, Array(log.output.statuses[1...]))
     }
 
-    @Test func truncatedAndOverlongCommandsThrow() {
+    func testTruncatedAndOverlongCommandsThrow() {
         for command in Fixtures.commands {
             let bytes = command.bytes
             for count in 0..<bytes.count {
                 let cut = Array(bytes.prefix(count))
-                #expect(throws: ByteDecodingError.truncated) { try Command(decoding: cut.span.bytes) }
+                assertThrows(ByteDecodingError.truncated) { try Command(decoding: cut.span.bytes) }
             }
-            #expect(throws: ByteDecodingError.trailingBytes) { try Command(decoding: (bytes + [0]).span.bytes) }
+            assertThrows(ByteDecodingError.trailingBytes) { try Command(decoding: (bytes + [0]).span.bytes) }
         }
     }
 }
 
 /// Arbitrary bytes never trap, and never violate an invariant.
-struct MutatedBytesTests {
+final class MutatedBytesTests: XCTestCase {
     #if DEBUG
     private static let frames = 8_000
     #else
@@ -98,7 +101,7 @@ struct MutatedBytesTests {
         return bytes
     }
 
-    @Test func mutatedCommandsNeverTrapOrViolateInvariants() {
+    func testMutatedCommandsNeverTrapOrViolateInvariants() {
         var random = RandomSource(seed: 24)
         var settings = Settings.initial
         settings.expirationsPerEntry = 3
@@ -126,12 +129,15 @@ struct MutatedBytesTests {
                 try? second.apply(bytes.span.bytes, at: stamp, into: &output)
             }
             if first.digest != second.digest {
-                Issue.record("digests differ at entry \(index)")
+                XCTFail("digests differ at entry \(index)")
                 return
             }
-            if index.isMultiple(of: 20_000) { #expect(first.violations() == []) }
+            if index.isMultiple(of: 20_000) { XCTAssertEqual(first.violations(), []) }
         }
-        #expect(understood > Self.frames / 4 && unknown > 0 && malformed > 0 && granted > 0)
+        XCTAssertGreaterThan(understood, Self.frames / 4)
+        XCTAssertGreaterThan(unknown, 0)
+        XCTAssertGreaterThan(malformed, 0)
+        XCTAssertGreaterThan(granted, 0)
     }
 
     private static func command(_ index: UInt64, _ now: LogTime, _ random: inout RandomSource) -> Command {
@@ -151,7 +157,7 @@ struct MutatedBytesTests {
         }
     }
 
-    @Test func decodingMutatedOutcomesNeverTraps() {
+    func testDecodingMutatedOutcomesNeverTraps() {
         var random = RandomSource(seed: 25)
         var answers: [[UInt8]] = Fixtures.outcomes.map { outcome in
             let all = Fixtures.statuses
@@ -181,6 +187,7 @@ struct MutatedBytesTests {
                 read += 1
             } catch { failed += 1 }
         }
-        #expect(read > 0 && failed > 0)
+        XCTAssertGreaterThan(read, 0)
+        XCTAssertGreaterThan(failed, 0)
     }
 }

@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 /// Work that needs to succeed only once for each occurrence, whichever client does it.
-struct CompletionTests {
+final class CompletionTests: XCTestCase {
     private static let monday = JobRequest("monday")
 
     private func done(_ claim: UInt64, token: UInt64? = nil, by holder: String) -> Completion {
@@ -15,48 +16,50 @@ struct CompletionTests {
         )
     }
 
-    @Test func successSatisfiesCurrentWaitersAndLaterAcquires() {
+    func testSuccessSatisfiesCurrentWaitersAndLaterAcquires() {
         var log = TestLog()
-        #expect(log.acquireWithOptions("a", 1, job: Self.monday) == granted(1))
-        #expect(log.acquireWithOptions("a", 2, job: Self.monday) == queued(2, at: 1))
-        #expect(log.acquireWithOptions("a", 3, job: Self.monday) == queued(3, at: 2))
-        #expect(log.complete(1, 1) == .released(claim: ClaimID(1), .released))
+        XCTAssertEqual(log.acquireWithOptions("a", 1, job: Self.monday), granted(1))
+        XCTAssertEqual(log.acquireWithOptions("a", 2, job: Self.monday), queued(2, at: 1))
+        XCTAssertEqual(log.acquireWithOptions("a", 3, job: Self.monday), queued(3, at: 2))
+        XCTAssertEqual(log.complete(1, 1), .released(claim: ClaimID(1), .released))
         // One entry ends the claim and its waiters, so nobody is granted the lease in between.
-        #expect(log.events == ["released a 1", "cancelled a 2", "cancelled a 3"])
-        #expect(log.renew(2) == [.ended(.cancelled, note: .alreadyDone(done(1, by: "h1")))])
-        #expect(log.acquireWithOptions("a", 4, job: Self.monday) == .refused(.alreadyDone(done(1, by: "h1"))))
-        #expect(log.machine.leaseCount == 0 && log.machine.history(of: "a").map(\.note) == [.succeeded])
-        #expect(log.violations == [])
+        XCTAssertEqual(log.events, ["released a 1", "cancelled a 2", "cancelled a 3"])
+        XCTAssertEqual(log.renew(2), [.ended(.cancelled, note: .alreadyDone(done(1, by: "h1")))])
+        XCTAssertEqual(log.acquireWithOptions("a", 4, job: Self.monday), .refused(.alreadyDone(done(1, by: "h1"))))
+        XCTAssertEqual(log.machine.leaseCount, 0)
+        XCTAssertEqual(log.machine.history(of: "a").map(\.note), [.succeeded])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func failedWorkIsRepeatedByTheNextHolder() {
+    func testFailedWorkIsRepeatedByTheNextHolder() {
         var log = TestLog()
         log.acquireWithOptions("a", 1, job: Self.monday)
         log.acquireWithOptions("a", 2, ttl: .seconds(60), job: Self.monday)
         log.acquireWithOptions("a", 3, ttl: .seconds(60), job: Self.monday)
         log.release(1, 1)
-        #expect(log.events == ["released a 1", "granted a 2"])
+        XCTAssertEqual(log.events, ["released a 1", "granted a 2"])
         log.pulse(after: .seconds(60))
-        #expect(log.events.contains("expired a 2"))
+        assertContains(log.events, "expired a 2")
         // Its work may have overlapped with that of the next holder.
-        #expect(log.complete(2, 2) == .released(claim: ClaimID(2), .expired))
-        #expect(log.machine.completion(of: "a") == nil)
-        #expect(log.acquireWithOptions("a", 4, job: Self.monday) != nil && log.violations == [])
+        XCTAssertEqual(log.complete(2, 2), .released(claim: ClaimID(2), .expired))
+        XCTAssertNil(log.machine.completion(of: "a"))
+        XCTAssertNotNil(log.acquireWithOptions("a", 4, job: Self.monday))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func successEndsOnlyTheWaitersOfItsOccurrence() {
+    func testSuccessEndsOnlyTheWaitersOfItsOccurrence() {
         var log = TestLog()
         for day in ["monday", "tuesday", "monday", "tuesday"] { log.acquireWithOptions("a", 1, job: JobRequest(day)) }
         log.complete(1, 1)
-        #expect(log.events == ["released a 1", "cancelled a 3", "granted a 2"])
+        XCTAssertEqual(log.events, ["released a 1", "cancelled a 3", "granted a 2"])
         log.complete(2, 1)
-        #expect(log.events == ["released a 2", "cancelled a 4"])
+        XCTAssertEqual(log.events, ["released a 2", "cancelled a 4"])
         log.pulse(after: .seconds(400 * 86_400))
-        #expect(log.acquireWithOptions("a", 2, job: Self.monday) == .refused(.alreadyDone(done(1, by: "h1"))))
-        #expect(log.violations == [])
+        XCTAssertEqual(log.acquireWithOptions("a", 2, job: Self.monday), .refused(.alreadyDone(done(1, by: "h1"))))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func failedAndExpiredRunsUseUpTheAttemptsOfTheirOccurrence() throws {
+    func testFailedAndExpiredRunsUseUpTheAttemptsOfTheirOccurrence() throws {
         var log = TestLog()
         let (limited, attempts) = (JobRequest("monday", maxAttempts: 2), FailedAttempts("monday", count: 2))
         for _ in 1...2 { log.acquireWithOptions("a", 1, job: limited) }
@@ -66,49 +69,54 @@ struct CompletionTests {
         log.release(1, 1)
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         log.pulse(after: .seconds(10))
-        #expect(log.events == ["expired a 2", "cancelled a 3", "granted a 4"])
-        #expect(log.renew(3) == [.ended(.cancelled, note: .attemptsExhausted(attempts))])
-        #expect(log.acquireWithOptions("a", 2, job: limited) == .refused(.attemptsExhausted(attempts)))
-        #expect(log.transfer(4, to: 5, 1) == .refused(.notWaiting))
+        XCTAssertEqual(log.events, ["expired a 2", "cancelled a 3", "granted a 4"])
+        XCTAssertEqual(log.renew(3), [.ended(.cancelled, note: .attemptsExhausted(attempts))])
+        XCTAssertEqual(log.acquireWithOptions("a", 2, job: limited), .refused(.attemptsExhausted(attempts)))
+        XCTAssertEqual(log.transfer(4, to: 5, 1), .refused(.notWaiting))
         log.release(4, 1)
-        #expect(log.events == ["released a 4", "granted a 6"] && log.violations == [])
+        XCTAssertEqual(log.events, ["released a 4", "granted a 6"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func oneEntryEndsALimitedNumberOfWaitersWithoutAttempts() {
+    func testOneEntryEndsALimitedNumberOfWaitersWithoutAttempts() {
         var settings = Settings.initial
         settings.expirationsPerEntry = 2
         var log = TestLog(settings: settings)
         for _ in 1...4 { log.acquireWithOptions("a", 1, job: JobRequest("monday", maxAttempts: 1)) }
         log.release(1, 1)
-        #expect(log.events == ["released a 1", "cancelled a 2", "cancelled a 3"])
+        XCTAssertEqual(log.events, ["released a 1", "cancelled a 2", "cancelled a 3"])
         log.pulse(after: .zero)
-        #expect(log.events == ["cancelled a 4"] && log.machine.leaseCount == 0 && log.violations == [])
+        XCTAssertEqual(log.events, ["cancelled a 4"])
+        XCTAssertEqual(log.machine.leaseCount, 0)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func acquireWithoutAnOccurrenceIgnoresSuccesses() {
+    func testAcquireWithoutAnOccurrenceIgnoresSuccesses() {
         var log = TestLog()
         log.acquireWithOptions("a", 1, job: Self.monday)
         log.acquireWithOptions("a", 2)
         log.complete(1, 1)
-        #expect(log.events == ["released a 1", "granted a 2"])
-        #expect(log.complete(2, 2) == .released(claim: ClaimID(2), .released))
-        #expect(log.machine.completion(of: "a") == done(1, by: "h1"))
-        #expect(log.violations == [])
+        XCTAssertEqual(log.events, ["released a 1", "granted a 2"])
+        XCTAssertEqual(log.complete(2, 2), .released(claim: ClaimID(2), .released))
+        XCTAssertEqual(log.machine.completion(of: "a"), done(1, by: "h1"))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func retriedCompletionGetsTheFirstOutcome() {
+    func testRetriedCompletionGetsTheFirstOutcome() {
         var log = TestLog()
         log.acquireWithOptions("a", 1, job: Self.monday)
         let command = Command(log.header(1), .complete(ClaimReference(id: ClaimID(1), name: "a")))
         let first = log.apply(command)
         let digest = log.machine.completion(of: "a")
-        #expect(log.apply(command) == first && log.machine.completion(of: "a") == digest)
+        XCTAssertEqual(log.apply(command), first)
+        XCTAssertEqual(log.machine.completion(of: "a"), digest)
         // A release after a failure is a different command, so it cannot reuse the request ID.
         guard case .complete(let claim) = command.operation else { return }
-        #expect(log.apply(Command(command.header, .release(claim))) == .refused(.requestReused) && log.violations == [])
+        XCTAssertEqual(log.apply(Command(command.header, .release(claim))), .refused(.requestReused))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func snapshotPreservesOccurrencesAndSuccesses() throws {
+    func testSnapshotPreservesOccurrencesAndSuccesses() throws {
         var log = TestLog()
         log.acquireWithOptions("a", 1, job: Self.monday)
         log.complete(1, 1)
@@ -117,107 +125,115 @@ struct CompletionTests {
         log.acquireWithOptions("b", 3, job: JobRequest("1", period: .seconds(60)))
         let bytes = log.machine.snapshotBytes(chunkBytes: 64)
         let loaded = try StateMachine(snapshot: bytes)
-        #expect(loaded.violations() == [] && loaded.digest == log.machine.digest)
-        #expect(loaded.snapshotBytes(chunkBytes: 64) == bytes)
+        XCTAssertEqual(loaded.violations(), [])
+        XCTAssertEqual(loaded.digest, log.machine.digest)
+        XCTAssertEqual(loaded.snapshotBytes(chunkBytes: 64), bytes)
         log.machine = loaded
         log.complete(3, 2)
-        #expect(log.events == ["released b 3", "cancelled b 4"])
-        #expect(log.acquireWithOptions("a", 4, job: Self.monday) == .refused(.alreadyDone(done(1, by: "h1"))))
-        #expect(log.violations == [])
+        XCTAssertEqual(log.events, ["released b 3", "cancelled b 4"])
+        XCTAssertEqual(log.acquireWithOptions("a", 4, job: Self.monday), .refused(.alreadyDone(done(1, by: "h1"))))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func jobIsLimitedAndRequiresCapacityOne() {
+    func testJobIsLimitedAndRequiresCapacityOne() {
         var log = TestLog()
         let (longest, year) = (String(repeating: "x", count: 64), Nanoseconds.seconds(366 * 86_400))
         let invalid = [
             JobRequest(""), JobRequest("\n"), JobRequest(longest + "x"), JobRequest("x", period: .seconds(59)),
             JobRequest("x", period: year + .seconds(1)),
         ]
-        for job in invalid { #expect(log.acquireWithOptions("a", 1, job: job) == .refused(.malformed)) }
-        #expect(log.acquireWithOptions("a", 1, capacity: 2, job: Self.monday) == .refused(.malformed))
-        #expect(log.acquireWithOptions("a", 1, job: JobRequest(longest, period: year)) == granted(7))
-        #expect(log.violations == [])
+        for job in invalid { XCTAssertEqual(log.acquireWithOptions("a", 1, job: job), .refused(.malformed)) }
+        XCTAssertEqual(log.acquireWithOptions("a", 1, capacity: 2, job: Self.monday), .refused(.malformed))
+        XCTAssertEqual(log.acquireWithOptions("a", 1, job: JobRequest(longest, period: year)), granted(7))
+        XCTAssertEqual(log.violations, [])
     }
 }
 
 /// The quarantine after a restore.
-struct QuarantineTests {
+final class QuarantineTests: XCTestCase {
     private func log() -> TestLog {
         var log = TestLog()
         log.pulse(after: .zero)
         return log
     }
 
-    @Test func longHoldTimeIsForgottenAfterTwoWindows() {
+    func testLongHoldTimeIsForgottenAfterTwoWindows() {
         var log = TestLog()
         log.acquire("old", ttl: .seconds(86_400))
         log.pulse(after: .seconds(31 * 86_400))
         log.acquire("new", 30, ttl: .seconds(20))
-        #expect(log.machine.suggestedQuarantine == .seconds(86_400))
+        XCTAssertEqual(log.machine.suggestedQuarantine, .seconds(86_400))
         log.pulse(after: .seconds(31 * 86_400))
         log.acquire("newer", 31, ttl: .seconds(7))
-        #expect(log.machine.suggestedQuarantine == .seconds(20) && log.violations == [])
+        XCTAssertEqual(log.machine.suggestedQuarantine, .seconds(20))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func suggestedQuarantineCoversTTLLockDelayAndGracePeriod() {
+    func testSuggestedQuarantineCoversTTLLockDelayAndGracePeriod() {
         var log = log()
-        #expect(log.machine.suggestedQuarantine == .zero)
+        XCTAssertEqual(log.machine.suggestedQuarantine, .zero)
         log.acquireWithOptions("a", 1, ttl: .seconds(30))
-        #expect(log.machine.suggestedQuarantine == .seconds(30))
+        XCTAssertEqual(log.machine.suggestedQuarantine, .seconds(30))
         log.acquireWithOptions("b", 2, ttl: .seconds(20), lockDelay: .seconds(40))
         log.release(log.index, 2)
-        #expect(log.machine.suggestedQuarantine == .seconds(60))
+        XCTAssertEqual(log.machine.suggestedQuarantine, .seconds(60))
         log.forceEnd(2, .afterGrace(.seconds(90)))
-        #expect(log.machine.suggestedQuarantine == .seconds(90) && log.violations == [])
+        XCTAssertEqual(log.machine.suggestedQuarantine, .seconds(90))
+        XCTAssertEqual(log.violations, [])
     }
 
     /// A service that expects its members back for an hour has no resource that two clients could use at once.
-    @Test func suggestedQuarantineIgnoresLockDelaysOfUnlimitedLeases() throws {
+    func testSuggestedQuarantineIgnoresLockDelaysOfUnlimitedLeases() throws {
         var log = log()
         log.acquireWithOptions("service", 1, capacity: Limits.unlimited, ttl: .seconds(10), lockDelay: .seconds(3_600))
-        #expect(log.machine.suggestedQuarantine == .seconds(10) && log.violations == [])
+        XCTAssertEqual(log.machine.suggestedQuarantine, .seconds(10))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test(arguments: [false, true]) func rivalHoldsTheQuarantineOrRestartsIt(restarts: Bool) throws {
-        var log = log()
-        log.index = try log.machine.restore(at: .zero, quarantine: .seconds(60)).rawValue
-        log.pulse(after: .seconds(70))
-        let hold = Command.Operation.holdQuarantine(restarts: restarts)
-        #expect(log.apply(Command(log.header(3), hold)) == .refused(.malformed), "only a leader proposes it")
-        log.acquireWithOptions("a", 1)
-        let holder = log.index
-        log.acquireWithOptions("a", 2)
-        log.apply(Command(log.header(.max - 1), hold))
-        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
-        let refusal = Outcome.refused(.quarantined(remaining: .seconds(restarts ? 60 : 5)))
-        #expect(
-            log.acquireWithOptions("b", 2) == refusal && log.apply(Command(log.header(3), .endQuarantine)) == refusal)
-        #expect(log.renew(holder) == [holding(holder)] && log.machine.waiterCount == 0)
-        log.pulse(after: .seconds(5))
-        log.apply(Command(log.header(3), .endQuarantine))
-        #expect(log.acquireWithOptions("b", 2) == granted(log.index) && log.violations == [])
+    func testRivalHoldsTheQuarantineOrRestartsIt() {
+        forEachCase([false, true]) { restarts in
+            var log = log()
+            log.index = try log.machine.restore(at: .zero, quarantine: .seconds(60)).rawValue
+            log.pulse(after: .seconds(70))
+            let hold = Command.Operation.holdQuarantine(restarts: restarts)
+            XCTAssertEqual(log.apply(Command(log.header(3), hold)), .refused(.malformed), "only a leader proposes it")
+            log.acquireWithOptions("a", 1)
+            let holder = log.index
+            log.acquireWithOptions("a", 2)
+            log.apply(Command(log.header(.max - 1), hold))
+            log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+            let refusal = Outcome.refused(.quarantined(remaining: .seconds(restarts ? 60 : 5)))
+            XCTAssertEqual(log.acquireWithOptions("b", 2), refusal)
+            XCTAssertEqual(log.apply(Command(log.header(3), .endQuarantine)), refusal)
+            XCTAssertEqual(log.renew(holder), [holding(holder)])
+            XCTAssertEqual(log.machine.waiterCount, 0)
+            log.pulse(after: .seconds(5))
+            log.apply(Command(log.header(3), .endQuarantine))
+            XCTAssertEqual(log.acquireWithOptions("b", 2), granted(log.index))
+            XCTAssertEqual(log.violations, [])
+        }
     }
 
-    @Test func operatorCanEndTheQuarantine() throws {
+    func testOperatorCanEndTheQuarantine() throws {
         var log = log()
         log.acquireWithOptions("a", 1, ttl: .seconds(30))
         log.index = try log.machine.restore(at: .zero, quarantine: .seconds(60)).rawValue
-        #expect(log.machine.quarantineRemaining == .seconds(60))
-        #expect(log.acquireWithOptions("b", 2) == .refused(.quarantined(remaining: .seconds(60))))
+        XCTAssertEqual(log.machine.quarantineRemaining, .seconds(60))
+        XCTAssertEqual(log.acquireWithOptions("b", 2), .refused(.quarantined(remaining: .seconds(60))))
         log.now = .seconds(10)
-        #expect(log.apply(Command(log.header(3), .endQuarantine)) == .quarantineEnded(remaining: .seconds(50)))
-        #expect(log.machine.quarantineRemaining == .zero)
+        XCTAssertEqual(log.apply(Command(log.header(3), .endQuarantine)), .quarantineEnded(remaining: .seconds(50)))
+        XCTAssertEqual(log.machine.quarantineRemaining, .zero)
         // The claims in the backup keep their slots until their deadlines.
-        #expect(log.acquireWithOptions("a", 2, wait: .none) == held("a", 2, .seconds(20), holder: "h1"))
-        #expect(log.acquireWithOptions("b", 2) == granted(log.index))
-        #expect(log.apply(Command(log.header(3), .endQuarantine)) == .quarantineEnded(remaining: .zero))
-        #expect(log.violations == [])
+        XCTAssertEqual(log.acquireWithOptions("a", 2, wait: .none), held("a", 2, .seconds(20), holder: "h1"))
+        XCTAssertEqual(log.acquireWithOptions("b", 2), granted(log.index))
+        XCTAssertEqual(log.apply(Command(log.header(3), .endQuarantine)), .quarantineEnded(remaining: .zero))
+        XCTAssertEqual(log.violations, [])
     }
 
     /// The old cluster continues for a while after the backup, and then stops. The restored cluster grants nothing for
     /// the suggested time. It then grants no lease that a client of the old cluster still relies on, if no client
     /// requested a longer one after the backup.
-    @Test func suggestedQuarantinePreservesExclusion() throws {
+    func testSuggestedQuarantinePreservesExclusion() throws {
         var refusals = 0
         for seed in 1...15 as ClosedRange<UInt64> {
             var random = RandomSource(seed: seed)
@@ -251,12 +267,13 @@ struct QuarantineTests {
                         continue
                     }
                     let believed = old.machine.lease(named: name).holders.map(\.remaining).max() ?? .zero
-                    #expect(new.now - start >= believed, "seed \(seed): \(name), \(end)")
+                    XCTAssertGreaterThanOrEqual(new.now - start, believed, "seed \(seed): \(name), \(end)")
                 }
             }
-            #expect(old.violations == [] && new.violations == [])
+            XCTAssertEqual(old.violations, [])
+            XCTAssertEqual(new.violations, [])
         }
-        #expect(refusals > 0)
+        XCTAssertGreaterThan(refusals, 0)
     }
 }
 

@@ -2,11 +2,11 @@ import Foundation
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
 /// The cost of a single entry must not grow with the size of the state. Each test compares a large state with a small
 /// one.
-struct ComplexityTests {
+final class ComplexityTests: XCTestCase {
     /// The CPU time of this thread, which excludes other tests.
     private func seconds(_ body: () -> Void) -> Double {
         var (start, end) = (timespec(), timespec())
@@ -16,7 +16,7 @@ struct ComplexityTests {
         return Double(end.tv_sec - start.tv_sec) + Double(end.tv_nsec - start.tv_nsec) / 1_000_000_000
     }
 
-    @Test func massExpirationDoesNotScanEarlierLockDelays() {
+    func testMassExpirationDoesNotScanEarlierLockDelays() {
         var log = TestLog()
         let count: UInt64 = 4_000
         for member in 1...2 * count {
@@ -28,15 +28,16 @@ struct ComplexityTests {
         // The claims with higher IDs expire first, so the others belong in front of them.
         log.now = .seconds(1)
         let first = seconds { log.applyAlone(Command(log.header(), .release(claim))) }
-        #expect(log.output.events.count == Int(count))
+        XCTAssertEqual(log.output.events.count, Int(count))
         log.now = .seconds(101)
         let second = seconds { log.applyAlone(Command(log.header(), .release(claim))) }
-        #expect(log.output.events.count == Int(count) && log.machine.claimCount == 0)
-        #expect(second < 5 * first, "\(second) s, but \(first) s without earlier lock-delays")
+        XCTAssertEqual(log.output.events.count, Int(count))
+        XCTAssertEqual(log.machine.claimCount, 0)
+        XCTAssertLessThan(second, 5 * first, "\(second) s, but \(first) s without earlier lock-delays")
     }
 
     /// A service of the maximum size fails completely. Each returning member replaces a missing one.
-    @Test func returningMemberDoesNotScanAllMissingOnes() {
+    func testReturningMemberDoesNotScanAllMissingOnes() {
         func newcomers(_ count: UInt64) -> Double {
             var log = TestLog()
             let limit = SettingChange(.claimsPerLease, count)
@@ -44,19 +45,19 @@ struct ComplexityTests {
             for member in 1...count { log.join("s", member, ttl: .seconds(1), lockDelay: .seconds(1_000)) }
             log.now = .seconds(2)
             log.join("s", count + 1, ttl: .seconds(60))
-            #expect(log.machine.claimCount == 1)
+            XCTAssertEqual(log.machine.claimCount, 1)
             let time = seconds {
                 for member in 1...200 as ClosedRange<UInt64> { log.join("s", count + 1 + member, ttl: .seconds(60)) }
             }
-            #expect(log.machine.claimCount == 201)
+            XCTAssertEqual(log.machine.claimCount, 201)
             return time
         }
         _ = newcomers(400)
         let (few, many) = (newcomers(400), newcomers(5_000))
-        #expect(many < 5 * few, "\(many) s, but \(few) s in a small service")
+        XCTAssertLessThan(many, 5 * few, "\(many) s, but \(few) s in a small service")
     }
 
-    @Test func cancelDoesNotScanAllClaimsOfItsLease() {
+    func testCancelDoesNotScanAllClaimsOfItsLease() {
         var log = TestLog()
         for member in 1...8_000 as ClosedRange<UInt64> { log.join("many", member, ttl: .seconds(60)) }
         log.join("few", 9_000, ttl: .seconds(60))
@@ -70,8 +71,8 @@ struct ComplexityTests {
         }
         _ = cancel("few")
         let (few, many) = (cancel("few"), cancel("many"))
-        #expect(log.output.outcome == .cancelled(.remembered))
-        #expect(many < 5 * few, "\(many) s, but \(few) s with a single claim")
+        XCTAssertEqual(log.output.outcome, .cancelled(.remembered))
+        XCTAssertLessThan(many, 5 * few, "\(many) s, but \(few) s with a single claim")
     }
 }
 

@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 /// Past tenures, the validity of tokens, and quotas.
-struct HistoryAndQuotaTests {
+final class HistoryAndQuotaTests: XCTestCase {
     private func history(_ log: TestLog, _ name: String) -> [TenureView] {
         let bytes = Array(name.utf8)
         return log.machine.history(ofLeaseNamed: bytes.span.bytes)
@@ -15,7 +16,7 @@ struct HistoryAndQuotaTests {
         return log.machine.validity(of: FencingToken(token), ofLeaseNamed: bytes.span.bytes)
     }
 
-    @Test func historyContainsTheLastTenuresWithTheirActualEnds() throws {
+    func testHistoryContainsTheLastTenuresWithTheirActualEnds() throws {
         var log = TestLog()
         log.acquireWithOptions("a", 1)
         log.acquireWithOptions("a", 2, ttl: .seconds(60))
@@ -23,27 +24,31 @@ struct HistoryAndQuotaTests {
         log.pulse(after: .seconds(12))
         log.forceEnd(2, .now)
         let past = history(log, "a")
-        #expect(
-            past.map(\.claimID) == [ClaimID(2), ClaimID(1)] && past.map(\.token) == [FencingToken(3), FencingToken(1)])
-        #expect(past.map(\.reason) == [.revoked, .expired] && past.map(\.holder) == ["h2", "h1"])
+        XCTAssertEqual(past.map(\.claimID), [ClaimID(2), ClaimID(1)])
+        XCTAssertEqual(past.map(\.token), [FencingToken(3), FencingToken(1)])
+        XCTAssertEqual(past.map(\.reason), [.revoked, .expired])
+        XCTAssertEqual(past.map(\.holder), ["h2", "h1"])
         let (deadline, pulse) = (LogTime(10_000_000_000), LogTime(12_000_000_000))
-        #expect(past[1].logTimes == LogTime.zero..<deadline)
-        #expect(past[0].logTimes == pulse..<pulse)
-        #expect(past[0].note == EndNote(by: "ops", note: "why") && past[1].note == nil)
+        XCTAssertEqual(past[1].logTimes, LogTime.zero..<deadline)
+        XCTAssertEqual(past[0].logTimes, pulse..<pulse)
+        XCTAssertEqual(past[0].note, EndNote(by: "ops", note: "why"))
+        XCTAssertNil(past[1].note)
         // The lease is gone, but its history remains, also in a snapshot.
-        #expect(log.machine.leaseCount == 0)
+        XCTAssertEqual(log.machine.leaseCount, 0)
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
-        #expect(history(log, "a") == past && history(log, "b") == [])
+        XCTAssertEqual(history(log, "a"), past)
+        XCTAssertEqual(history(log, "b"), [])
         var bytes: [UInt8] = []
         log.machine.encodeHistory(ofLeaseNamed: Array("a".utf8).span.bytes, into: &bytes)
         var reader = ByteReader(bytes.span.bytes)
-        #expect(try reader.uint32() == 2)
+        XCTAssertEqual(try reader.uint32(), 2)
         let first = try TenureView(decoding: &reader)
         let second = try TenureView(decoding: &reader)
-        #expect([first, second] == past && reader.remaining == 0)
+        XCTAssertEqual([first, second], past)
+        XCTAssertEqual(reader.remaining, 0)
     }
 
-    @Test func historyNamesVerifiedIdentities() throws {
+    func testHistoryNamesVerifiedIdentities() throws {
         var log = TestLog()
         var (worker, admin) = (log.header(1), log.header(2))
         (worker.identity, admin.identity) = ("client/worker", "admin/ana")
@@ -52,14 +57,16 @@ struct HistoryAndQuotaTests {
             Command(
                 admin,
                 .forceEnd(ForcedEnd(claim: ClaimReference(id: ClaimID(1)), mode: .now, by: "Ana", note: "why"))))
-        let tenure = try #require(history(log, "a").first)
-        #expect(tenure.identity == "client/worker" && tenure.note == EndNote(by: "admin/ana", note: "Ana: why"))
+        let tenure = try XCTUnwrap(history(log, "a").first)
+        XCTAssertEqual(tenure.identity, "client/worker")
+        XCTAssertEqual(tenure.note, EndNote(by: "admin/ana", note: "Ana: why"))
         let copy = try StateMachine(snapshot: log.machine.snapshotBytes())
-        #expect(copy.history(ofLeaseNamed: Array("a".utf8).span.bytes) == [tenure] && copy.digest == log.machine.digest)
-        #expect(log.violations == [])
+        XCTAssertEqual(copy.history(ofLeaseNamed: Array("a".utf8).span.bytes), [tenure])
+        XCTAssertEqual(copy.digest, log.machine.digest)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func historyIsLimitedAndDropsTheOldestTenures() {
+    func testHistoryIsLimitedAndDropsTheOldestTenures() {
         var settings = Settings.initial
         (settings.tenuresPerLease, settings.tenures) = (3, 5)
         var log = TestLog(settings: settings)
@@ -67,69 +74,75 @@ struct HistoryAndQuotaTests {
             log.acquire(name)
             log.release(log.index)
         }
-        #expect(history(log, "a").map(\.claimID) == [ClaimID(7), ClaimID(5)])
-        #expect(history(log, "b").count == 2 && history(log, "c").count == 1 && log.machine.tenureCount == 5)
+        XCTAssertEqual(history(log, "a").map(\.claimID), [ClaimID(7), ClaimID(5)])
+        XCTAssertEqual(history(log, "b").count, 2)
+        XCTAssertEqual(history(log, "c").count, 1)
+        XCTAssertEqual(log.machine.tenureCount, 5)
         log.apply(Command(log.header(), .settings([SettingChange(.tenures, 0)])))
         for _ in 0..<3 {
             log.acquire("d")
             log.release(log.index)
         }
-        #expect(log.machine.tenureCount == 0 && log.violations == [])
+        XCTAssertEqual(log.machine.tenureCount, 0)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func tokenIsValidWhileItsClaimHolds() {
+    func testTokenIsValidWhileItsClaimHolds() {
         var log = TestLog()
-        #expect(status(log, 1, "a") == .notCurrent(newest: nil))
+        XCTAssertEqual(status(log, 1, "a"), .notCurrent(newest: nil))
         log.acquireWithOptions("a", 1, capacity: 2)
         log.acquireWithOptions("a", 2, capacity: 2, ttl: .seconds(60))
         log.acquireWithOptions("a", 3, capacity: 2, ttl: .seconds(60))
-        #expect(status(log, 1, "a") == .current(validFor: .seconds(10), capacity: 2))
-        #expect(status(log, 3, "a") == .notCurrent(newest: FencingToken(2)), "a waiter has no token")
+        XCTAssertEqual(status(log, 1, "a"), .current(validFor: .seconds(10), capacity: 2))
+        XCTAssertEqual(status(log, 3, "a"), .notCurrent(newest: FencingToken(2)), "a waiter has no token")
         log.pulse(after: .seconds(10))
-        #expect(status(log, 1, "a") == .notCurrent(newest: FencingToken(4)))
-        #expect(status(log, 4, "a") == .current(validFor: .seconds(50), capacity: 2))
-        #expect(status(log, 4, "b") == .notCurrent(newest: nil))
+        XCTAssertEqual(status(log, 1, "a"), .notCurrent(newest: FencingToken(4)))
+        XCTAssertEqual(status(log, 4, "a"), .current(validFor: .seconds(50), capacity: 2))
+        XCTAssertEqual(status(log, 4, "b"), .notCurrent(newest: nil))
     }
 
-    @Test func trap51_claimsUnderAPrefixAreLimitedByItsQuota() throws {
+    func testTrap51_claimsUnderAPrefixAreLimitedByItsQuota() throws {
         var settings = Settings.initial
         settings.expirationsPerEntry = 2
         var log = TestLog(settings: settings)
         for number in 1...5 { log.acquire("jobs/\(number)") }
-        #expect(log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 7)))) == .quotaChanged)
+        XCTAssertEqual(log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: 7)))), .quotaChanged)
         // A new quota counts the existing claims of two leases per entry. A snapshot includes the progress.
-        #expect(log.acquire("jobs/0") == granted(7))
+        XCTAssertEqual(log.acquire("jobs/0"), granted(7))
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
-        #expect(log.machine.quotas == [QuotaUsage(quota: Quota(prefix: "jobs/", maxClaims: 7), claimCount: nil)])
-        #expect(log.acquire("jobs/9") == granted(8))
+        XCTAssertEqual(log.machine.quotas, [QuotaUsage(quota: Quota(prefix: "jobs/", maxClaims: 7), claimCount: nil)])
+        XCTAssertEqual(log.acquire("jobs/9"), granted(8))
         log.pulse()
-        #expect(log.machine.quotas.map(\.claimCount) == [7])
+        XCTAssertEqual(log.machine.quotas.map(\.claimCount), [7])
         let error = Outcome.refused(.quotaExceeded(prefix: "jobs/", limit: 7))
         let next = Command(log.header(2), .acquire(Acquire(name: "jobs/10", holder: "h", ttl: .seconds(10))))
-        #expect(log.apply(next) == error)
-        #expect(log.acquire("job") == granted(11), "a different prefix")
-        #expect(log.renew(1) == [holding(1)], "only acquires are refused")
+        XCTAssertEqual(log.apply(next), error)
+        XCTAssertEqual(log.acquire("job"), granted(11), "a different prefix")
+        XCTAssertEqual(log.renew(1), [holding(1)], "only acquires are refused")
         log.release(1)
-        #expect(log.apply(next) == granted(14), "a retry of the same request")
-        #expect(log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: nil)))) == .quotaChanged)
-        #expect(log.acquire("jobs/11") == granted(16) && log.machine.quotas == [])
-        #expect(log.violations == [])
+        XCTAssertEqual(log.apply(next), granted(14), "a retry of the same request")
+        XCTAssertEqual(log.apply(Command(log.header(9), .quota(Quota(prefix: "jobs/", maxClaims: nil)))), .quotaChanged)
+        XCTAssertEqual(log.acquire("jobs/11"), granted(16))
+        XCTAssertEqual(log.machine.quotas, [])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test(arguments: [0, 10, 11] as [Int64]) func onlyAGraceBeyondTheDeadlineHidesTheLastRenewal(grace: Int64) throws {
-        var log = TestLog()
-        log.wallOffset = .seconds(100)
-        log.acquire("a")
-        log.forceEnd(1, .afterGrace(.seconds(grace)))
-        log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
-        log.pulse(after: .seconds(11))
-        let name = Array("a".utf8)
-        let renewals = log.machine.history(ofLeaseNamed: name.span.bytes).map(\.renewedAt)
-        let expected: WallTime? = grace > 10 ? nil : WallTime(100_000_000_000)
-        #expect(renewals == [expected])
+    func testOnlyAGraceBeyondTheDeadlineHidesTheLastRenewal() {
+        forEachCase([0, 10, 11] as [Int64]) { grace in
+            var log = TestLog()
+            log.wallOffset = .seconds(100)
+            log.acquire("a")
+            log.forceEnd(1, .afterGrace(.seconds(grace)))
+            log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
+            log.pulse(after: .seconds(11))
+            let name = Array("a".utf8)
+            let renewals = log.machine.history(ofLeaseNamed: name.span.bytes).map(\.renewedAt)
+            let expected: WallTime? = grace > 10 ? nil : WallTime(100_000_000_000)
+            XCTAssertEqual(renewals, [expected])
+        }
     }
 
-    @Test func tenureHasItsLastRenewalAndTheTimeWithoutALeader() throws {
+    func testTenureHasItsLastRenewalAndTheTimeWithoutALeader() throws {
         var log = TestLog()
         log.wallOffset = .seconds(100)
         log.acquire("a")
@@ -144,19 +157,21 @@ struct HistoryAndQuotaTests {
         log.pulse(after: .seconds(10))
         let name = Array("a".utf8)
         let tenures = try StateMachine(snapshot: log.machine.snapshotBytes()).history(ofLeaseNamed: name.span.bytes)
-        #expect(tenures.map(\.renewedAt) == [WallTime(135_000_000_000), WallTime(105_000_000_000)])
-        #expect(tenures.map(\.timeWithoutLeader.milliseconds) == [0, 22_000])
-        #expect(tenures.map(\.duration.milliseconds) == [10_000, 35_000])
+        XCTAssertEqual(tenures.map(\.renewedAt), [WallTime(135_000_000_000), WallTime(105_000_000_000)])
+        XCTAssertEqual(tenures.map(\.timeWithoutLeader.milliseconds), [0, 22_000])
+        XCTAssertEqual(tenures.map(\.duration.milliseconds), [10_000, 35_000])
     }
 
-    @Test func numberOfQuotasIsLimited() {
+    func testNumberOfQuotasIsLimited() {
         var log = TestLog()
         for number in 1...64 {
-            #expect(
-                log.apply(Command(log.header(), .quota(Quota(prefix: "\(number)/", maxClaims: 1)))) == .quotaChanged)
+            XCTAssertEqual(
+                log.apply(Command(log.header(), .quota(Quota(prefix: "\(number)/", maxClaims: 1)))), .quotaChanged)
         }
-        #expect(log.apply(Command(log.header(), .quota(Quota(prefix: "x", maxClaims: 1)))) == .refused(.overloaded))
-        #expect(log.apply(Command(log.header(), .quota(Quota(prefix: "7/", maxClaims: 2)))) == .quotaChanged)
-        #expect(log.machine.quotas.count == 64 && log.violations == [])
+        XCTAssertEqual(
+            log.apply(Command(log.header(), .quota(Quota(prefix: "x", maxClaims: 1)))), .refused(.overloaded))
+        XCTAssertEqual(log.apply(Command(log.header(), .quota(Quota(prefix: "7/", maxClaims: 2)))), .quotaChanged)
+        XCTAssertEqual(log.machine.quotas.count, 64)
+        XCTAssertEqual(log.violations, [])
     }
 }

@@ -1,29 +1,30 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
 /// One client can neither use up what all clients share, nor make one entry do unlimited work.
-struct HostileClientTests {
+final class HostileClientTests: XCTestCase {
     private func log(_ change: (inout Settings) -> Void = { _ in }) -> TestLog {
         var settings = Settings.initial
         change(&settings)
         return TestLog(settings: settings)
     }
 
-    @Test func renewalRecordsALimitedNumberOfExpirations() {
+    func testRenewalRecordsALimitedNumberOfExpirations() {
         var log = log { $0.expirationsPerEntry = 4 }
         for index in 0..<30 {
             log.acquireWithOptions("s\(index % 3)", 1, capacity: .max, ttl: .seconds(index < 3 ? 10 : 1))
         }
         log.now = .seconds(2)
-        #expect(log.renew(1, 2, 3, 30) == [holding(1), holding(2), holding(3), .ended(.expired)])
-        #expect(log.events.count == 4)
+        XCTAssertEqual(log.renew(1, 2, 3, 30), [holding(1), holding(2), holding(3), .ended(.expired)])
+        XCTAssertEqual(log.events.count, 4)
         for _ in 0..<6 { log.pulse() }
-        #expect(log.machine.claimCount == 3 && log.violations == [])
+        XCTAssertEqual(log.machine.claimCount, 3)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func grantsUnderBudgetsRecordALimitedNumberOfExpirations() {
+    func testGrantsUnderBudgetsRecordALimitedNumberOfExpirations() {
         var log = log()
         log.checksInvariants = false
         for service in ["a", "b"] {
@@ -32,40 +33,41 @@ struct HostileClientTests {
             log.acquire(.drain(of: service), as: "")
         }
         log.pulse(after: .seconds(3))
-        #expect(log.output.events.count == 2_001)
+        XCTAssertEqual(log.output.events.count, 2_001)
         log.pulse()
-        #expect(log.machine.claimCount == 2 && log.machine.violations() == [])
+        XCTAssertEqual(log.machine.claimCount, 2)
+        XCTAssertEqual(log.machine.violations(), [])
     }
 
-    @Test func requestsOfIdentitiesWithoutRightsAreNotStored() {
+    func testRequestsOfIdentitiesWithoutRightsAreNotStored() {
         var log = log()
         let claim = ClaimReference(id: ClaimID(9))
-        #expect(log.apply(Command(log.header(of: "cn/a"), .release(claim))) == .refused(.claimUnknown))
-        #expect(
-            log.apply(Command(log.header(of: "cn/b"), .update(Update(claim: claim, value: []))))
-                == .refused(.claimUnknown))
+        XCTAssertEqual(log.apply(Command(log.header(of: "cn/a"), .release(claim))), .refused(.claimUnknown))
+        XCTAssertEqual(
+            log.apply(Command(log.header(of: "cn/b"), .update(Update(claim: claim, value: [])))),
+            .refused(.claimUnknown))
         let outcome = log.apply(Command(log.header(of: "cn/c"), .cancel(Cancel(target: .of(5, 1), name: "a"))))
-        #expect(outcome == .refused(.denied(identity: "cn/c", .hold, name: "a")))
-        #expect(log.machine.instanceCount == 0)
+        XCTAssertEqual(outcome, .refused(.denied(identity: "cn/c", .hold, name: "a")))
+        XCTAssertEqual(log.machine.instanceCount, 0)
     }
 
-    @Test func budgetErrorHidesAServiceThatTheCallerMayNotRead() {
+    func testBudgetErrorHidesAServiceThatTheCallerMayNotRead() {
         var log = log()
         let rule = RightsRule(identity: "client/a", right: .hold, prefix: "drain/")
         log.apply(Command(log.header(of: "admin/ana"), .changeRights(.setRules([rule], replacing: 0))))
         log.acquire(.drain(of: "secret"), as: "admin/ana")
         for (identity, service) in [("client/a", ""), ("admin/ana", "secret")] {
             let outcome = log.acquire(.named("drain/secret"), as: identity)
-            #expect(outcome == .refused(.budgetExceeded(service: service, available: 0, expected: 0)))
+            XCTAssertEqual(outcome, .refused(.budgetExceeded(service: service, available: 0, expected: 0)))
         }
     }
 
-    @Test func revokingAnUnknownClaimNeedsTheRightToAllLeases() throws {
+    func testRevokingAnUnknownClaimNeedsTheRightToAllLeases() throws {
         var log = log()
         let end = ForcedEnd(claim: ClaimReference(id: ClaimID(9)), mode: .now, by: "eve")
         let bytes = Command(log.header(of: "client/a"), .forceEnd(end)).bytes
         let error = log.machine.authorizationError(for: try CommandView(bytes.span.bytes))
-        #expect(error == .denied(identity: "client/a", .manage, name: ""))
+        XCTAssertEqual(error, .denied(identity: "client/a", .manage, name: ""))
     }
 }
 

@@ -1,10 +1,10 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
 /// Forced runs, and what the cluster remembers about scheduled jobs.
-struct JobTests {
+final class JobTests: XCTestCase {
     private static let hour = Nanoseconds.seconds(3_600)
     private var log = TestLog()
     private var occurrence = "1"
@@ -14,7 +14,7 @@ struct JobTests {
         log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: .max).jobs
     }
 
-    @discardableResult private mutating func apply(_ operation: Command.Operation, as identity: String = "")
+    @discardableResult private func apply(_ operation: Command.Operation, as identity: String = "")
         -> Outcome?
     {
         var header = log.header()
@@ -23,7 +23,7 @@ struct JobTests {
     }
 
     /// Acquires the lease of a job, and returns the claim. Nil if the acquire is refused.
-    @discardableResult private mutating func start(
+    @discardableResult private func start(
         _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as identity: String = ""
     ) -> ClaimReference? {
         let job = JobRequest(occurrence, period: period, maxAttempts: maxAttempts, isForced: isForced)
@@ -33,7 +33,7 @@ struct JobTests {
     }
 
     /// Runs a job with success. Returns false if the run is skipped.
-    @discardableResult private mutating func run(
+    @discardableResult private func run(
         _ name: String, isForced: Bool = false, period: Nanoseconds = hour, as identity: String = ""
     ) -> Bool {
         guard let claim = start(name, isForced: isForced, period: period, as: identity) else { return false }
@@ -41,136 +41,152 @@ struct JobTests {
     }
 
     /// Runs a job without success. Returns false if the run is refused.
-    @discardableResult private mutating func fail(_ name: String, isForced: Bool = false) -> Bool {
+    @discardableResult private func fail(_ name: String, isForced: Bool = false) -> Bool {
         guard let claim = start(name, isForced: isForced) else { return false }
         return apply(.release(claim)) == .released(claim: claim.id, .released)
     }
 
-    private mutating func limitJobs(to limit: UInt64) {
+    private func limitJobs(to limit: UInt64) {
         var settings = Settings.initial
         settings.jobs = limit
         log = TestLog(settings: settings)
     }
 
-    @Test mutating func forcedRunNeitherObeysNorCompletesItsOccurrence() {
+    func testForcedRunNeitherObeysNorCompletesItsOccurrence() {
         let runs = [run("a", isForced: true), run("a"), run("a")]
-        #expect(runs == [true, true, false])
+        XCTAssertEqual(runs, [true, true, false])
         log.pulse(after: .seconds(2_000))
         let hasRun = run("a", isForced: true, period: .seconds(86_400))
-        #expect(hasRun && jobs[0].lastSuccess?.isForced == true)
-        #expect(jobs[0].done == ["1"] && jobs[0].period == Self.hour)
-        #expect(jobs[0].overdueIn == .seconds(4_500) && log.violations == [])
+        XCTAssertTrue(hasRun)
+        XCTAssertEqual(jobs[0].lastSuccess?.isForced, true)
+        XCTAssertEqual(jobs[0].done, ["1"])
+        XCTAssertEqual(jobs[0].period, Self.hour)
+        XCTAssertEqual(jobs[0].overdueIn, .seconds(4_500))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func forcedRunWaitsForTheLeaseAndSatisfiesNoWaiter() throws {
+    func testForcedRunWaitsForTheLeaseAndSatisfiesNoWaiter() throws {
         start("a", isForced: true)
         start("a")
         start("a", isForced: true)
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         log.complete(1, 1)
-        #expect(log.events == ["released a 1", "granted a 2"])
+        XCTAssertEqual(log.events, ["released a 1", "granted a 2"])
         log.complete(2, 1)
-        #expect(log.events == ["released a 2", "granted a 3"] && log.violations == [])
+        XCTAssertEqual(log.events, ["released a 2", "granted a 3"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func forcedRunNeitherObeysNorUsesTheAttempts() {
+    func testForcedRunNeitherObeysNorUsesTheAttempts() {
         maxAttempts = 1
         let runs = [fail("a", isForced: true), fail("a"), fail("a"), fail("a", isForced: true)]
-        #expect(runs == [true, true, false, true])
+        XCTAssertEqual(runs, [true, true, false, true])
     }
 
-    @Test mutating func forgottenOccurrenceRunsAgainAndFailuresEvictNoSuccess() {
+    func testForgottenOccurrenceRunsAgainAndFailuresEvictNoSuccess() {
         maxAttempts = 1
         for number in 1...18 {
             occurrence = "\(number)"
             if number <= 9 { run("a") } else { fail("a") }
         }
-        #expect(jobs[0].done == ["9", "8", "7", "6", "5", "4", "3", "2"])
+        XCTAssertEqual(jobs[0].done, ["9", "8", "7", "6", "5", "4", "3", "2"])
         for (number, isForgotten) in [(2, false), (1, true), (11, false), (10, true)] {
             occurrence = "\(number)"
             let hasRun = run("a")
-            #expect(hasRun == isForgotten, "\(number)")
+            XCTAssertEqual(hasRun, isForgotten, "\(number)")
         }
     }
 
-    @Test mutating func runWithoutAPeriodKeepsThePeriodOfItsJob() {
+    func testRunWithoutAPeriodKeepsThePeriodOfItsJob() {
         limitJobs(to: 2)
         run("hourly")
         occurrence = "earlier"
         for name in ["hourly", "named"] { run(name, period: .zero) }
         log.pulse(after: .seconds(365 * 86_400))
-        #expect(jobs.map(\.isOverdue) == [true, false] && log.machine.overdueJobCount == 1)
+        XCTAssertEqual(jobs.map(\.isOverdue), [true, false])
+        XCTAssertEqual(log.machine.overdueJobCount, 1)
         for name in ["b", "c"] { run(name, period: .zero) }
-        #expect(jobs.map(\.name) == ["b", "named"])
+        XCTAssertEqual(jobs.map(\.name), ["b", "named"])
         log.pulse(after: .seconds(86_400))
         run("c")
-        #expect(jobs.map(\.name) == ["b", "c"] && log.violations == [])
+        XCTAssertEqual(jobs.map(\.name), ["b", "c"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func holderThatEndsWithoutASuccessIsAFailure() {
+    func testHolderThatEndsWithoutASuccessIsAFailure() {
         for name in ["expired", "released", "revoked"] { start(name) }
         log.release(2)
         log.forceEnd(3, .now)
         log.pulse(after: .seconds(10))
-        #expect(jobs.map(\.lastFailure?.reason) == [.expired, .released, .revoked])
-        #expect(jobs.map(\.lastFailure?.tenure.holder) == ["h1", "h2", "h3"])
-        #expect(jobs.map(\.isFailing) == [true, true, true])
+        XCTAssertEqual(jobs.map(\.lastFailure?.reason), [.expired, .released, .revoked])
+        XCTAssertEqual(jobs.map(\.lastFailure?.tenure.holder), ["h1", "h2", "h3"])
+        XCTAssertEqual(jobs.map(\.isFailing), [true, true, true])
         run("expired")
-        #expect(jobs[0].lastFailure?.reason == .expired && !jobs[0].isFailing && log.violations == [])
+        XCTAssertEqual(jobs[0].lastFailure?.reason, .expired)
+        XCTAssertFalse(jobs[0].isFailing)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func waitersUnusedGrantsAndTransfersAreNoFailures() {
+    func testWaitersUnusedGrantsAndTransfersAreNoFailures() {
         for _ in 1...4 { start("a") }
         log.release(4)
         log.transfer(1, to: 2, 1)
         log.acquireWithOptions("a", 2, wait: .upTo(.seconds(1)), job: JobRequest("1"))
         log.pulse(after: .seconds(1))
         for sequence in [3, 2] as [UInt64] { apply(.cancel(Cancel(target: .of(1, sequence), name: "a"))) }
-        #expect(log.machine.leaseCount == 0 && jobs == [] && log.violations == [])
+        XCTAssertEqual(log.machine.leaseCount, 0)
+        XCTAssertEqual(jobs, [])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func jobIsOverdueAfterAPeriodAndAQuarterUntilItSucceedsOrIsForgotten() {
+    func testJobIsOverdueAfterAPeriodAndAQuarterUntilItSucceedsOrIsForgotten() {
         for name in ["a", "b"] { run(name, period: .seconds(28 * 86_400)) }
         log.pulse(after: .seconds(35 * 86_400) - Nanoseconds(1))
-        #expect(log.machine.overdueJobCount == 0)
+        XCTAssertEqual(log.machine.overdueJobCount, 0)
         log.pulse(after: Nanoseconds(1))
         occurrence = "2"
         fail("a")
-        #expect(log.machine.overdueJobCount == 2 && jobs.map(\.isOverdue) == [true, true])
-        #expect(jobs.map(\.lastSuccess?.tenure.holder) == ["h1", "h3"])
+        XCTAssertEqual(log.machine.overdueJobCount, 2)
+        XCTAssertEqual(jobs.map(\.isOverdue), [true, true])
+        XCTAssertEqual(jobs.map(\.lastSuccess?.tenure.holder), ["h1", "h3"])
         run("a", isForced: true)
-        #expect(log.machine.overdueJobCount == 1)
+        XCTAssertEqual(log.machine.overdueJobCount, 1)
         let outcomes = [apply(.forgetJob(name: "b")), apply(.forgetJob(name: "b"))]
-        #expect(outcomes == [.jobForgotten(wasKnown: true), .jobForgotten(wasKnown: false)])
-        #expect(log.machine.overdueJobCount == 0 && jobs.map(\.name) == ["a"] && log.violations == [])
+        XCTAssertEqual(outcomes, [.jobForgotten(wasKnown: true), .jobForgotten(wasKnown: false)])
+        XCTAssertEqual(log.machine.overdueJobCount, 0)
+        XCTAssertEqual(jobs.map(\.name), ["a"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func newJobEvictsOnlyAnOverdueJob() {
+    func testNewJobEvictsOnlyAnOverdueJob() {
         limitJobs(to: 3)
         run("a")
         run("b", period: .seconds(120))
         run("c", period: .seconds(60))
         let runs = [run("d"), run("d"), run("c", period: .seconds(60))]
-        #expect(runs == [false, false, false] && jobs.map(\.name) == ["a", "b", "c"])
+        XCTAssertEqual(runs, [false, false, false])
+        XCTAssertEqual(jobs.map(\.name), ["a", "b", "c"])
         log.pulse(after: .seconds(60))
         run("d")
-        #expect(jobs.map(\.name) == ["a", "b", "c"], "c is due, but on schedule")
+        XCTAssertEqual(jobs.map(\.name), ["a", "b", "c"], "c is due, but on schedule")
         log.pulse(after: .seconds(30))
         run("d")
-        #expect(jobs.map(\.name) == ["a", "b", "d"] && log.violations == [])
+        XCTAssertEqual(jobs.map(\.name), ["a", "b", "d"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func failedJobIsKeptForItsPeriod() {
+    func testFailedJobIsKeptForItsPeriod() {
         limitJobs(to: 1)
         run("a")
         log.pulse(after: Self.hour * 2)
         occurrence = "2"
         fail("a")
         start("b")
-        #expect(log.output.outcome == .refused(.stateFull(.jobs)) && jobs.map(\.isOverdue) == [true])
+        XCTAssertEqual(log.output.outcome, .refused(.stateFull(.jobs)))
+        XCTAssertEqual(jobs.map(\.isOverdue), [true])
     }
 
-    @Test mutating func identityWithAFullShareEvictsOnlyItsOwnJobs() throws {
+    func testIdentityWithAFullShareEvictsOnlyItsOwnJobs() throws {
         limitJobs(to: 8)
         apply(
             .changeRights(.setRules([RightsRule(identity: "*", right: .hold, prefix: "")], replacing: 0)),
@@ -182,10 +198,11 @@ struct JobTests {
             run("job\(number)", as: "client/a")
             log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
         }
-        #expect(jobs.map(\.name) == ["job8", "job9", "victim"] && log.violations == [])
+        XCTAssertEqual(jobs.map(\.name), ["job8", "job9", "victim"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func snapshotAndRestoreKeepJobs() throws {
+    func testSnapshotAndRestoreKeepJobs() throws {
         for name in ["b", "é", "a"] {
             start(name)
             log.release(log.index)
@@ -193,18 +210,21 @@ struct JobTests {
         }
         let (before, digest) = (jobs, log.machine.digest)
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes(chunkBytes: 64))
-        #expect(jobs == before && log.machine.digest == digest)
+        XCTAssertEqual(jobs, before)
+        XCTAssertEqual(log.machine.digest, digest)
         start("running")
         log.index = try log.machine.restore(at: .zero, quarantine: .zero).rawValue
         log.pulse(after: .seconds(10))
-        #expect(jobs.map(\.lastSuccess) == before.map(\.lastSuccess))
-        #expect(jobs.map(\.lastFailure) == before.map(\.lastFailure))
-        #expect(jobs.map(\.done) == [["1"], [], ["1"]] && log.violations == [])
+        XCTAssertEqual(jobs.map(\.lastSuccess), before.map(\.lastSuccess))
+        XCTAssertEqual(jobs.map(\.lastFailure), before.map(\.lastFailure))
+        XCTAssertEqual(jobs.map(\.done), [["1"], [], ["1"]])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test mutating func pageEndsAtItsSize() {
+    func testPageEndsAtItsSize() {
         for name in ["a", "b", "c"] { run(name) }
         let page = log.machine.jobPage(prefix: RawSpan(), after: RawSpan(), limit: 1_000, maxBytes: 150)
-        #expect(page.jobs.map(\.name) == ["a", "b"] && page.hasMore)
+        XCTAssertEqual(page.jobs.map(\.name), ["a", "b"])
+        XCTAssertTrue(page.hasMore)
     }
 }

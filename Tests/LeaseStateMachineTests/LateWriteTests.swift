@@ -1,20 +1,21 @@
 import LeaseModel
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseStateMachine
 
 /// Writes that overtake each other while an older request of their client is still open.
-struct LateWriteTests {
+final class LateWriteTests: XCTestCase {
     private var log = TestLog()
 
-    init() {
+    override func setUp() {
         log.acquire("a", 9)
         log.acquire("b", 9)
     }
 
     @discardableResult
-    private mutating func send(
+    private func send(
         _ operation: Command.Operation, as number: UInt64, client: UInt64 = 1, lowest: UInt64 = 1
     ) -> Outcome? {
         let request = RequestID(instance: ClientInstance(client), sequence: RequestSequence(number))
@@ -30,36 +31,39 @@ struct LateWriteTests {
         .writeRecord(RecordWrite(name: "a", content: content, version: version, claim: .keep(ClaimID(1))))
     }
 
-    @Test mutating func lateUpdateHasNoEffect() {
+    func testLateUpdateHasNoEffect() {
         send(update(1), as: 5)
-        #expect(log.events == ["updated a 1"])
+        XCTAssertEqual(log.events, ["updated a 1"])
         // The second one also removes the outcome of the first.
         for number in [2, 4] as [UInt64] {
             let outcome = send(update(1), as: number, lowest: number - 1)
-            #expect(outcome == .updated(claim: ClaimID(1)) && log.events.isEmpty)
+            XCTAssertEqual(outcome, .updated(claim: ClaimID(1)))
+            assertEmpty(log.events)
         }
         send(update(1), as: 6, lowest: 6)
-        #expect(log.events == ["updated a 1"] && log.violations.isEmpty)
+        XCTAssertEqual(log.events, ["updated a 1"])
+        assertEmpty(log.violations)
         log.pulse(after: .seconds(3_600))
-        #expect(log.machine.requestStore.newestWrites.count == 0)
+        XCTAssertEqual(log.machine.requestStore.newestWrites.count, 0)
     }
 
-    @Test mutating func otherClaimsClientsAndTheRecordAreIndependent() {
+    func testOtherClaimsClientsAndTheRecordAreIndependent() {
         send(update(1), as: 5)
         send(update(2), as: 4)
-        #expect(log.events == ["updated b 2"])
+        XCTAssertEqual(log.events, ["updated b 2"])
         send(update(1), as: 3, client: 2)
-        #expect(log.events == ["updated a 1"])
+        XCTAssertEqual(log.events, ["updated a 1"])
         send(save([1]), as: 2)
-        #expect(log.events == ["record created a"])
+        XCTAssertEqual(log.events, ["record created a"])
     }
 
-    @Test mutating func lateSaveIsRefusedEvenIfItsVersionMatchesAgain() {
+    func testLateSaveIsRefusedEvenIfItsVersionMatchesAgain() {
         send(save([2]), as: 4)
         let withoutVersion = send(save([1]), as: 3)
-        #expect(withoutVersion == .refused(.versionMismatch(current: 3)))
+        XCTAssertEqual(withoutVersion, .refused(.versionMismatch(current: 3)))
         send(save(nil), as: 5)
         let afterDeletion = send(save([1], version: 0), as: 2)
-        #expect(afterDeletion == .refused(.versionMismatch(current: 0)) && log.violations.isEmpty)
+        XCTAssertEqual(afterDeletion, .refused(.versionMismatch(current: 0)))
+        assertEmpty(log.violations)
     }
 }

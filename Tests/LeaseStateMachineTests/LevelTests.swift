@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 /// Raises of the level of commands, as the state machine applies them.
-struct LevelTests {
+final class LevelTests: XCTestCase {
     /// A state machine of a version that supports commands up to `level`.
     private func log(knowing level: UInt64) -> TestLog {
         var log = TestLog()
@@ -17,62 +18,69 @@ struct LevelTests {
         return log.apply(command)
     }
 
-    @Test func levelIsRaisedOnceAndNeverLowered() {
+    func testLevelIsRaisedOnceAndNeverLowered() {
         var (one, other) = (log(knowing: 2), log(knowing: 7))
         let before = one.machine.digest
-        #expect(raise(to: 2, in: &one) == .settingsChanged)
-        #expect(raise(to: 2, in: &other) == .settingsChanged)
-        #expect(one.machine.settings.level == 2 && one.machine.digest == other.machine.digest)
-        #expect(one.machine.digest != before)
+        XCTAssertEqual(raise(to: 2, in: &one), .settingsChanged)
+        XCTAssertEqual(raise(to: 2, in: &other), .settingsChanged)
+        XCTAssertEqual(one.machine.settings.level, 2)
+        XCTAssertEqual(one.machine.digest, other.machine.digest)
+        XCTAssertNotEqual(one.machine.digest, before)
         // Two administrators may raise the level. The second command has no effect, and the level never drops.
-        #expect(raise(to: 2, in: &one) == .settingsChanged)
-        #expect(raise(to: 3, in: &other) == .settingsChanged)
-        #expect(raise(to: 2, in: &other) == .refused(.settingInvalid))
-        #expect(one.machine.settings.level == 2 && other.machine.settings.level == 3)
-        #expect(one.violations == [] && other.violations == [])
+        XCTAssertEqual(raise(to: 2, in: &one), .settingsChanged)
+        XCTAssertEqual(raise(to: 3, in: &other), .settingsChanged)
+        XCTAssertEqual(raise(to: 2, in: &other), .refused(.settingInvalid))
+        XCTAssertEqual(one.machine.settings.level, 2)
+        XCTAssertEqual(other.machine.settings.level, 3)
+        XCTAssertEqual(one.violations, [])
+        XCTAssertEqual(other.violations, [])
     }
 
-    @Test func unsupportedLevelStopsTheNode() throws {
+    func testUnsupportedLevelStopsTheNode() throws {
         var machine = StateMachine()
         var output = ApplyOutput()
         let (known, next) = (Settings.knownLevel, Settings.knownLevel + 1)
         var log = TestLog()
         let bytes = Command(log.header(), .settings([SettingChange(.level, next)])).bytes
         let stamp = EntryStamp(index: LogIndex(1), logTime: .zero, wallTime: .zero)
-        let error = #expect(throws: UnsupportedCommandError.self) {
+        let error = assertThrows(UnsupportedCommandError.self) {
             try machine.apply(bytes.span.bytes, at: stamp, into: &output)
         }
-        #expect(error == UnsupportedCommandError(level: next, known: known))
-        let words = try #require(error?.description)
-        #expect(words.contains("level of commands to \(next)") && words.contains("levels up to \(known)"))
-        #expect(words.contains("start a newer version"))
+        XCTAssertEqual(error, UnsupportedCommandError(level: next, known: known))
+        let words = try XCTUnwrap(error?.description)
+        assertContains(words, "level of commands to \(next)")
+        assertContains(words, "levels up to \(known)")
+        assertContains(words, "start a newer version")
     }
 
-    @Test func snapshotInAnOlderFormatIsRefused() {
+    func testSnapshotInAnOlderFormatIsRefused() {
         var snapshot = SnapshotBytes(StateMachine().snapshotBytes())
         snapshot.chunks[0].format = 1
-        let error = #expect(throws: SnapshotError.self) { try StateMachine(snapshot: snapshot.bytes) }
-        #expect(error?.description.contains("it was written before the first release") == true)
+        let error = assertThrows(SnapshotError.self) { try StateMachine(snapshot: snapshot.bytes) }
+        XCTAssertEqual(error?.description.contains("it was written before the first release"), true)
     }
 
-    @Test func snapshotOfAnUnsupportedLevelIsRefused() throws {
+    func testSnapshotOfAnUnsupportedLevelIsRefused() throws {
         var log = log(knowing: 3)
         _ = log.acquire("jobs/a")
-        #expect(raise(to: 3, in: &log) == .settingsChanged)
+        XCTAssertEqual(raise(to: 3, in: &log), .settingsChanged)
         let bytes = log.machine.snapshotBytes()
         var loader = SnapshotLoader(hashSeed: 1, knownLevel: 3)
         try loader.load(bytes.span.bytes)
         let loaded = try loader.finish()
-        #expect(loaded.settings.level == 3 && loaded.digest == log.machine.digest && loaded.knownLevel == 3)
+        XCTAssertEqual(loaded.settings.level, 3)
+        XCTAssertEqual(loaded.digest, log.machine.digest)
+        XCTAssertEqual(loaded.knownLevel, 3)
         for known in [1, 2] as [UInt64] {
             var older = SnapshotLoader(hashSeed: 1, knownLevel: known)
-            let error = #expect(throws: SnapshotError.self) { try older.load(bytes.span.bytes) }
+            let error = assertThrows(SnapshotError.self) { try older.load(bytes.span.bytes) }
             guard case .unsupported("settings", _, let reason) = error else {
-                Issue.record("\(String(describing: error))")
+                XCTFail("\(String(describing: error))")
                 continue
             }
-            #expect(reason.contains("to 3") && reason.contains("levels up to \(known)"))
-            #expect(error?.code == "not_supported")
+            assertContains(reason, "to 3")
+            assertContains(reason, "levels up to \(known)")
+            XCTAssertEqual(error?.code, "not_supported")
         }
     }
 }

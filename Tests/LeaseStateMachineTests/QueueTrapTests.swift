@@ -1,11 +1,11 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
 /// Known failures of lock queues that concern the state machine.
-struct QueueTrapTests {
-    @Test func trap47_leaderChangeDoesNotRestartWaitsOrLockDelays() {
+final class QueueTrapTests: XCTestCase {
+    func testTrap47_leaderChangeDoesNotRestartWaitsOrLockDelays() {
         var log = TestLog()
         log.acquireWithOptions("a", 1, ttl: .seconds(2), lockDelay: .seconds(8))
         log.acquireWithOptions("a", 2, wait: .upTo(.seconds(9)), ttl: .seconds(60))
@@ -15,27 +15,29 @@ struct QueueTrapTests {
             log.pulse()
             log.pulse(after: .seconds(1))
         }
-        #expect(log.machine.nextDue == .zero + .seconds(9))
+        XCTAssertEqual(log.machine.nextDue, .zero + .seconds(9))
         log.pulse(after: .seconds(1))
-        #expect(log.events == ["cancelled a 2"])
+        XCTAssertEqual(log.events, ["cancelled a 2"])
         log.pulse(after: .seconds(1))
-        #expect(log.events == ["granted a 3"] && log.violations == [])
+        XCTAssertEqual(log.events, ["granted a 3"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func trap48_renewalDoesNotReviveAnExpiredWaiter() {
+    func testTrap48_renewalDoesNotReviveAnExpiredWaiter() {
         var log = TestLog()
         log.acquireWithOptions("a", 1, ttl: .seconds(60))
         log.acquireWithOptions("a", 2, wait: .upTo(.seconds(5)), ttl: .seconds(60))
         log.acquireWithOptions("a", 3, ttl: .seconds(5))
         log.acquireWithOptions("a", 4, ttl: .seconds(60))
         log.now = .seconds(5)
-        #expect(log.renew(2, 3, 4) == [.ended(.cancelled), .ended(.expired), .waiting(position: 1)])
-        #expect(log.renew(2, 3) == [.ended(.cancelled), .ended(.expired)])
-        #expect(log.machine.claimCount == 2 && log.violations == [])
+        XCTAssertEqual(log.renew(2, 3, 4), [.ended(.cancelled), .ended(.expired), .waiting(position: 1)])
+        XCTAssertEqual(log.renew(2, 3), [.ended(.cancelled), .ended(.expired)])
+        XCTAssertEqual(log.machine.claimCount, 2)
+        XCTAssertEqual(log.violations, [])
     }
 
     /// The waiter must not be granted, however the slot becomes free and however few expirations an entry records.
-    @Test func trap49_expiredWaitersAreNeverGranted() {
+    func testTrap49_expiredWaitersAreNeverGranted() {
         for way in 0..<4 {
             var settings = Settings.initial
             settings.expirationsPerEntry = 1
@@ -51,16 +53,16 @@ struct QueueTrapTests {
             default: log.pulse()
             }
             if way == 2 {
-                #expect(log.output.outcome == .refused(.notWaiting))
+                XCTAssertEqual(log.output.outcome, .refused(.notWaiting))
                 log.release(1, 1)
             }
             for _ in 0..<9 where log.machine.lease(named: "a").holders.isEmpty { log.pulse() }
-            #expect(log.machine.lease(named: "a").holders.map(\.claimID) == [ClaimID(7)], "way \(way)")
-            #expect(log.violations == [])
+            XCTAssertEqual(log.machine.lease(named: "a").holders.map(\.claimID), [ClaimID(7)], "way \(way)")
+            XCTAssertEqual(log.violations, [])
         }
     }
 
-    @Test func trap50_burstOfExpiredWaitersDoesNotDelayOtherCommands() {
+    func testTrap50_burstOfExpiredWaitersDoesNotDelayOtherCommands() {
         var settings = Settings.initial
         settings.expirationsPerEntry = 50
         var log = TestLog(settings: settings)
@@ -69,25 +71,28 @@ struct QueueTrapTests {
         log.now = .seconds(5)
         for part in 1...4 {
             // Commands for other leases are not delayed by the burst.
-            #expect(log.acquire("b\(part)", 300) == granted(log.index))
-            #expect(log.events.count == 51 && log.machine.lease(named: "a").waiterCount == 0)
+            XCTAssertEqual(log.acquire("b\(part)", 300), granted(log.index))
+            XCTAssertEqual(log.events.count, 51)
+            XCTAssertEqual(log.machine.lease(named: "a").waiterCount, 0)
         }
-        #expect(log.machine.claimCount == 5 && log.violations == [])
+        XCTAssertEqual(log.machine.claimCount, 5)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func trap51_queueLengthIsLimited() {
+    func testTrap51_queueLengthIsLimited() {
         var settings = Settings.initial
         settings.claimsPerLease = 4
         var log = TestLog(settings: settings)
         for client in 1...4 as ClosedRange<UInt64> { log.acquireWithOptions("a", client) }
         let fifth = Command(log.header(5), .acquire(Acquire(name: "a", holder: "h", ttl: .seconds(10), wait: .forever)))
-        #expect(log.apply(fifth) == .refused(.overloaded))
-        #expect(log.renew(4) == [.waiting(position: 3)], "existing waiters stay in the queue")
+        XCTAssertEqual(log.apply(fifth), .refused(.overloaded))
+        XCTAssertEqual(log.renew(4), [.waiting(position: 3)], "existing waiters stay in the queue")
         log.release(1, 1)
-        #expect(log.apply(fifth) == queued(8, at: 3) && log.violations == [])
+        XCTAssertEqual(log.apply(fifth), queued(8, at: 3))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func trap57_oneFreeSlotGrantsOneWaiter() {
+    func testTrap57_oneFreeSlotGrantsOneWaiter() {
         var log = TestLog()
         for client in 1...50 as ClosedRange<UInt64> {
             log.acquireWithOptions("a", client, ttl: .seconds(client == 9 ? 5 : 60))
@@ -98,19 +103,20 @@ struct QueueTrapTests {
             case 1 where holder == 9: log.pulse(after: .seconds(5))
             default: log.release(holder, holder)
             }
-            #expect(log.output.events.filter { $0.kind == .granted }.map(\.claimID) == [ClaimID(holder + 1)])
-            #expect(log.output.events.count == 2)
+            XCTAssertEqual(log.output.events.filter { $0.kind == .granted }.map(\.claimID), [ClaimID(holder + 1)])
+            XCTAssertEqual(log.output.events.count, 2)
         }
-        #expect(log.violations == [])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func trap63_firstWaiterIsGrantedAtTheHoldersDeadline() {
+    func testTrap63_firstWaiterIsGrantedAtTheHoldersDeadline() {
         var log = TestLog()
         log.acquireWithOptions("a", 1)
         log.acquireWithOptions("a", 2, ttl: .seconds(60))
-        #expect(log.machine.nextDue == .zero + .seconds(10), "the time at which the leader appends an entry")
+        XCTAssertEqual(log.machine.nextDue, .zero + .seconds(10), "the time at which the leader appends an entry")
         log.pulse(after: .seconds(10))
-        #expect(log.events == ["expired a 1", "granted a 2"])
-        #expect(log.machine.nextDue == .zero + .seconds(60) && log.violations == [])
+        XCTAssertEqual(log.events, ["expired a 1", "granted a 2"])
+        XCTAssertEqual(log.machine.nextDue, .zero + .seconds(60))
+        XCTAssertEqual(log.violations, [])
     }
 }

@@ -1,10 +1,10 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
 /// Request IDs belong to an identity. A client may guess those of others.
-struct RequestOwnerTests {
+final class RequestOwnerTests: XCTestCase {
     /// A header for request `sequence` of client instance 7.
     private func header(_ identity: String, _ sequence: UInt64, _ log: TestLog) -> RequestHeader {
         RequestHeader(
@@ -16,46 +16,49 @@ struct RequestOwnerTests {
         Command(header, .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10))))
     }
 
-    @Test func identitiesShareNoRequestIDs() {
+    func testIdentitiesShareNoRequestIDs() {
         var log = TestLog()
         let commands = ["client/a", "client/b", ""].map { acquire("jobs" + $0, header($0, 1, log)) }
-        for (index, command) in commands.enumerated() { #expect(log.apply(command) == granted(UInt64(index) + 1)) }
+        for (index, command) in commands.enumerated() { XCTAssertEqual(log.apply(command), granted(UInt64(index) + 1)) }
         // Each retry finds its own request.
-        for (index, command) in commands.enumerated() { #expect(log.apply(command) == granted(UInt64(index) + 1)) }
-        #expect(log.machine.instanceCount == 3 && log.violations == [])
+        for (index, command) in commands.enumerated() { XCTAssertEqual(log.apply(command), granted(UInt64(index) + 1)) }
+        XCTAssertEqual(log.machine.instanceCount, 3)
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func cancelDoesNotFindRequestOfAnotherIdentity() {
+    func testCancelDoesNotFindRequestOfAnotherIdentity() {
         var log = TestLog()
         let target = RequestID(instance: ClientInstance(7), sequence: RequestSequence(2))
-        #expect(log.apply(acquire("jobs/a", header("client/a", 2, log))) == granted(1))
+        XCTAssertEqual(log.apply(acquire("jobs/a", header("client/a", 2, log))), granted(1))
         for name in ["", "jobs/a"] {
             var foreign = log.header(9)
             foreign.identity = "client/b"
-            #expect(log.apply(Command(foreign, .cancel(Cancel(target: target, name: name)))) == .cancelled(.remembered))
+            XCTAssertEqual(
+                log.apply(Command(foreign, .cancel(Cancel(target: target, name: name)))), .cancelled(.remembered))
             // Nor does it block a later one.
             let next = RequestID(instance: ClientInstance(7), sequence: RequestSequence(3))
             _ = log.apply(Command(foreign, .cancel(Cancel(target: next, name: name))))
         }
-        #expect(log.machine.claimCount == 1)
+        XCTAssertEqual(log.machine.claimCount, 1)
         guard case .acquired(_, .holding)? = log.apply(acquire("jobs/b", header("client/a", 3, log))) else {
-            Issue.record("another identity has blocked the request")
+            XCTFail("another identity has blocked the request")
             return
         }
-        #expect(
-            log.apply(Command(header("client/a", 4, log), .cancel(Cancel(target: target, name: "jobs/a"))))
-                == .cancelled(.ended(claim: ClaimID(1))))
-        #expect(log.violations == [])
+        XCTAssertEqual(
+            log.apply(Command(header("client/a", 4, log), .cancel(Cancel(target: target, name: "jobs/a")))),
+            .cancelled(.ended(claim: ClaimID(1))))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func snapshotContainsTheOwnersOfRequests() throws {
+    func testSnapshotContainsTheOwnersOfRequests() throws {
         var log = TestLog()
         let command = acquire("jobs/a", header("client/ü", 1, log))
-        #expect(log.apply(command) == granted(1))
+        XCTAssertEqual(log.apply(command), granted(1))
         _ = log.apply(acquire("jobs/b", header("", 1, log)))
         log.machine = try StateMachine(snapshot: log.machine.snapshotBytes())
-        #expect(log.apply(bytes: command.bytes) == granted(1))
-        #expect(log.apply(acquire("jobs/c", header("client/b", 1, log))) == granted(4))
-        #expect(log.machine.instanceCount == 3 && log.violations == [])
+        XCTAssertEqual(log.apply(bytes: command.bytes), granted(1))
+        XCTAssertEqual(log.apply(acquire("jobs/c", header("client/b", 1, log))), granted(4))
+        XCTAssertEqual(log.machine.instanceCount, 3)
+        XCTAssertEqual(log.violations, [])
     }
 }

@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 /// Rules that say who may do what.
-struct RightsTests {
+final class RightsTests: XCTestCase {
     private static let rules = [
         RightsRule(identity: "client/worker-*", right: .hold, prefix: "jobs/"),
         RightsRule(identity: "client/web", right: .read, prefix: "services/"),
@@ -15,7 +16,7 @@ struct RightsTests {
     private func rights(_ rules: [RightsRule]) throws -> ClusterRights {
         var rights = ClusterRights()
         let isValid = rights.setRules(rules, version: 1)
-        try #require(isValid)
+        try require(isValid)
         return rights
     }
 
@@ -23,23 +24,25 @@ struct RightsTests {
         rights.allows(Array(identity.utf8).span.bytes, right, Array(name.utf8).span.bytes)
     }
 
-    @Test(arguments: Right.allCases) func withoutRulesClientsHaveNoRights(right: Right) throws {
-        let identities = ["", "admin/ana", "client/a", "cn/a", "node/2", "node/a", "node", "a"]
-        #expect(identities.filter { allows(ClusterRights(), $0, right, "") } == ["", "admin/ana"])
-        let emptied = try rights([])
-        #expect(identities.filter { allows(emptied, $0, right, "") } == ["admin/ana"])
+    func testWithoutRulesClientsHaveNoRights() {
+        forEachCase(Right.allCases) { right in
+            let identities = ["", "admin/ana", "client/a", "cn/a", "node/2", "node/a", "node", "a"]
+            XCTAssertEqual(identities.filter { allows(ClusterRights(), $0, right, "") }, ["", "admin/ana"])
+            let emptied = try rights([])
+            XCTAssertEqual(identities.filter { allows(emptied, $0, right, "") }, ["admin/ana"])
+        }
     }
 
-    @Test func backupIsARightOfItsOwn() throws {
+    func testBackupIsARightOfItsOwn() throws {
         let rights = try rights(Self.rules + [RightsRule(identity: "client/a", right: .backup, prefix: "")])
-        #expect(Right.allCases.filter { allows(rights, "client/a", $0, "") } == [.backup])
-        #expect(!allows(rights, "client/boss", .backup, ""))
+        XCTAssertEqual(Right.allCases.filter { allows(rights, "client/a", $0, "") }, [.backup])
+        XCTAssertFalse(allows(rights, "client/boss", .backup, ""))
         let readable = rights.readablePrefixes(of: Array("client/a".utf8).span.bytes, within: RawSpan())
-        #expect(readable == ["public/"])
-        #expect(!RightsRule(identity: "client/a", right: .backup, prefix: "jobs/").isValid)
+        XCTAssertEqual(readable, ["public/"])
+        XCTAssertFalse(RightsRule(identity: "client/a", right: .backup, prefix: "jobs/").isValid)
     }
 
-    @Test func rulesOnlyAllow() throws {
+    func testRulesOnlyAllow() throws {
         let rights = try rights(Self.rules)
         let cases: [(String, Right, String, Bool)] = [
             ("client/worker-1", .hold, "jobs/a", true), ("client/worker-1", .read, "jobs/a", true),
@@ -53,11 +56,11 @@ struct RightsTests {
             ("node", .read, "public/a", false),
         ]
         for (identity, right, name, isAllowed) in cases {
-            #expect(allows(rights, identity, right, name) == isAllowed, "\(identity) \(right) \(name)")
+            XCTAssertEqual(allows(rights, identity, right, name), isAllowed, "\(identity) \(right) \(name)")
         }
     }
 
-    @Test func refusedReadNamesWhatIsAllowed() throws {
+    func testRefusedReadNamesWhatIsAllowed() throws {
         var log = log()
         _ = set(
             Self.rules + [
@@ -70,30 +73,33 @@ struct RightsTests {
             guard case .denied(_, .read, _, let readable)? = error else { return nil }
             return readable
         }
-        #expect(readable("client/web", "") == ["public/", "services/", "shop/"])
-        #expect(readable("client/web", "s") == ["services/", "shop/"])
-        #expect(readable("client/web", "jobs/a") == ["public/", "services/", "shop/"])
-        #expect(readable("client/web", "services/b") == nil && readable("node/1", "") == [])
+        XCTAssertEqual(readable("client/web", ""), ["public/", "services/", "shop/"])
+        XCTAssertEqual(readable("client/web", "s"), ["services/", "shop/"])
+        XCTAssertEqual(readable("client/web", "jobs/a"), ["public/", "services/", "shop/"])
+        XCTAssertNil(readable("client/web", "services/b"))
+        XCTAssertEqual(readable("node/1", ""), [])
         _ = log.apply(Command(header(&log, "admin/ana"), .changeRights(.block("client/web"))))
-        #expect(readable("client/web", "") == [])
+        XCTAssertEqual(readable("client/web", ""), [])
     }
 
-    @Test func impossibleRulesAreRefused() {
+    func testImpossibleRulesAreRefused() {
         func isValid(_ rules: [RightsRule]) -> Bool {
             var rights = ClusterRights()
             return rights.setRules(rules, version: 1)
         }
         let rule = RightsRule(identity: "client/*", right: .hold, prefix: "")
-        #expect(isValid(Array(repeating: rule, count: 64)) && !isValid(Array(repeating: rule, count: 65)))
+        XCTAssertTrue(isValid(Array(repeating: rule, count: 64)))
+        XCTAssertFalse(isValid(Array(repeating: rule, count: 65)))
         // The last rule matches only identities that all others match as well.
         let exact = RightsRule(identity: "client/a", right: .hold, prefix: "")
-        #expect(!isValid(Array(repeating: rule, count: 64) + [exact]))
+        XCTAssertFalse(isValid(Array(repeating: rule, count: 64) + [exact]))
         for pattern in ["", "client/*a", "**", "a\n", String(repeating: "a", count: 256)] {
-            #expect(!isValid([RightsRule(identity: pattern, right: .hold, prefix: "")]), "\(pattern)")
+            XCTAssertFalse(isValid([RightsRule(identity: pattern, right: .hold, prefix: "")]), "\(pattern)")
         }
-        #expect(!isValid([RightsRule(identity: "a", right: .administer, prefix: "")]))
+        XCTAssertFalse(isValid([RightsRule(identity: "a", right: .administer, prefix: "")]))
         let others = (0..<1_001).map { RightsRule(identity: "client/\($0)", right: .hold, prefix: "") }
-        #expect(!isValid(others) && isValid(Array(others.dropLast())))
+        XCTAssertFalse(isValid(others))
+        XCTAssertTrue(isValid(Array(others.dropLast())))
     }
 
     // MARK: The replicated state
@@ -120,48 +126,48 @@ struct RightsTests {
             Command(header(&log, identity), .acquire(Acquire(name: name, holder: "h", ttl: .seconds(10), wait: wait))))
     }
 
-    @Test func commandsAreCheckedWhenTheyAreApplied() throws {
+    func testCommandsAreCheckedWhenTheyAreApplied() throws {
         var log = log()
-        #expect(set(Self.rules, &log) == .rightsChanged(version: 1))
-        #expect(
-            acquire("other", as: "client/worker-1", &log)
-                == .refused(.denied(identity: "client/worker-1", .hold, name: "other")))
-        #expect(acquire("jobs/a", as: "client/worker-1", &log) == granted(3))
+        XCTAssertEqual(set(Self.rules, &log), .rightsChanged(version: 1))
+        XCTAssertEqual(
+            acquire("other", as: "client/worker-1", &log),
+            .refused(.denied(identity: "client/worker-1", .hold, name: "other")))
+        XCTAssertEqual(acquire("jobs/a", as: "client/worker-1", &log), granted(3))
         let claim = ClaimReference(id: ClaimID(3))
         let end = ForcedEnd(claim: claim, mode: .now, by: "x")
-        #expect(
-            log.apply(Command(header(&log, "client/worker-2"), .forceEnd(end)))
-                == .refused(.denied(identity: "client/worker-2", .manage, name: "jobs/a")))
+        XCTAssertEqual(
+            log.apply(Command(header(&log, "client/worker-2"), .forceEnd(end))),
+            .refused(.denied(identity: "client/worker-2", .manage, name: "jobs/a")))
         let setting = [SettingChange(.pulse, 250_000_000)]
         for identity in ["", "client/boss"] {
-            #expect(
-                log.apply(Command(header(&log, identity), .settings(setting)))
-                    == .refused(.denied(identity: identity, .administer, name: "")))
+            XCTAssertEqual(
+                log.apply(Command(header(&log, identity), .settings(setting))),
+                .refused(.denied(identity: identity, .administer, name: "")))
         }
-        #expect(log.apply(Command(header(&log, "admin/ana"), .settings(setting))) == .settingsChanged)
-        #expect(
-            log.apply(Command(header(&log, "client/worker-1"), .release(claim)))
-                == .released(claim: claim.id, .released))
-        #expect(log.violations == [])
+        XCTAssertEqual(log.apply(Command(header(&log, "admin/ana"), .settings(setting))), .settingsChanged)
+        XCTAssertEqual(
+            log.apply(Command(header(&log, "client/worker-1"), .release(claim))), .released(claim: claim.id, .released))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func onlyAdministratorsChangeRules() {
+    func testOnlyAdministratorsChangeRules() {
         var log = log()
         for identity in ["", "client/a", "node/1"] {
-            #expect(
-                set(Self.rules, as: identity, &log) == .refused(.denied(identity: identity, .administer, name: "")))
+            XCTAssertEqual(
+                set(Self.rules, as: identity, &log), .refused(.denied(identity: identity, .administer, name: "")))
         }
-        #expect(set(Self.rules, &log) == .rightsChanged(version: 4))
+        XCTAssertEqual(set(Self.rules, &log), .rightsChanged(version: 4))
         // Somebody else has changed the rules since version 0.
         let outdated = Command(header(&log, "admin/ben"), .changeRights(.setRules([], replacing: 0)))
-        #expect(log.apply(outdated) == .rightsUnchanged(version: 4) && log.machine.rights.rules == Self.rules)
+        XCTAssertEqual(log.apply(outdated), .rightsUnchanged(version: 4))
+        XCTAssertEqual(log.machine.rights.rules, Self.rules)
     }
 
     /// The next holder must not be granted early.
-    @Test func holderWithoutRightKeepsItsLeaseUntilItsDeadline() throws {
+    func testHolderWithoutRightKeepsItsLeaseUntilItsDeadline() throws {
         var log = log()
-        #expect(acquire("jobs/a", as: "client/a", &log) == granted(1))
-        #expect(acquire("jobs/a", as: "client/b", wait: .forever, &log) == queued(2, at: 1))
+        XCTAssertEqual(acquire("jobs/a", as: "client/a", &log), granted(1))
+        XCTAssertEqual(acquire("jobs/a", as: "client/b", wait: .forever, &log), queued(2, at: 1))
         _ = set([RightsRule(identity: "client/c", right: .hold, prefix: "")], &log)
         log.pulse(after: .seconds(4))
         func renew(_ claim: UInt64, _ identity: String) -> ClaimStatus? {
@@ -169,29 +175,31 @@ struct RightsTests {
             return log.output.statuses.first
         }
         let note = EndNote(by: "rules", note: "no rule allows this identity to hold the lease any more")
-        #expect(renew(1, "client/a") == .ending(.revoked, validFor: .seconds(6), note: note))
-        #expect(renew(2, "client/b") == .ended(.revoked, note: note))
-        #expect(log.machine.leaseCount == 1)
+        XCTAssertEqual(renew(1, "client/a"), .ending(.revoked, validFor: .seconds(6), note: note))
+        XCTAssertEqual(renew(2, "client/b"), .ended(.revoked, note: note))
+        XCTAssertEqual(log.machine.leaseCount, 1)
         log.pulse(after: .seconds(6))
-        #expect(acquire("jobs/a", as: "client/c", &log) == granted(log.index) && log.violations == [])
+        XCTAssertEqual(acquire("jobs/a", as: "client/c", &log), granted(log.index))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func blockDeniesEverything() throws {
+    func testBlockDeniesEverything() throws {
         var log = log()
-        #expect(
-            log.apply(Command(header(&log, "admin/ana"), .changeRights(.block("admin/eve"))))
-                == .rightsChanged(version: 0))
-        #expect(
-            acquire("a", as: "admin/eve", &log) == .refused(.denied(identity: "admin/eve", .hold, name: "a")))
-        #expect(set([], as: "admin/eve", &log) == .refused(.denied(identity: "admin/eve", .administer, name: "")))
+        XCTAssertEqual(
+            log.apply(Command(header(&log, "admin/ana"), .changeRights(.block("admin/eve")))),
+            .rightsChanged(version: 0))
+        XCTAssertEqual(acquire("a", as: "admin/eve", &log), .refused(.denied(identity: "admin/eve", .hold, name: "a")))
+        XCTAssertEqual(set([], as: "admin/eve", &log), .refused(.denied(identity: "admin/eve", .administer, name: "")))
         _ = set(Self.rules, &log)
         let loaded = try StateMachine(snapshot: log.machine.snapshotBytes())
-        #expect(loaded.rights == log.machine.rights && loaded.digest == log.machine.digest)
+        XCTAssertEqual(loaded.rights, log.machine.rights)
+        XCTAssertEqual(loaded.digest, log.machine.digest)
         log.machine = loaded
-        #expect(
-            log.apply(Command(header(&log, "admin/ana"), .changeRights(.unblock("admin/eve"))))
-                == .rightsChanged(version: 4))
-        #expect(acquire("a", as: "admin/eve", &log) == granted(log.index) && log.violations == [])
+        XCTAssertEqual(
+            log.apply(Command(header(&log, "admin/ana"), .changeRights(.unblock("admin/eve")))),
+            .rightsChanged(version: 4))
+        XCTAssertEqual(acquire("a", as: "admin/eve", &log), granted(log.index))
+        XCTAssertEqual(log.violations, [])
     }
 
     // MARK: Waiters without a right
@@ -200,57 +208,60 @@ struct RightsTests {
         log.apply(Command(header(&log, "admin/ana"), .changeRights(.block(identity))))
     }
 
-    @Test func slotGoesToTheFirstWaiterWithTheRight() {
+    func testSlotGoesToTheFirstWaiterWithTheRight() {
         var log = log()
         for identity in ["client/a", "client/b", "client/c"] {
             _ = acquire("jobs/a", as: identity, wait: .forever, &log)
         }
         block("client/b", &log)
         log.apply(Command(header(&log, "client/a"), .release(ClaimReference(id: ClaimID(1)))))
-        #expect(log.events == ["released jobs/a 1", "revoked jobs/a 2", "granted jobs/a 3"])
+        XCTAssertEqual(log.events, ["released jobs/a 1", "revoked jobs/a 2", "granted jobs/a 3"])
         // The same after an expiration. No waiter is left, and so no lease.
         _ = acquire("jobs/a", as: "client/d", wait: .forever, &log)
         block("client/d", &log)
         log.pulse(after: .seconds(10))
-        #expect(log.machine.leaseCount == 0 && log.violations == [])
+        XCTAssertEqual(log.machine.leaseCount, 0)
+        XCTAssertEqual(log.violations, [])
     }
 
     /// A blocked identity may have thousands of claims in a queue.
-    @Test func entryEndsALimitedNumberOfWaiters() {
+    func testEntryEndsALimitedNumberOfWaiters() {
         var log = log(expirationsPerEntry: 2)
-        #expect(acquire("jobs/a", as: "client/a", &log) == granted(1))
+        XCTAssertEqual(acquire("jobs/a", as: "client/a", &log), granted(1))
         for _ in 0..<5 { _ = acquire("jobs/a", as: "client/b", wait: .forever, &log) }
         _ = acquire("jobs/a", as: "client/c", wait: .forever, &log)
         block("client/b", &log)
         log.apply(Command(header(&log, "client/a"), .release(ClaimReference(id: ClaimID(1)))))
-        #expect(log.events == ["released jobs/a 1", "revoked jobs/a 2", "revoked jobs/a 3"])
-        #expect(log.machine.nextDue == .zero)
+        XCTAssertEqual(log.events, ["released jobs/a 1", "revoked jobs/a 2", "revoked jobs/a 3"])
+        XCTAssertEqual(log.machine.nextDue, .zero)
         log.pulse()
-        #expect(log.events == ["revoked jobs/a 4", "revoked jobs/a 5"])
+        XCTAssertEqual(log.events, ["revoked jobs/a 4", "revoked jobs/a 5"])
         log.pulse()
-        #expect(log.events == ["revoked jobs/a 6", "granted jobs/a 7"] && log.violations == [])
+        XCTAssertEqual(log.events, ["revoked jobs/a 6", "granted jobs/a 7"])
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func leaseIsNotTransferredToAWaiterWithoutRight() {
+    func testLeaseIsNotTransferredToAWaiterWithoutRight() {
         var log = log()
         for identity in ["client/a", "client/b"] { _ = acquire("jobs/a", as: identity, wait: .forever, &log) }
         block("client/b", &log)
         let transfer = LeaseTransfer(claim: ClaimReference(id: ClaimID(1)), successor: ClaimID(2))
-        #expect(log.apply(Command(header(&log, "client/a"), .transfer(transfer))) == .refused(.notWaiting))
-        #expect(log.events == ["revoked jobs/a 2"])
-        #expect(log.machine.status(of: ClaimID(1)) == holding(1) && log.violations == [])
+        XCTAssertEqual(log.apply(Command(header(&log, "client/a"), .transfer(transfer))), .refused(.notWaiting))
+        XCTAssertEqual(log.events, ["revoked jobs/a 2"])
+        XCTAssertEqual(log.machine.status(of: ClaimID(1)), holding(1))
+        XCTAssertEqual(log.violations, [])
     }
 
-    @Test func removalOfAllRulesEndsRights() {
+    func testRemovalOfAllRulesEndsRights() {
         var log = log()
         _ = set([RightsRule(identity: "cn/*", right: .hold, prefix: "")], &log)
-        #expect(acquire("jobs/a", as: "cn/a", &log) == granted(2))
+        XCTAssertEqual(acquire("jobs/a", as: "cn/a", &log), granted(2))
         _ = set([], &log)
         log.apply(.renew([Renewal(claimID: ClaimID(2), identity: "cn/a")]))
         guard case .ending(.revoked, _, _)? = log.output.statuses.first else {
-            Issue.record("renewed without a right")
+            XCTFail("renewed without a right")
             return
         }
-        #expect(log.violations == [])
+        XCTAssertEqual(log.violations, [])
     }
 }

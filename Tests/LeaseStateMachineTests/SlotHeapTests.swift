@@ -1,9 +1,9 @@
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
-struct SlotHeapTests {
-    @Test func slotsAreOrderedWhateverTheInsertionOrder() {
+final class SlotHeapTests: XCTestCase {
+    func testSlotsAreOrderedWhateverTheInsertionOrder() {
         for seed in 0..<40 as Range<UInt64> {
             var random = RandomSource(seed: seed)
             var heap = SlotHeap()
@@ -16,16 +16,17 @@ struct SlotHeapTests {
                     model[slot] = key
                 } else if random.chance(1, in: 2) {
                     let removed = heap.remove(slot)
-                    #expect(removed)
+                    XCTAssertTrue(removed)
                     model[slot] = nil
                 } else {
                     let key = random.below(30)
                     heap.update(slot, key: key)
                     model[slot] = key
                 }
-                #expect(heap.entry(of: slot)?.key == model[slot])
+                XCTAssertEqual(heap.entry(of: slot)?.key, model[slot])
             }
-            #expect(heap.violations() == [] && heap.count == model.count)
+            XCTAssertEqual(heap.violations(), [])
+            XCTAssertEqual(heap.count, model.count)
             let expected = model.keys.sorted {
                 (model[$0] ?? 0, UInt64($0) * 7 % 101) < (model[$1] ?? 0, UInt64($1) * 7 % 101)
             }
@@ -34,9 +35,9 @@ struct SlotHeapTests {
                 order.append(first.slot)
                 heap.remove(first.slot)
             }
-            #expect(order == expected)
+            XCTAssertEqual(order, expected)
             let removed = heap.remove(1) || heap.remove(10_000)
-            #expect(!removed)
+            XCTAssertFalse(removed)
         }
     }
 }

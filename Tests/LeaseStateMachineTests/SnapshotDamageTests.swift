@@ -1,23 +1,23 @@
 import LeaseModel
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import LeaseStateMachine
 
 /// Damage in memory that the running digest cannot see.
-struct SnapshotDamageTests {
+final class SnapshotDamageTests: XCTestCase {
     private func digestError(after damage: (inout StateMachine) -> Void) -> UInt128 {
         var (machine, bytes) = (TestLog.varied.machine, [UInt8]())
         let digest = machine.digest
         damage(&machine)
-        #expect(machine.digest == digest)
+        XCTAssertEqual(machine.digest, digest)
         machine.beginSnapshot()
         _ = machine.writeSnapshot(atMost: .max, into: &bytes)
         return machine.snapshotDigestError
     }
 
-    @Test func snapshotFindsAFlippedBitInAnUntouchedItem() {
-        #expect(digestError { _ in } == 0)
+    func testSnapshotFindsAFlippedBitInAnUntouchedItem() {
+        XCTAssertEqual(digestError { _ in }, 0)
         let damages: [(inout StateMachine) -> Void] = [
             { machine in
                 guard let slot = machine.claimStore.claim(ClaimID(2)) else { return }
@@ -31,10 +31,10 @@ struct SnapshotDamageTests {
             { $0.endedClaimStore.endedClaims[$0.endedClaimStore.first].nameTag ^= 1 },
             { $0.requestStore.instances[$0.requestStore.leastRecent].lastContact = LogTime(1) },
         ]
-        for damage in damages { #expect(digestError(after: damage) != 0) }
+        for damage in damages { XCTAssertNotEqual(digestError(after: damage), 0) }
     }
 
-    @Test func changesDuringASnapshotAreNoDamage() {
+    func testChangesDuringASnapshotAreNoDamage() {
         var (log, bytes) = (TestLog.varied, [UInt8]())
         log.machine.beginSnapshot(chunkBytes: 64)
         var claim: UInt64 = 14
@@ -45,6 +45,6 @@ struct SnapshotDamageTests {
             log.pulse(after: .milliseconds(400))
             claim -= min(claim, 1)
         }
-        #expect(log.machine.snapshotDigestError == 0)
+        XCTAssertEqual(log.machine.snapshotDigestError, 0)
     }
 }

@@ -1,17 +1,17 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import XCTest
 
 /// Loading arbitrary bytes throws an error or returns a valid state machine.
-struct SnapshotMutationTests {
+final class SnapshotMutationTests: XCTestCase {
     #if DEBUG
     private static let rounds = 400
     #else
     private static let rounds = 300_000
     #endif
 
-    @Test func loadingMutatedSnapshotsNeverTraps() {
+    func testLoadingMutatedSnapshotsNeverTraps() {
         var random = RandomSource(seed: 26)
         let original = TestLog.varied.machine.snapshotBytes(chunkBytes: 200)
         let parts = SnapshotBytes(original)
@@ -34,7 +34,7 @@ struct SnapshotMutationTests {
                 let machine = try Self.load(bytes, &random)
                 loaded += 1
                 let violations = machine.violations()
-                if !violations.isEmpty { Issue.record("round \(round): \(violations)") }
+                if !violations.isEmpty { XCTFail("round \(round): \(violations)") }
             } catch {
                 switch error {
                 case .corrupt: corrupt += 1
@@ -42,7 +42,9 @@ struct SnapshotMutationTests {
                 }
             }
         }
-        #expect(loaded > 0 && corrupt > Self.rounds / 4 && unsupported > 0)
+        XCTAssertGreaterThan(loaded, 0)
+        XCTAssertGreaterThan(corrupt, Self.rounds / 4)
+        XCTAssertGreaterThan(unsupported, 0)
     }
 
     private static func load(_ bytes: [UInt8], _ random: inout RandomSource) throws(SnapshotError) -> StateMachine {

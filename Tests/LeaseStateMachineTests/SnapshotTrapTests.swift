@@ -1,14 +1,15 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
-struct SnapshotTrapTests {
-    @Test func trap38_restartedSnapshotContainsTheNewState() throws {
+final class SnapshotTrapTests: XCTestCase {
+    func testTrap38_restartedSnapshotContainsTheNewState() throws {
         var log = TestLog.varied
         var half: [UInt8] = []
         log.machine.beginSnapshot(chunkBytes: 60)
-        #expect(!log.machine.writeSnapshot(atMost: 300, into: &half))
+        XCTAssertFalse(log.machine.writeSnapshot(atMost: 300, into: &half))
         log.renew(2, 3)
         log.release(4, 2)
         let expected = log.machine.snapshotBytes(chunkBytes: 60)
@@ -17,13 +18,15 @@ struct SnapshotTrapTests {
         var bytes: [UInt8] = []
         log.renew(5)
         while !log.machine.writeSnapshot(atMost: 100, into: &bytes) { log.renew(6, 7) }
-        #expect(bytes == expected)
-        #expect(log.machine.snapshotInProgress == nil && log.machine.snapshotOverheadBytes == 0)
+        XCTAssertEqual(bytes, expected)
+        XCTAssertNil(log.machine.snapshotInProgress)
+        XCTAssertEqual(log.machine.snapshotOverheadBytes, 0)
         // A third snapshot begins immediately.
-        #expect(log.machine.snapshotBytes() != expected && log.violations.isEmpty)
+        XCTAssertNotEqual(log.machine.snapshotBytes(), expected)
+        assertEmpty(log.violations)
     }
 
-    @Test func trap39_snapshotStateMatchesItsIndexWhileEntriesAreApplied() throws {
+    func testTrap39_snapshotStateMatchesItsIndexWhileEntriesAreApplied() throws {
         for share in [1, 90, 400] {
             var log = TestLog.varied
             let (index, digest) = (log.machine.appliedIndex, log.machine.digest)
@@ -44,12 +47,14 @@ struct SnapshotTrapTests {
                 log.pulse(after: .milliseconds(50))
             }
             let loaded = try StateMachine(snapshot: bytes)
-            #expect(loaded.appliedIndex == index && loaded.digest == digest && log.machine.digest != digest)
-            #expect(log.violations.isEmpty)
+            XCTAssertEqual(loaded.appliedIndex, index)
+            XCTAssertEqual(loaded.digest, digest)
+            XCTAssertNotEqual(log.machine.digest, digest)
+            assertEmpty(log.violations)
         }
     }
 
-    @Test func trap44_chunkLengthHasItsOwnChecksum() {
+    func testTrap44_chunkLengthHasItsOwnChecksum() {
         let bytes = TestLog.varied.machine.snapshotBytes()
         for length in [0, 5, 1 << 20, UInt32.max] {
             var damaged = bytes
@@ -57,13 +62,13 @@ struct SnapshotTrapTests {
             var loader = SnapshotLoader(hashSeed: 1)
             // The wrong length is detected from the header, before that many bytes have arrived.
             let reason = "chunk header is damaged"
-            #expect(throws: SnapshotError.corrupt(section: "position", offset: 0, reason: reason)) {
+            assertThrows(SnapshotError.corrupt(section: "position", offset: 0, reason: reason)) {
                 try loader.load(damaged.span.bytes.extracting(0..<20))
             }
         }
     }
 
-    @Test func trap45_restoresNeverReuseTokens() throws {
+    func testTrap45_restoresNeverReuseTokens() throws {
         let second: UInt64 = 1_000_000_000
         // The origin of the state: an old cluster, a recently restored one, or one that was just restored.
         for (last, wall) in [(900, 100), (1 << 51, 1_700_000_000), (3 << 50, 1_700_000_000)] as [(UInt64, UInt64)] {
@@ -76,32 +81,34 @@ struct SnapshotTrapTests {
             for moment in [wall, wall + 1, wall + 100, 1_750_000_000] {
                 var restored = machine
                 let base = try restored.restore(at: WallTime(moment * second), quarantine: .seconds(86_400)).rawValue
-                #expect(restored.appliedIndex.rawValue == base)
-                #expect(base >= last + 1 << 40 && base >= moment << 20)
+                XCTAssertEqual(restored.appliedIndex.rawValue, base)
+                XCTAssertGreaterThanOrEqual(base, last + 1 << 40)
+                XCTAssertGreaterThanOrEqual(base, moment << 20)
                 // The distance that a cluster would cover at a million entries per second.
-                if let before = bases.last { #expect(base >= before + 1 << 20) }
+                if let before = bases.last { XCTAssertGreaterThanOrEqual(base, before + 1 << 20) }
                 bases.append(base)
             }
             var early = machine
-            #expect(throws: RestoreError.self) { try early.restore(at: WallTime(1), quarantine: .seconds(86_400)) }
-            #expect(early.digest == machine.digest, "a refused restore has no effect")
+            assertThrows(RestoreError.self) { try early.restore(at: WallTime(1), quarantine: .seconds(86_400)) }
+            XCTAssertEqual(early.digest, machine.digest, "a refused restore has no effect")
         }
         var exhausted = StateMachine()
         var output = ApplyOutput()
         let stamp = EntryStamp(index: LogIndex(.max - 5), logTime: .zero, wallTime: .zero)
         exhausted.applyEmpty(at: stamp, into: &output)
-        #expect(throws: RestoreError.exhausted) { try exhausted.restore(at: .zero, quarantine: .seconds(86_400)) }
+        assertThrows(RestoreError.exhausted) { try exhausted.restore(at: .zero, quarantine: .seconds(86_400)) }
     }
 
-    @Test func trap45_restoredClusterIssuesHigherTokens() throws {
+    func testTrap45_restoredClusterIssuesHigherTokens() throws {
         var log = TestLog.varied
         let tokens = log.index
         log.index = try log.machine.restore(at: WallTime(1_750_000_000_000_000_000), quarantine: .zero).rawValue
         guard case .acquired(_, .holding(let token, _)) = log.acquire("new", 30) else {
-            Issue.record("the acquire was not granted")
+            XCTFail("the acquire was not granted")
             return
         }
-        #expect(token.rawValue > tokens + 1 << 40 && token.rawValue > 1_750_000_000 << 20)
-        #expect(log.violations.isEmpty)
+        XCTAssertGreaterThan(token.rawValue, tokens + 1 << 40)
+        XCTAssertGreaterThan(token.rawValue, 1_750_000_000 << 20)
+        assertEmpty(log.violations)
     }
 }

@@ -1,11 +1,11 @@
 import LeaseModel
 import LeaseholdBase
-import Testing
+import XCTest
 
 @testable import LeaseStateMachine
 
-struct TextArenaTests {
-    @Test func memoryIsReusedForOtherLengthsAlthoughSomeTextsStay() {
+final class TextArenaTests: XCTestCase {
+    func testMemoryIsReusedForOtherLengthsAlthoughSomeTextsStay() {
         var arena = TextArena()
         var kept: [(slot: UInt32, text: [UInt8])] = []
         for length in [48, 49, 64, 80, 96, 128, 160, 192, 256, 384, 512, 1_024] {
@@ -22,8 +22,8 @@ struct TextArenaTests {
         }
         for item in kept {
             let stored = arena.bytes(item.slot, length: item.text.count).array
-            #expect(stored == item.text)
+            XCTAssertEqual(stored, item.text)
         }
-        #expect(arena.reservedBytes < 1 << 20, "a third of what all texts need together")
+        XCTAssertLessThan(arena.reservedBytes, 1 << 20, "a third of what all texts need together")
     }
 }

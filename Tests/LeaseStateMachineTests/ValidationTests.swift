@@ -1,10 +1,11 @@
 import LeaseModel
 import LeaseStateMachine
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 /// Refused commands and their codes. The check before the proposal and the one in the state machine must agree.
-struct ValidationTests {
+final class ValidationTests: XCTestCase {
     private static let long = String(repeating: "n", count: 256)
 
     private static func acquire(_ change: (inout Acquire) -> Void) -> Command {
@@ -122,42 +123,46 @@ struct ValidationTests {
         try CommandView(bytes.span.bytes).validationError(under: .initial)
     }
 
-    @Test func validationBeforeTheProposalMatchesTheStateMachine() throws {
+    func testValidationBeforeTheProposalMatchesTheStateMachine() throws {
         for (what, command, expected) in Self.table {
-            #expect(try Self.validationError(command.bytes) == expected, "\(what)")
+            XCTAssertEqual(try Self.validationError(command.bytes), expected, "\(what)")
             var log = TestLog()
             let outcome = log.apply(command)
             if let expected {
-                #expect(outcome == .refused(expected), "\(what)")
-                #expect(log.machine.claimCount == 0 && log.machine.settings == .initial)
+                XCTAssertEqual(outcome, .refused(expected), "\(what)")
+                XCTAssertEqual(log.machine.claimCount, 0)
+                XCTAssertEqual(log.machine.settings, .initial)
             } else {
                 // The commands are well-formed, so only the state of claims can cause a refusal.
-                #expect(outcome != nil && outcome != .refused(.malformed), "\(what)")
+                XCTAssertNotNil(outcome, "\(what)")
+                XCTAssertNotEqual(outcome, .refused(.malformed), "\(what)")
             }
-            #expect(log.violations == [], "\(what)")
+            XCTAssertEqual(log.violations, [], "\(what)")
         }
     }
 
-    @Test func renewalsAndCombinedRenewalsHaveSeparateLimits() throws {
+    func testRenewalsAndCombinedRenewalsHaveSeparateLimits() throws {
         let many = Command.renew((1...1_001).map { Renewal(claimID: ClaimID($0)) })
-        #expect(try Self.validationError(many.bytes) == .malformed)
+        XCTAssertEqual(try Self.validationError(many.bytes), .malformed)
         var log = TestLog()
-        #expect(log.apply(many) == .renewed && log.output.statuses.count == 1_001)
+        XCTAssertEqual(log.apply(many), .renewed)
+        XCTAssertEqual(log.output.statuses.count, 1_001)
         let tooMany = Command.renew((1...16_001).map { Renewal(claimID: ClaimID($0)) })
-        #expect(log.apply(tooMany) == .refused(.malformed) && log.output.statuses == [])
+        XCTAssertEqual(log.apply(tooMany), .refused(.malformed))
+        XCTAssertEqual(log.output.statuses, [])
     }
 
-    @Test func namesMustBePrintableUTF8() throws {
+    func testNamesMustBePrintableUTF8() throws {
         let bad: [[UInt8]] = [
             [0xFF], [0xC0, 0x80], [0xC1, 0xBF], [0xE0, 0x9F, 0x80], [0xED, 0xA0, 0x80], [0xF0, 0x8F, 0x80, 0x80],
             [0xF4, 0x90, 0x80, 0x80], [0xF5, 0x80, 0x80, 0x80], [0xE2, 0x82], [0x61, 0xC3], [0x80], [0xC3, 0x28],
             [0xE2, 0x28, 0xA1], [0xE2, 0x82, 0x28], [0xF0, 0x90, 0x28, 0xBC], [0x00], [0x1F], [0x7F], [0xC2, 0x80],
             [0xC2, 0x9F],
         ]
-        for name in bad { #expect(name.span.bytes.leaseNameError == .nameInvalid, "\(name)") }
+        for name in bad { XCTAssertEqual(name.span.bytes.leaseNameError, .nameInvalid, "\(name)") }
         let good = ["a", "é", "€", "𝄞", "日本語", "\u{A0}", "\u{10FFFF}", "\u{D7FF}", "\u{E000}", "~ "]
         for name in good {
-            #expect(Array(name.utf8).span.bytes.leaseNameError == nil, "\(name)")
+            XCTAssertNil(Array(name.utf8).span.bytes.leaseNameError, "\(name)")
         }
         // Compares with the standard library on random bytes near the limits of the encoding.
         var random = RandomSource(seed: 1)
@@ -169,25 +174,25 @@ struct ValidationTests {
             let name = (0..<random.integer(in: 1...5)).map { _ in edges[random.integer(in: 0...edges.count - 1)] }
             let text = String(validating: name, as: UTF8.self)
             let plain = text.map { !$0.unicodeScalars.contains { (0x80...0x9F).contains($0.value) } } ?? false
-            #expect((name.span.bytes.leaseNameError == nil) == plain, "\(name)")
+            XCTAssertEqual((name.span.bytes.leaseNameError == nil), plain, "\(name)")
             if plain { accepted += 1 }
         }
-        #expect(accepted > 1_000)
+        XCTAssertGreaterThan(accepted, 1_000)
     }
 
-    @Test func unknownCommandsStopTheNode() throws {
+    func testUnknownCommandsStopTheNode() throws {
         let release = Command(Self.header, .release(ClaimReference(id: ClaimID(1)))).bytes
         for (offset, value) in [(0, UInt8(2)), (1, 0), (1, 100), (1, 255)] {
             var bytes = release
             bytes[offset] = value
-            #expect(throws: ByteDecodingError.unsupported) { try Self.validationError(bytes) }
-            #expect(throws: UnsupportedCommandError.self) { try Self.applied(bytes) }
+            assertThrows(ByteDecodingError.unsupported) { try Self.validationError(bytes) }
+            assertThrows(UnsupportedCommandError.self) { try Self.applied(bytes) }
         }
         // An unknown setting or level stops the node when it is applied. Before the proposal it is only refused.
         for change in [SettingChange(key: 999, value: 1), SettingChange(.level, Settings.knownLevel + 1)] {
             let bytes = Command(Self.header, .settings([change])).bytes
-            #expect(try Self.validationError(bytes) == .notSupported)
-            #expect(throws: UnsupportedCommandError.self) { try Self.applied(bytes) }
+            XCTAssertEqual(try Self.validationError(bytes), .notSupported)
+            assertThrows(UnsupportedCommandError.self) { try Self.applied(bytes) }
         }
     }
 
@@ -199,37 +204,38 @@ struct ValidationTests {
         return output.outcome
     }
 
-    @Test func unknownCommandExtensionsAreSkipped() throws {
+    func testUnknownCommandExtensionsAreSkipped() throws {
         var bytes = Command(Self.header, .release(ClaimReference(id: ClaimID(9)))).bytes
         bytes[2] = 3
         bytes += [1, 2, 3]
-        #expect(try Self.applied(bytes) == .refused(.claimUnknown))
+        XCTAssertEqual(try Self.applied(bytes), .refused(.claimUnknown))
         bytes.append(4)
-        #expect(try Self.applied(bytes) == .refused(.malformed))
+        XCTAssertEqual(try Self.applied(bytes), .refused(.malformed))
     }
 
-    @Test func settingsCanBeChangedWhenTheRequestLimitIsReached() {
+    func testSettingsCanBeChangedWhenTheRequestLimitIsReached() {
         var log = TestLog()
         func header(_ instance: UInt64, _ sequence: UInt64) -> RequestHeader {
             RequestHeader(request: .of(instance, sequence), lowestUnanswered: RequestSequence(1), newestSeen: .zero)
         }
         let tight = [SettingChange(.requestsPerInstance, 1)]
-        #expect(log.apply(Command(header(1, 1), .settings(tight))) == .settingsChanged)
+        XCTAssertEqual(log.apply(Command(header(1, 1), .settings(tight))), .settingsChanged)
         let acquire = Acquire(name: "a", holder: "h", ttl: .seconds(10))
-        #expect(log.apply(Command(header(1, 2), .acquire(acquire))) == .refused(.overloaded))
+        XCTAssertEqual(log.apply(Command(header(1, 2), .acquire(acquire))), .refused(.overloaded))
         let wide = [SettingChange(.requestsPerInstance, 10)]
-        #expect(log.apply(Command(header(1, 3), .settings(wide))) == .settingsChanged)
-        #expect(log.apply(Command(header(1, 2), .acquire(acquire))) == granted(4))
+        XCTAssertEqual(log.apply(Command(header(1, 3), .settings(wide))), .settingsChanged)
+        XCTAssertEqual(log.apply(Command(header(1, 2), .acquire(acquire))), granted(4))
         // The reserve is limited as well.
-        #expect(log.apply(Command(header(1, 4), .settings(tight))) == .settingsChanged)
+        XCTAssertEqual(log.apply(Command(header(1, 4), .settings(tight))), .settingsChanged)
         let many = (5...40 as ClosedRange<UInt64>).map { log.apply(Command(header(1, $0), .settings(tight))) }
-        #expect(many.last == .refused(.overloaded))
+        XCTAssertEqual(many.last, .refused(.overloaded))
     }
 
-    @Test func errorCodesAreStable() {
+    func testErrorCodesAreStable() {
         let codes = Fixtures.errors.map(\.code)
-        #expect(
-            codes == [
+        XCTAssertEqual(
+            codes,
+            [
                 "name_invalid", "name_invalid", "too_large", "ttl_out_of_range", "capacity_mismatch",
                 "not_supported", "held", "claim_unknown", "lost", "request_expired", "key_reused", "overloaded",
                 "quarantined", "usage", "usage", "budget_exceeded", "usage", "too_large",
@@ -239,7 +245,7 @@ struct ValidationTests {
             ])
     }
 
-    @Test func maximumNumbersDoNotOverflow() {
+    func testMaximumNumbersDoNotOverflow() {
         var log = TestLog()
         log.acquire("a", ttl: .seconds(86_400))
         let last = RequestHeader(
@@ -248,12 +254,13 @@ struct ValidationTests {
         log.apply(Command(last, .acquire(Acquire(name: "b", holder: "h", ttl: .seconds(86_400)))))
         log.apply(Command(last, .release(ClaimReference(id: ClaimID(.max)))))
         log.now = .max
-        #expect(log.renew(1, .max) == [.ended(.expired), .unknown])
+        XCTAssertEqual(log.renew(1, .max), [.ended(.expired), .unknown])
         var output = ApplyOutput()
         var machine = log.machine
         let stamp = EntryStamp(index: LogIndex(.max), logTime: LogTime(.max), wallTime: WallTime(.max))
         machine.applyEmpty(at: stamp, into: &output)
-        #expect(machine.violations() == [] && machine.claimCount == 0)
-        #expect(log.violations == [])
+        XCTAssertEqual(machine.violations(), [])
+        XCTAssertEqual(machine.claimCount, 0)
+        XCTAssertEqual(log.violations, [])
     }
 }

@@ -1,11 +1,12 @@
 import LeaseModel
 import LeaseholdBase
-import Testing
+import TestSupport
+import XCTest
 
 @testable import LeaseStateMachine
 
 /// The work of entries on large leases, and its estimates.
-struct WorkTests {
+final class WorkTests: XCTestCase {
     private struct Bench {
         var log = TestLog()
 
@@ -16,13 +17,13 @@ struct WorkTests {
 
         /// Applies a command, checks that its estimate covers its work, and returns the work.
         @discardableResult
-        mutating func apply(sourceLocation: SourceLocation = #_sourceLocation, _ make: (RequestHeader) -> Command)
+        mutating func apply(line: UInt = #line, _ make: (RequestHeader) -> Command)
             -> Int
         {
             let bytes = make(log.header()).bytes
             let estimate = estimate(of: bytes)
             log.apply(bytes: bytes)
-            #expect(log.machine.workOfLastEntry <= estimate, sourceLocation: sourceLocation)
+            XCTAssertLessThanOrEqual(log.machine.workOfLastEntry, estimate, line: line)
             return log.machine.workOfLastEntry
         }
 
@@ -62,7 +63,7 @@ struct WorkTests {
 
     private let never = BudgetRule(of: "service", .minAvailable(.count(100_000)))
 
-    @Test func estimateIncludesTheOutdatedKeysOfExpiredClaims() {
+    func testEstimateIncludesTheOutdatedKeysOfExpiredClaims() {
         var log = TestLog()
         // Keys are corrected only at the front of the heap, where this claim stays.
         log.acquire("first", ttl: .seconds(5))
@@ -71,10 +72,11 @@ struct WorkTests {
         log.renew(2, 3, 4, 5, 6)
         let estimate = log.machine.estimatedDueWork(at: log.machine.logTime + .seconds(20), limit: .max).total
         log.pulse(after: .seconds(20))
-        #expect(log.machine.claimCount == 0 && log.machine.workOfLastEntry == Work.entry + estimate - 120)
+        XCTAssertEqual(log.machine.claimCount, 0)
+        XCTAssertEqual(log.machine.workOfLastEntry, Work.entry + estimate - 120)
     }
 
-    @Test func refusedTransferDoesNotVisitTheLockDelaysOfItsService() {
+    func testRefusedTransferDoesNotVisitTheLockDelaysOfItsService() {
         var bench = Bench()
         for _ in 0..<2_000 { bench.acquire("service", ttl: 1, capacity: 100_000, lockDelay: 3_600) }
         let member = bench.acquire("service", capacity: 100_000)
@@ -82,21 +84,21 @@ struct WorkTests {
         bench.apply { Command($0, .release(ClaimReference(id: member))) }
         let (holder, waiter) = (bench.acquire("x"), bench.acquire("x", budget: never))
         bench.recordExpirations(after: 2)
-        #expect(bench.transfer(holder, to: waiter) < 2 * Work.entry)
-        #expect(
-            bench.log.output.outcome == .refused(.budgetExceeded(service: "service", available: 0, expected: 2_001)))
-        #expect(bench.log.machine.violations() == [])
+        XCTAssertLessThan(bench.transfer(holder, to: waiter), 2 * Work.entry)
+        XCTAssertEqual(
+            bench.log.output.outcome, .refused(.budgetExceeded(service: "service", available: 0, expected: 2_001)))
+        XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    @Test func changesOfAServiceAreChargedForItsBudgets() {
+    func testChangesOfAServiceAreChargedForItsBudgets() {
         var bench = Bench()
         for number in 0..<300 { bench.acquire("drain/\(number)", budget: never) }
         let member = bench.acquire("service", capacity: Limits.unlimited)
-        #expect(bench.apply { Command($0, .release(ClaimReference(id: member))) } > 300 * Work.visit)
+        XCTAssertGreaterThan(bench.apply { Command($0, .release(ClaimReference(id: member))) }, 300 * Work.visit)
     }
 
     /// Each holder that fails belongs at the other end of the lock-delays than the one before it.
-    @Test func lockDelaysBeginInConstantTimeInAnyOrder() {
+    func testLockDelaysBeginInConstantTimeInAnyOrder() {
         var bench = Bench()
         let count: Int64 = 1_000
         for number in 0..<count {
@@ -105,12 +107,13 @@ struct WorkTests {
         }
         for _ in 0..<count {
             bench.log.pulse(after: .seconds(1))
-            #expect(bench.log.machine.workOfLastEntry < Work.entry + 2 * Work.claimChange)
+            XCTAssertLessThan(bench.log.machine.workOfLastEntry, Work.entry + 2 * Work.claimChange)
         }
-        #expect(bench.log.machine.claimCount == 0 && bench.log.machine.violations() == [])
+        XCTAssertEqual(bench.log.machine.claimCount, 0)
+        XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    @Test func grantsDoNotVisitTheHoldersThatTransfersHaveLetPass() {
+    func testGrantsDoNotVisitTheHoldersThatTransfersHaveLetPass() {
         var bench = Bench()
         let holders = (0..<400).map { _ in bench.acquire("pool", capacity: 400) }
         let waiters = (0..<600).map { _ in bench.acquire("pool", capacity: 400) }
@@ -119,38 +122,41 @@ struct WorkTests {
         }
         let work = holders.prefix(200).map { holder in bench.apply { Command($0, .release(ClaimReference(id: holder))) }
         }
-        #expect(work.dropFirst().allSatisfy { $0 < 2 * Work.entry + 2 * Work.claimChange })
-        #expect(bench.log.machine.violations() == [])
+        assertAll(work.dropFirst()) { $0 < 2 * Work.entry + 2 * Work.claimChange }
+        XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    @Test func grantsDoNotVisitHoldersWithOtherCapacities() {
+    func testGrantsDoNotVisitHoldersWithOtherCapacities() {
         var bench = Bench()
         let holders = (0..<1_000).map { bench.acquire("pool", capacity: 1_000 + $0) }
         let waiters = (0..<1_000).map { bench.acquire("pool", capacity: 2_000 + $0) }
         // Only a transfer compares the capacities of the waiters.
-        #expect(bench.transfer(holders[999], to: bench.acquire("pool", capacity: 2_000)) > 1_000 * Work.visit)
+        XCTAssertGreaterThan(
+            bench.transfer(holders[999], to: bench.acquire("pool", capacity: 2_000)), 1_000 * Work.visit)
         // Each release lifts the smallest capacity.
         let work = holders.prefix(100).map { holder in bench.apply { Command($0, .release(ClaimReference(id: holder))) }
         }
         // The first entry that finds anything due scans the lease once, to learn its next expiration.
-        #expect(work.dropFirst(2).allSatisfy { $0 < 2 * Work.entry + 3 * Work.claimChange })
-        #expect(bench.log.machine.lease(named: "pool", after: waiters[0]).holders.count >= 99)
-        #expect(bench.log.machine.violations() == [])
+        assertAll(work.dropFirst(2)) { $0 < 2 * Work.entry + 3 * Work.claimChange }
+        XCTAssertGreaterThanOrEqual(bench.log.machine.lease(named: "pool", after: waiters[0]).holders.count, 99)
+        XCTAssertEqual(bench.log.machine.violations(), [])
     }
 
-    @Test func completionIsChargedForTheWaitersThatItEnds() {
+    func testCompletionIsChargedForTheWaitersThatItEnds() {
         var bench = Bench()
         let claims = (0..<500).map { _ in bench.acquire("job", job: JobRequest("1")) }
-        #expect(bench.apply { Command($0, .complete(ClaimReference(id: claims[0]))) } > 500 * Work.claimChange)
+        XCTAssertGreaterThan(
+            bench.apply { Command($0, .complete(ClaimReference(id: claims[0]))) }, 500 * Work.claimChange)
     }
 
-    @Test func lastAttemptIsChargedForTheWaitersThatItEnds() {
+    func testLastAttemptIsChargedForTheWaitersThatItEnds() {
         var bench = Bench()
         let claims = (0..<100).map { _ in bench.acquire("job", job: JobRequest("1", maxAttempts: 1)) }
-        #expect(bench.apply { Command($0, .release(ClaimReference(id: claims[0]))) } > 100 * Work.claimChange)
+        XCTAssertGreaterThan(
+            bench.apply { Command($0, .release(ClaimReference(id: claims[0]))) }, 100 * Work.claimChange)
     }
 
-    @Test func sessionsAreChargedForTheirKeys() {
+    func testSessionsAreChargedForTheirKeys() {
         var bench = Bench()
         let name = "consul-session/s"
         bench.apply {
@@ -165,29 +171,30 @@ struct WorkTests {
             bench.apply { Command($0, .writeRecord(write)) }
         }
         bench.log.now = .seconds(1)
-        #expect(bench.apply { _ in .renew([Renewal(claimID: session.id)]) } > 200 * Work.visit)
-        #expect(bench.apply { Command($0, .release(session)) } > 200 * Work.claimChange)
+        XCTAssertGreaterThan(bench.apply { _ in .renew([Renewal(claimID: session.id)]) }, 200 * Work.visit)
+        XCTAssertGreaterThan(bench.apply { Command($0, .release(session)) }, 200 * Work.claimChange)
     }
 
-    @Test func renewalsAreChargedForTheRulesThatOneIdentityCanHave() {
+    func testRenewalsAreChargedForTheRulesThatOneIdentityCanHave() {
         func workPerRenewal(rulesFor identities: [String]) -> Int {
             var bench = Bench()
             let renewals = (0..<100).map { Renewal(claimID: bench.acquire("lease/\($0)")) }
             let rules = identities.enumerated().map { RightsRule(identity: $1, right: .hold, prefix: "\($0)/") }
             // With version zero, the anonymous holder keeps its right.
             let isValid = bench.log.machine.rights.setRules(rules, version: 0)
-            #expect(isValid)
+            XCTAssertTrue(isValid)
             return bench.apply { _ in .renew(renewals) } / renewals.count
         }
         let oneRule = workPerRenewal(rulesFor: ["client/a"])
-        #expect(oneRule > workPerRenewal(rulesFor: []) + Work.visit)
-        #expect(workPerRenewal(rulesFor: Array(repeating: "client/a", count: 64)) == oneRule + 63 * Work.visit)
-        #expect(workPerRenewal(rulesFor: (0..<64).map { "client/\($0)" }) == oneRule + 6 * Work.visit)
+        XCTAssertGreaterThan(oneRule, workPerRenewal(rulesFor: []) + Work.visit)
+        XCTAssertEqual(workPerRenewal(rulesFor: Array(repeating: "client/a", count: 64)), oneRule + 63 * Work.visit)
+        XCTAssertEqual(workPerRenewal(rulesFor: (0..<64).map { "client/\($0)" }), oneRule + 6 * Work.visit)
         let patterns = (0..<64).map { "client/" + String(repeating: "a", count: $0) + "b*" }
-        #expect(workPerRenewal(rulesFor: patterns) > 64 * 6 * Work.visit, "each length needs its own search")
+        XCTAssertGreaterThan(
+            workPerRenewal(rulesFor: patterns), 64 * 6 * Work.visit, "each length needs its own search")
     }
 
-    @Test func acknowledgementIsChargedForTheRequestsThatItVisits() {
+    func testAcknowledgementIsChargedForTheRequestsThatItVisits() {
         var bench = Bench()
         func release(_ sequence: UInt64, lowestUnanswered: UInt64) -> Command {
             let header = RequestHeader(
@@ -195,11 +202,11 @@ struct WorkTests {
             return Command(header, .release(ClaimReference(id: ClaimID(1 << 40))))
         }
         for number in 0..<1_000 as Range<UInt64> { bench.apply { _ in release(900_000 + number, lowestUnanswered: 1) } }
-        #expect(bench.apply { _ in release(901_000, lowestUnanswered: 5_000) } > 1_000 * Work.visit)
+        XCTAssertGreaterThan(bench.apply { _ in release(901_000, lowestUnanswered: 5_000) }, 1_000 * Work.visit)
     }
 
     /// A client can send the commands that make a state expensive together with those that use it.
-    @Test func estimatesIncludeWhatPendingEntriesAdd() throws {
+    func testEstimatesIncludeWhatPendingEntriesAdd() throws {
         var bench = Bench()
         let budgeted = Command(
             bench.log.header(), .acquire(Acquire(name: "drain", holder: "h", ttl: .seconds(9), budget: never))
@@ -209,21 +216,21 @@ struct WorkTests {
         let join = Acquire(name: "service", holder: "h", ttl: .seconds(9), capacity: Limits.unlimited)
         let estimate = bench.estimate(of: Command(bench.log.header(), .acquire(join)).bytes, pending: pending)
         for number in 0..<100 { bench.acquire("drain/\(number)", budget: never) }
-        #expect(bench.apply { Command($0, .acquire(join)) } <= estimate)
+        XCTAssertLessThanOrEqual(bench.apply { Command($0, .acquire(join)) }, estimate)
     }
 
-    @Test func dueWorkIsSplitBetweenEntries() {
+    func testDueWorkIsSplitBetweenEntries() {
         var bench = Bench()
         for number in 0..<1_200 { bench.acquire("lease/\(number)", ttl: 1) }
         let time = LogTime.zero + .seconds(1)
-        #expect(bench.log.machine.estimatedDueWork(at: .zero, limit: .max) == (0, 0))
+        assertEqual(bench.log.machine.estimatedDueWork(at: .zero, limit: .max), (0, 0), by: ==)
         // The end of a claim, and the correction of its key in the heap.
         let cost = Work.claimChange + 120
-        #expect(bench.log.machine.estimatedDueWork(at: time, limit: .max) == (1_200 * cost, 500 * cost))
-        #expect(bench.log.machine.estimatedDueWork(at: time, limit: 10 * cost) == (10 * cost, 500 * cost))
+        assertEqual(bench.log.machine.estimatedDueWork(at: time, limit: .max), (1_200 * cost, 500 * cost), by: ==)
+        assertEqual(bench.log.machine.estimatedDueWork(at: time, limit: 10 * cost), (10 * cost, 500 * cost), by: ==)
     }
 
-    @Test func workAtTheDefaultLimitsStaysWithinTheStatedBound() {
+    func testWorkAtTheDefaultLimitsStaysWithinTheStatedBound() {
         var bench = Bench()
         let count = Int(Settings.initial.claimsPerLease)
         let members = (0..<count).map { number in
@@ -235,17 +242,18 @@ struct WorkTests {
         // The work grows in proportion to the budgets, and the first new member sorts all missing ones.
         let sorting = bench.log.machine.workOfLastEntry
         let budgets = 10 * bench.apply { Command($0, .release(ClaimReference(id: members[0]))) }
-        #expect(sorting > count * Work.visit && sorting + budgets < Work.maxRepeatable)
+        XCTAssertGreaterThan(sorting, count * Work.visit)
+        XCTAssertLessThan(sorting + budgets, Work.maxRepeatable)
         let renewals = (256 << 10) * Work.byte + Limits.claimsPerRenewalEntry * Work.renewal
-        #expect(renewals + Limits.records * 4 * Work.visit < Work.maxRepeatable, "each record may be a key")
+        XCTAssertLessThan(renewals + Limits.records * 4 * Work.visit, Work.maxRepeatable, "each record may be a key")
     }
 
-    @Test func longExtensionIsMalformed() {
+    func testLongExtensionIsMalformed() {
         var log = TestLog()
         for (length, outcome) in [(16, Outcome.refused(.claimUnknown)), (17, .refused(.malformed))] {
             var bytes = Command(log.header(), .release(ClaimReference(id: ClaimID(99)))).bytes
             bytes[2] = UInt8(length)
-            #expect(log.apply(bytes: bytes + [UInt8](repeating: 0, count: length)) == outcome)
+            XCTAssertEqual(log.apply(bytes: bytes + [UInt8](repeating: 0, count: length)), outcome)
         }
     }
 }

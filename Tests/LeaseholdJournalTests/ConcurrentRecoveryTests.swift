@@ -1,10 +1,10 @@
 import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
-import Testing
+import XCTest
 
 /// Recovery in a second process that has bypassed the lock, while the node keeps writing.
-struct ConcurrentRecoveryTests {
+final class ConcurrentRecoveryTests: XCTestCase {
     /// A disk whose contents change after a number of reads, unless recovery has written to it before.
     private struct ChangingDisk: Disk {
         var disk: SimulatedDisk
@@ -46,13 +46,13 @@ struct ConcurrentRecoveryTests {
     }
 
     /// Recovery reads the last segment twice. It must not keep an install record and remove its snapshot.
-    @Test func snapshotThatIsInstalledDuringRecoveryLeavesAValidDirectory() throws {
+    func testSnapshotThatIsInstalledDuringRecoveryLeavesAValidDirectory() throws {
         var harness = try JournalHarness.initialized()
         harness.append(5)
         harness.flush()
         var before = harness.disk
         harness.takeAndInstallSnapshot()
-        try before.create(try #require(harness.snapshotFiles.first))
+        try before.create(try XCTUnwrap(harness.snapshotFiles.first))
         func recover(_ disk: inout some Disk) throws {
             var visitor = Recovered()
             _ = try Journal.recover(
@@ -65,8 +65,8 @@ struct ConcurrentRecoveryTests {
             do { try recover(&changing) } catch { refusals += 1 }
             guard changing.hasChanged else { break }
             changing.disk.endProcess()
-            #expect(throws: Never.self, "change after \(reads) reads") { try recover(&changing.disk) }
+            XCTAssertNoThrow(try recover(&changing.disk), "change after \(reads) reads")
         }
-        #expect(refusals > 0, "no change fell between the two passes")
+        XCTAssertGreaterThan(refusals, 0, "no change fell between the two passes")
     }
 }

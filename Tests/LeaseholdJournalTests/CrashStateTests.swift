@@ -2,10 +2,11 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// Enumerates all states that a crash can leave, at every point of small workloads.
-struct CrashStateTests {
+final class CrashStateTests: XCTestCase {
     private static let segmentBytes = 1024
 
     /// Recovers from a disk image and checks that the result is between the acknowledged and the submitted state.
@@ -14,11 +15,12 @@ struct CrashStateTests {
         var disk = image
         let found = try recover(&disk)
         let expected = harness.states[allowed]
-        try #require(expected.contains(found), "\(found.entries.count) entries, requests \(allowed) were possible")
+        try require(expected.contains(found), "\(found.entries.count) entries, requests \(allowed) were possible")
         let again = try recover(&disk)
         disk = disk.durableCopy()
         let afterCrash = try recover(&disk)
-        try #require(again == found && afterCrash == found)
+        try requireEqual(again, found)
+        try requireEqual(afterCrash, found)
     }
 
     private func recover(_ disk: inout SimulatedDisk) throws -> Recovered {
@@ -64,7 +66,7 @@ struct CrashStateTests {
         return images
     }
 
-    @Test func acknowledgedRequestsSurviveAnyCrash() throws {
+    func testAcknowledgedRequestsSurviveAnyCrash() throws {
         var harness = try JournalHarness(segmentBytes: Self.segmentBytes)
         var images = 0
         for (step, request) in workload().enumerated() {
@@ -81,12 +83,13 @@ struct CrashStateTests {
         }
         harness.journal.stop(now: harness.now, into: &harness.effects)
         images += try performAllWithCrashes(&harness)
-        #expect(harness.journal.isStopped && harness.journal.segments.count >= 3)
-        #expect(harness.violations.isEmpty)
-        #expect(images > 2000, "\(images) images")
+        XCTAssertTrue(harness.journal.isStopped)
+        XCTAssertGreaterThanOrEqual(harness.journal.segments.count, 3)
+        assertEmpty(harness.violations)
+        XCTAssertGreaterThan(images, 2000, "\(images) images")
     }
 
-    @Test func crashDuringRecoveryLeavesOneLastSegment() throws {
+    func testCrashDuringRecoveryLeavesOneLastSegment() throws {
         var harness = try JournalHarness(segmentBytes: Self.segmentBytes)
         for request in workload().dropLast() {
             harness.append(request)
@@ -113,19 +116,19 @@ struct CrashStateTests {
                 for var image in interrupted.crashImages(.coarse).sampled(from: calls) {
                     image.script.count = 0
                     let segments = image.fileNames.filter { $0.hasSuffix(".seg") }
-                    try #require(segments.count == harness.journal.segments.count)
+                    try requireEqual(segments.count, harness.journal.segments.count)
                     try check(image, harness, allowed)
                 }
                 var killed = interrupted
                 killed.script.failsAfter = .max
                 try check(killed, harness, allowed)
                 if isWhole { break }
-                try #require(calls < 19, "recovery does not end")
+                try require(calls < 19, "recovery does not end")
             }
         }
     }
 
-    @Test func interruptedInitializationCanBeRepeated() throws {
+    func testInterruptedInitializationCanBeRepeated() throws {
         let configuration = JournalHarness.configuration(segmentBytes: Self.segmentBytes)
         let identity = DirectoryIdentity(node: JournalHarness.node, incarnation: JournalHarness.incarnation)
         for calls in 0..<20 {
@@ -136,19 +139,19 @@ struct CrashStateTests {
                 != nil
             for var image in disk.crashImages(.coarse) {
                 if try JournalDirectory.identity(on: &image) == nil {
-                    try #require(!isWhole, "a completed operation was lost")
+                    try require(!isWhole, "a completed operation was lost")
                     try JournalDirectory.initialize(
                         on: &image, identity: identity, configuration: configuration, seed: 4)
                 }
                 let found = try recover(&image)
-                try #require(found == Recovered())
+                try requireEqual(found, Recovered())
             }
             if isWhole { return }
         }
-        Issue.record("the call count never reached the end")
+        XCTFail("the call count never reached the end")
     }
 
-    @Test func recoveryMakesAnInterruptedInitializationDurable() throws {
+    func testRecoveryMakesAnInterruptedInitializationDurable() throws {
         let configuration = JournalHarness.configuration(segmentBytes: Self.segmentBytes)
         let identity = DirectoryIdentity(node: JournalHarness.node, incarnation: JournalHarness.incarnation)
         for calls in 0..<20 {
@@ -165,10 +168,10 @@ struct CrashStateTests {
             }
             _ = try recover(&disk)
             var afterCrash = disk.durableCopy()
-            try #require(try JournalDirectory.identity(on: &afterCrash) == identity, "\(calls) calls")
-            #expect(try recover(&afterCrash) == Recovered())
+            try requireEqual(try JournalDirectory.identity(on: &afterCrash), identity, "\(calls) calls")
+            XCTAssertEqual(try recover(&afterCrash), Recovered())
             if isWhole { return }
         }
-        Issue.record("the call count never reached the end")
+        XCTFail("the call count never reached the end")
     }
 }

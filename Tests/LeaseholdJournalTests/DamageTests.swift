@@ -2,11 +2,12 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// Damage to stored data is reported with file and offset. It is only truncated if no acknowledged data can be
 /// affected.
-struct DamageTests {
+final class DamageTests: XCTestCase {
     static let segmentBytes = 1024
 
     /// Creates a journal of a dozen batches in several segments, with at least three in the last one.
@@ -38,65 +39,72 @@ struct DamageTests {
         return found
     }
 
-    @Test(arguments: [false, true]) func flippedBitsNeverLoseAcknowledgedDataSilently(hasSyncMarker: Bool) throws {
-        let harness = try Self.journal(hasSyncMarker: hasSyncMarker)
-        let last = harness.journal.segments[harness.journal.segments.count - 1]
-        let tail = try #require(Self.batches(harness.disk, last.name).last)
-        var (reported, truncated, intact) = (0, 0, 0)
-        for segment in harness.journal.segments {
-            // Every field has at least three bytes.
-            for position in stride(from: 0, to: segment.size, by: 3) {
-                var disk = harness.disk
-                disk.overwriteDurably(segment.name) { $0[position] ^= 1 << UInt8(position % 8) }
-                do {
-                    let found = try recovered(from: disk, segmentBytes: Self.segmentBytes)
-                    if found == harness.last {
-                        intact += 1
-                        // Neither a sync marker nor the space after the last batch contains data.
-                        try #require(
-                            position >= segment.end || hasSyncMarker && segment == last && tail.contains(position))
-                    } else {
-                        truncated += 1
-                        try #require(
-                            !hasSyncMarker && segment == last && tail.contains(position) && found == harness.states[14])
+    func testFlippedBitsNeverLoseAcknowledgedDataSilently() {
+        forEachCase([false, true]) { hasSyncMarker in
+            let harness = try Self.journal(hasSyncMarker: hasSyncMarker)
+            let last = harness.journal.segments[harness.journal.segments.count - 1]
+            let tail = try XCTUnwrap(Self.batches(harness.disk, last.name).last)
+            var (reported, truncated, intact) = (0, 0, 0)
+            for segment in harness.journal.segments {
+                // Every field has at least three bytes.
+                for position in stride(from: 0, to: segment.size, by: 3) {
+                    var disk = harness.disk
+                    disk.overwriteDurably(segment.name) { $0[position] ^= 1 << UInt8(position % 8) }
+                    do {
+                        let found = try recovered(from: disk, segmentBytes: Self.segmentBytes)
+                        if found == harness.last {
+                            intact += 1
+                            // Neither a sync marker nor the space after the last batch contains data.
+                            try require(
+                                position >= segment.end || hasSyncMarker && segment == last && tail.contains(position))
+                        } else {
+                            truncated += 1
+                            try require(!hasSyncMarker)
+                            try requireEqual(segment, last)
+                            try require(tail.contains(position))
+                            try requireEqual(found, harness.states[14])
+                        }
+                    } catch let error as JournalError {
+                        reported += 1
+                        guard case .corrupt(let file, let offset, _) = error else {
+                            XCTFail("\(error)")
+                            continue
+                        }
+                        try requireEqual(file, segment.name)
+                        try require(offset <= position)
+                        try require(position < segment.end)
                     }
-                } catch let error as JournalError {
-                    reported += 1
-                    guard case .corrupt(let file, let offset, _) = error else {
-                        Issue.record("\(error)")
-                        continue
-                    }
-                    try #require(file == segment.name && offset <= position && position < segment.end)
                 }
             }
+            XCTAssertGreaterThan(reported, 300, "\(reported) reported, \(truncated) truncated, \(intact) intact")
+            XCTAssertGreaterThan(intact, 150, "\(reported) reported, \(truncated) truncated, \(intact) intact")
+            XCTAssertEqual(
+                (truncated > 30), !hasSyncMarker, "\(reported) reported, \(truncated) truncated, \(intact) intact")
         }
-        #expect(
-            reported > 300 && intact > 150 && (truncated > 30) == !hasSyncMarker,
-            "\(reported) reported, \(truncated) truncated, \(intact) intact")
     }
 
-    @Test func fileTruncatedInItsLastBatchIsRecovered() throws {
+    func testFileTruncatedInItsLastBatchIsRecovered() throws {
         let harness = try Self.journal(hasSyncMarker: false)
         let last = harness.journal.segments[harness.journal.segments.count - 1]
-        let tail = try #require(Self.batches(harness.disk, last.name).last)
+        let tail = try XCTUnwrap(Self.batches(harness.disk, last.name).last)
         for position in tail {
             var (shortened, zeroed) = (harness.disk, harness.disk)
             shortened.overwriteDurably(last.name) { $0.removeLast($0.count - position) }
             zeroed.overwriteDurably(last.name) { bytes in for rest in position..<bytes.count { bytes[rest] = 0 } }
-            #expect(try recovered(from: shortened, segmentBytes: Self.segmentBytes) == harness.states[14])
+            XCTAssertEqual(try recovered(from: shortened, segmentBytes: Self.segmentBytes), harness.states[14])
             // The last bytes are padding, so they may already be zero.
             let isWhole = zeroed.contents(last.name) == harness.disk.contents(last.name)
-            #expect(!isWhole || position >= tail.upperBound - 7)
-            #expect(
-                try recovered(from: zeroed, segmentBytes: Self.segmentBytes)
-                    == (isWhole ? harness.last : harness.states[14]))
+            XCTAssertTrue(!isWhole || position >= tail.upperBound - 7)
+            XCTAssertEqual(
+                try recovered(from: zeroed, segmentBytes: Self.segmentBytes),
+                (isWhole ? harness.last : harness.states[14]))
         }
     }
 
-    @Test func earlierSegmentsAreNeverTruncated() throws {
+    func testEarlierSegmentsAreNeverTruncated() throws {
         let harness = try Self.journal(hasSyncMarker: true)
         for segment in harness.journal.segments.dropLast() {
-            let tail = try #require(Self.batches(harness.disk, segment.name).last)
+            let tail = try XCTUnwrap(Self.batches(harness.disk, segment.name).last)
             for position in [tail.lowerBound, tail.lowerBound + 40, tail.lowerBound + 100] {
                 var (shortened, zeroed) = (harness.disk, harness.disk)
                 shortened.overwriteDurably(segment.name) { $0.removeLast($0.count - position) }
@@ -105,7 +113,7 @@ struct DamageTests {
                 for disk in [shortened, zeroed] {
                     let error = try error(of: disk)
                     guard case .corrupt(segment.name, tail.lowerBound, _) = error else {
-                        Issue.record("\(error)")
+                        XCTFail("\(error)")
                         continue
                     }
                 }
@@ -113,25 +121,25 @@ struct DamageTests {
         }
     }
 
-    @Test func missingSegmentIsCorruption() throws {
+    func testMissingSegmentIsCorruption() throws {
         let harness = try Self.journal(hasSyncMarker: true)
         for segment in harness.journal.segments.dropLast() {
             var disk = harness.disk
             disk.hide(segment.name)
             guard case .corrupt = try error(of: disk) else {
-                Issue.record("\(segment.name) is not missed")
+                XCTFail("\(segment.name) is not missed")
                 continue
             }
         }
         var none = harness.disk
         for segment in harness.journal.segments { none.hide(segment.name) }
-        #expect(try error(of: none).code == "corrupt")
+        XCTAssertEqual(try error(of: none).code, "corrupt")
         var nameless = harness.disk
         nameless.hide("identity")
-        #expect(try error(of: nameless).code == "corrupt")
+        XCTAssertEqual(try error(of: nameless).code, "corrupt")
     }
 
-    @Test func duplicateSegmentIsCorruption() throws {
+    func testDuplicateSegmentIsCorruption() throws {
         let harness = try Self.journal(hasSyncMarker: true)
         for segment in harness.journal.segments {
             var disk = harness.disk
@@ -139,19 +147,19 @@ struct DamageTests {
             let name = "journal/\(hexadecimal(header.firstIndex.rawValue))-\(hexadecimal(header.firstBatch)).seg"
             disk.link(segment.name, as: name)
             guard case .corrupt = try error(of: disk) else {
-                Issue.record("\(segment.name) is taken twice")
+                XCTFail("\(segment.name) is taken twice")
                 continue
             }
             var misnamed = harness.disk
             misnamed.link(segment.name, as: "journal/00000000000000ff.seg")
             guard case .corrupt("journal/00000000000000ff.seg", 0, _) = try error(of: misnamed) else {
-                Issue.record("\(segment.name) goes by another name")
+                XCTFail("\(segment.name) goes by another name")
                 continue
             }
         }
     }
 
-    @Test func batchesOfOtherSegmentsAreIgnored() throws {
+    func testBatchesOfOtherSegmentsAreIgnored() throws {
         let harness = try Self.journal(hasSyncMarker: true)
         let last = harness.journal.segments[harness.journal.segments.count - 1]
         let first = harness.journal.segments[0]
@@ -159,17 +167,17 @@ struct DamageTests {
         var disk = harness.disk
         let bytes = Array(disk.contents(first.name)[old])
         disk.overwriteDurably(last.name) { $0.replaceSubrange(last.end..<last.end + bytes.count, with: bytes) }
-        #expect(try recovered(from: disk, segmentBytes: Self.segmentBytes) == harness.last)
+        XCTAssertEqual(try recovered(from: disk, segmentBytes: Self.segmentBytes), harness.last)
         var settled = disk
         var visitor = Recovered()
         _ = try Journal.recover(
             from: &settled, node: JournalHarness.node,
             configuration: JournalHarness.configuration(segmentBytes: Self.segmentBytes), seed: 4,
             visitor: &visitor)
-        #expect(settled.contents(last.name)[last.end...].allSatisfy { $0 == 0 }, "old data remains after the end")
+        assertAll(settled.contents(last.name)[last.end...], "old data remains after the end") { $0 == 0 }
     }
 
-    @Test func failedRecoveryChangesNothing() throws {
+    func testFailedRecoveryChangesNothing() throws {
         let harness = try Self.journal(hasSyncMarker: true)
         var disk = harness.disk
         disk.overwriteDurably(harness.journal.segments[1].name) { $0[300] ^= 1 }
@@ -181,7 +189,8 @@ struct DamageTests {
                 from: &disk, node: JournalHarness.node, configuration: JournalHarness.configuration(), seed: 4,
                 visitor: &visitor)
         } catch { refused = true }
-        #expect(refused && disk.script.count == 0)
+        XCTAssertTrue(refused)
+        XCTAssertEqual(disk.script.count, 0)
     }
 
     func error(of disk: SimulatedDisk) throws -> JournalError {

@@ -2,9 +2,10 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct EntryReadTests {
+final class EntryReadTests: XCTestCase {
     /// Reads until there is a result. `maxCount` limits the number of bytes that a read returns.
     private func read(
         _ harness: inout JournalHarness, from index: LogIndex, maxBytes: Int, maxCount: () -> Int = { .max }
@@ -34,20 +35,21 @@ struct EntryReadTests {
         for index in 1...max(1, entries.count) where !entries.isEmpty {
             let maxBytes = Int(random.below(400))
             let (result, batch) = read(&harness, from: LogIndex(UInt64(index)), maxBytes: maxBytes)
-            try #require(result == .entries(for: NodeID(2), from: LogIndex(UInt64(index))))
-            try #require(!batch.isEmpty && index - 1 + batch.count <= entries.count)
+            try requireEqual(result, .entries(for: NodeID(2), from: LogIndex(UInt64(index))))
+            try require(!batch.isEmpty)
+            try require(index - 1 + batch.count <= entries.count)
             for position in 0..<batch.count {
                 var payload: [UInt8] = []
                 payload.append(bytes: batch.payload(at: position))
-                try #require(batch.headers[position] == entries[index - 1 + position].header)
-                try #require(payload == entries[index - 1 + position].payload)
+                try requireEqual(batch.headers[position], entries[index - 1 + position].header)
+                try requireEqual(payload, entries[index - 1 + position].payload)
             }
         }
         let (beyond, _) = read(&harness, from: LogIndex(UInt64(entries.count + 1)), maxBytes: 10)
-        #expect(beyond == nil)
+        XCTAssertNil(beyond)
     }
 
-    @Test func currentVersionOfEveryEntryIsRead() throws {
+    func testCurrentVersionOfEveryEntryIsRead() throws {
         for seed in 1...8 as ClosedRange<UInt64> {
             var harness = try JournalHarness(segmentBytes: 2048)
             var random = RandomSource(seed: seed)
@@ -76,25 +78,25 @@ struct EntryReadTests {
             }
             let expected = harness.last
             try harness.reopen()
-            #expect(harness.last == expected)
+            XCTAssertEqual(harness.last, expected)
             try check(&harness, &random)
-            #expect(harness.violations.isEmpty)
-            #expect(harness.journal.segments.count > 3)
+            assertEmpty(harness.violations)
+            XCTAssertGreaterThan(harness.journal.segments.count, 3)
         }
     }
 
     /// A message to a peer has space for 1 MiB, and even empty entries use some of it.
-    @Test func readsLimitTheNumberOfEmptyEntries() throws {
+    func testReadsLimitTheNumberOfEmptyEntries() throws {
         var harness = try JournalHarness(segmentBytes: 4 << 20)
         var request = Request()
         for index in 1...25_000 as ClosedRange<UInt64> { request.entries.append(Request.item(index, 1, [])) }
         harness.append(request)
         harness.flush()
         let (_, batch) = read(&harness, from: LogIndex(1), maxBytes: 256 << 10)
-        #expect((10_000..<14_000).contains(batch.count))
+        assertContains((10_000..<14_000), batch.count)
     }
 
-    @Test func damageIsReportedWithFileAndOffset() throws {
+    func testDamageIsReportedWithFileAndOffset() throws {
         var harness = try JournalHarness()
         for _ in 0..<60 {
             harness.append(1, bytes: 100)
@@ -104,19 +106,19 @@ struct EntryReadTests {
         harness.disk.overwriteDurably(name) { $0[300] ^= 4 }
         let (result, batch) = read(&harness, from: LogIndex(1), maxBytes: 1000)
         guard case .failed(NodeID(2), .corrupt(name, _, _)) = result else {
-            Issue.record("\(String(describing: result))")
+            XCTFail("\(String(describing: result))")
             return
         }
-        #expect(batch.isEmpty)
+        XCTAssertTrue(batch.isEmpty)
         harness.disk.hide(name)
         let (missing, _) = read(&harness, from: LogIndex(1), maxBytes: 1000)
         guard case .failed(NodeID(2), .disk) = missing else {
-            Issue.record("\(String(describing: missing))")
+            XCTFail("\(String(describing: missing))")
             return
         }
     }
 
-    @Test func truncatedFileIsReported() throws {
+    func testTruncatedFileIsReported() throws {
         var harness = try JournalHarness()
         for _ in 0..<10 {
             harness.append(1, bytes: 100)
@@ -129,14 +131,14 @@ struct EntryReadTests {
             harness.disk.overwriteDurably(name) { $0.removeLast($0.count - count) }
             let (result, batch) = read(&harness, from: LogIndex(10), maxBytes: 1000)
             guard case .failed(NodeID(2), .corrupt(name, _, _)) = result else {
-                Issue.record("\(String(describing: result))")
+                XCTFail("\(String(describing: result))")
                 return
             }
-            #expect(batch.isEmpty)
+            XCTAssertTrue(batch.isEmpty)
         }
     }
 
-    @Test func readOfTruncatedEntriesIsNotDamage() throws {
+    func testReadOfTruncatedEntriesIsNotDamage() throws {
         var harness = try JournalHarness()
         for _ in 0..<10 {
             harness.append(1, bytes: 100)
@@ -144,7 +146,7 @@ struct EntryReadTests {
         }
         for (from, lastKept) in [(8, 5), (6, 5), (5, 5)] as [(UInt64, UInt64)] {
             var batch = EntryBatch()
-            try #require(
+            try require(
                 harness.journal.readEntries(
                     for: NodeID(2), from: LogIndex(from), maxBytes: 1_000, into: &harness.effects))
             let reads = harness.effects
@@ -169,18 +171,20 @@ struct EntryReadTests {
                 }
             }
             if from > lastKept {
-                #expect(result == .truncated(for: NodeID(2), from: LogIndex(from)) && batch.isEmpty)
+                XCTAssertEqual(result, .truncated(for: NodeID(2), from: LogIndex(from)))
+                XCTAssertTrue(batch.isEmpty)
             } else {
-                #expect(result == .entries(for: NodeID(2), from: LogIndex(from)) && batch.count == 1)
+                XCTAssertEqual(result, .entries(for: NodeID(2), from: LogIndex(from)))
+                XCTAssertEqual(batch.count, 1)
             }
             request.truncateAfter = nil
             harness.append(request)
             harness.flush()
         }
-        #expect(harness.violations.isEmpty)
+        assertEmpty(harness.violations)
     }
 
-    @Test func shortReadsAreContinued() throws {
+    func testShortReadsAreContinued() throws {
         var harness = try JournalHarness()
         harness.disk.faults.shortReadsPerTenThousand = 4_000
         for _ in 0..<40 {
@@ -189,37 +193,39 @@ struct EntryReadTests {
         }
         for index in 1...80 as ClosedRange<UInt64> {
             let (result, batch) = read(&harness, from: LogIndex(index), maxBytes: 300)
-            try #require(result == .entries(for: NodeID(2), from: LogIndex(index)))
-            try #require(!batch.isEmpty && batch.headers[0] == harness.last.entries[Int(index) - 1].header)
+            try requireEqual(result, .entries(for: NodeID(2), from: LogIndex(index)))
+            try require(!batch.isEmpty)
+            try requireEqual(batch.headers[0], harness.last.entries[Int(index) - 1].header)
         }
     }
 
-    @Test(arguments: [1, 7, 97, 2_000])
-    func veryShortReadsFinish(bytes: Int) throws {
-        var harness = try JournalHarness()
-        for _ in 0..<3 {
-            harness.append(4, bytes: 200)
-            harness.flush()
-        }
-        harness.append(2, bytes: 2_000)
-        harness.flush()
-        // Single bytes take long, so only the first and the last entry are read that way.
-        for index in stride(from: UInt64(1), through: 14, by: bytes == 1 ? 13 : 1) {
-            var reads = 0
-            let (result, batch) = read(&harness, from: LogIndex(index), maxBytes: 300) {
-                reads += 1
-                // Most reads return nothing, but some do.
-                return reads.isMultiple(of: 16) ? bytes : 0
+    func testVeryShortReadsFinish() {
+        forEachCase([1, 7, 97, 2_000]) { bytes in
+            var harness = try JournalHarness()
+            for _ in 0..<3 {
+                harness.append(4, bytes: 200)
+                harness.flush()
             }
-            try #require(result == .entries(for: NodeID(2), from: LogIndex(index)))
-            #expect(batch.headers[0] == harness.last.entries[Int(index) - 1].header)
-            #expect(reads >= 16 * (900 / bytes))
-            // Each byte of a batch is read once, wherever the reads end.
-            #expect(reads <= 16 * (6_000 / bytes + 4))
+            harness.append(2, bytes: 2_000)
+            harness.flush()
+            // Single bytes take long, so only the first and the last entry are read that way.
+            for index in stride(from: UInt64(1), through: 14, by: bytes == 1 ? 13 : 1) {
+                var reads = 0
+                let (result, batch) = read(&harness, from: LogIndex(index), maxBytes: 300) {
+                    reads += 1
+                    // Most reads return nothing, but some do.
+                    return reads.isMultiple(of: 16) ? bytes : 0
+                }
+                try requireEqual(result, .entries(for: NodeID(2), from: LogIndex(index)))
+                XCTAssertEqual(batch.headers[0], harness.last.entries[Int(index) - 1].header)
+                XCTAssertGreaterThanOrEqual(reads, 16 * (900 / bytes))
+                // Each byte of a batch is read once, wherever the reads end.
+                XCTAssertLessThanOrEqual(reads, 16 * (6_000 / bytes + 4))
+            }
         }
     }
 
-    @Test func repeatedEmptyReadsFail() throws {
+    func testRepeatedEmptyReadsFail() throws {
         var harness = try JournalHarness()
         harness.append(4, bytes: 200)
         harness.flush()
@@ -229,20 +235,23 @@ struct EntryReadTests {
             return reads == 1 ? 50 : 0
         }
         guard case .failed(NodeID(2), .corrupt(_, let offset, let reason)) = result else {
-            Issue.record("\(String(describing: result))")
+            XCTFail("\(String(describing: result))")
             return
         }
-        #expect(reads == 17 && batch.isEmpty)
-        #expect(reason == "the file ends at offset \(offset + 50)")
+        XCTAssertEqual(reads, 17)
+        XCTAssertTrue(batch.isEmpty)
+        XCTAssertEqual(reason, "the file ends at offset \(offset + 50)")
     }
 
-    @Test func onlyDurableEntriesAreRead() throws {
+    func testOnlyDurableEntriesAreRead() throws {
         var harness = try JournalHarness()
         harness.append(2)
         harness.flush()
         harness.append(2)
         harness.submit()
-        #expect(harness.journal.readEntries(for: NodeID(1), from: LogIndex(2), maxBytes: 1, into: &harness.effects))
-        #expect(!harness.journal.readEntries(for: NodeID(1), from: LogIndex(3), maxBytes: 1, into: &harness.effects))
+        XCTAssertTrue(
+            harness.journal.readEntries(for: NodeID(1), from: LogIndex(2), maxBytes: 1, into: &harness.effects))
+        XCTAssertFalse(
+            harness.journal.readEntries(for: NodeID(1), from: LogIndex(3), maxBytes: 1, into: &harness.effects))
     }
 }

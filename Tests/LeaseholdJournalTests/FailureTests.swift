@@ -2,44 +2,47 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// Failing system calls, full disks, and directories of other nodes.
-struct FailureTests {
-    @Test func failedPreallocationIsNotFatal() throws {
+final class FailureTests: XCTestCase {
+    func testFailedPreallocationIsNotFatal() throws {
         var harness = try JournalHarness()
         harness.append(10, bytes: 100)
         harness.disk.script.failing = (.fill, .outOfSpace)
         harness.flush()
-        #expect(harness.journal.failure == nil && harness.journal.isDiskLow)
-        #expect(!harness.disk.fileNames.contains("journal/spare.tmp"), "the unfinished file remains")
+        XCTAssertNil(harness.journal.failure)
+        XCTAssertTrue(harness.journal.isDiskLow)
+        assertNotContains(harness.disk.fileNames, "journal/spare.tmp", "the unfinished file remains")
         harness.append(1)
         harness.flush()
-        #expect(harness.journal.flushed == PersistNumber(2), "the current segment must stay usable")
-        #expect(harness.journal.deadline <= harness.now + .seconds(1))
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(2), "the current segment must stay usable")
+        XCTAssertLessThanOrEqual(harness.journal.deadline, harness.now + .seconds(1))
         harness.wait(.seconds(2))
-        #expect(!harness.journal.isDiskLow)
+        XCTAssertFalse(harness.journal.isDiskLow)
         for _ in 0..<60 {
             harness.append(1, bytes: 100)
             harness.flush()
         }
-        #expect(harness.journal.flushed == PersistNumber(62))
-        #expect(try recovered(from: harness.disk) == harness.last)
-        #expect(harness.violations.isEmpty)
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(62))
+        XCTAssertEqual(try recovered(from: harness.disk), harness.last)
+        assertEmpty(harness.violations)
     }
 
     /// A leader whose batch waits for a segment gives up its leadership, so a tenant could cause elections.
-    @Test func preallocationKeepsUpWithLargeBatches() throws {
+    func testPreallocationKeepsUpWithLargeBatches() throws {
         var harness = try JournalHarness(segmentBytes: 256 << 10)
         for _ in 0..<40 {
             harness.append(1, bytes: 16 << 10)
             harness.flush()
         }
-        #expect(harness.journal.marks.contains(.segmentRolledOver))
-        #expect(!harness.journal.marks.contains(.batchAwaitedSegment) && harness.violations.isEmpty)
+        assertContains(harness.journal.marks, .segmentRolledOver)
+        assertNotContains(harness.journal.marks, .batchAwaitedSegment)
+        assertEmpty(harness.violations)
     }
 
-    @Test func batchWaitsForDiskSpace() throws {
+    func testBatchWaitsForDiskSpace() throws {
         var harness = try JournalHarness()
         harness.append(10, bytes: 100)
         harness.flush()
@@ -47,7 +50,8 @@ struct FailureTests {
         for _ in 0..<6 {
             harness.disk.script.failing = (.fill, .outOfSpace)
             harness.flush()
-            #expect(harness.journal.flushed == PersistNumber(1) && harness.journal.isDiskLow)
+            XCTAssertEqual(harness.journal.flushed, PersistNumber(1))
+            XCTAssertTrue(harness.journal.isDiskLow)
             harness.now = harness.journal.deadline
             harness.journal.tick(now: harness.now, into: &harness.effects)
         }
@@ -55,9 +59,9 @@ struct FailureTests {
         harness.performAll()
         // However long the disk was full, free space is noticed within two seconds.
         if harness.journal.flushed == PersistNumber(1) { harness.wait(.seconds(2)) }
-        #expect(harness.journal.flushed == PersistNumber(2))
-        #expect(try recovered(from: harness.disk) == harness.last)
-        #expect(harness.violations.isEmpty)
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(2))
+        XCTAssertEqual(try recovered(from: harness.disk), harness.last)
+        assertEmpty(harness.violations)
     }
 
     /// Creates a journal in which this many preallocations have failed, without a waiting batch.
@@ -75,79 +79,92 @@ struct FailureTests {
             attempted = harness.now
             harness.disk.script.failing = (.fill, .outOfSpace)
             harness.journal.tick(now: harness.now, into: &harness.effects)
-            #expect(harness.effects.count == 3 && harness.journal.isDiskLow, "the retry has not succeeded yet")
+            XCTAssertEqual(harness.effects.count, 3, "the retry has not succeeded yet")
+            XCTAssertTrue(harness.journal.isDiskLow, "the retry has not succeeded yet")
             harness.performAll()
-            #expect(harness.effects.isEmpty && harness.journal.isDiskLow)
+            assertEmpty(harness.effects)
+            XCTAssertTrue(harness.journal.isDiskLow)
         }
         harness.disk.script.failing = nil
         return (harness, waits)
     }
 
-    @Test func preallocationRetriesBackOff() throws {
+    func testPreallocationRetriesBackOff() throws {
         var (harness, waits) = try outOfSpace(attempts: 9)
-        #expect(waits == [1, 2, 4, 8, 16, 32, 32, 32].map { .seconds($0) })
+        XCTAssertEqual(waits, [1, 2, 4, 8, 16, 32, 32, 32].map { .seconds($0) })
         // The disk has space again. This is noticed without any write, but only after the whole segment is
         // preallocated.
         harness.now = harness.journal.deadline
         harness.journal.tick(now: harness.now, into: &harness.effects)
         var steps = 0
         while harness.journal.isDiskLow, harness.performOne() { steps += 1 }
-        #expect(steps == 9, "one creation, then four writes and syncs")
-        #expect(!harness.journal.isDiskLow && harness.effects.isEmpty && harness.journal.deadline == .never)
-        #expect(harness.violations.isEmpty)
+        XCTAssertEqual(steps, 9, "one creation, then four writes and syncs")
+        XCTAssertFalse(harness.journal.isDiskLow)
+        assertEmpty(harness.effects)
+        XCTAssertEqual(harness.journal.deadline, .never)
+        assertEmpty(harness.violations)
     }
 
-    @Test(arguments: [.zero, .seconds(1), .seconds(3)] as [Nanoseconds])
-    func waitingBatchHastensTheNextRetry(later: Nanoseconds) throws {
-        var (harness, _) = try outOfSpace(attempts: 7)
-        let failed = harness.now
-        #expect(harness.journal.deadline == failed + .seconds(32))
-        harness.now = failed + later
-        harness.append(100, bytes: 100)
-        harness.flush()
-        if later < .seconds(2) {
-            #expect(harness.journal.flushed == PersistNumber(1) && harness.journal.deadline == failed + .seconds(2))
-            harness.wait(harness.journal.deadline - harness.now)
+    func testWaitingBatchHastensTheNextRetry() {
+        let cases: [Nanoseconds] = [.zero, .seconds(1), .seconds(3)]
+        forEachCase(cases) { later in
+            var (harness, _) = try outOfSpace(attempts: 7)
+            let failed = harness.now
+            XCTAssertEqual(harness.journal.deadline, failed + .seconds(32))
+            harness.now = failed + later
+            harness.append(100, bytes: 100)
+            harness.flush()
+            if later < .seconds(2) {
+                XCTAssertEqual(harness.journal.flushed, PersistNumber(1))
+                XCTAssertEqual(harness.journal.deadline, failed + .seconds(2))
+                harness.wait(harness.journal.deadline - harness.now)
+            }
+            XCTAssertEqual(harness.journal.flushed, PersistNumber(2))
+            XCTAssertFalse(harness.journal.isDiskLow)
+            XCTAssertEqual(try recovered(from: harness.disk, segmentBytes: 16_384), harness.last)
+            assertEmpty(harness.violations)
         }
-        #expect(harness.journal.flushed == PersistNumber(2) && !harness.journal.isDiskLow)
-        #expect(try recovered(from: harness.disk, segmentBytes: 16_384) == harness.last)
-        #expect(harness.violations.isEmpty)
     }
 
     /// Acquires are refused while the disk is low, so they never become a waiting batch.
-    @Test(arguments: [.zero, .seconds(1), .seconds(3)] as [Nanoseconds])
-    func refusedRequestHastensTheNextRetry(later: Nanoseconds) throws {
-        var (harness, _) = try outOfSpace(attempts: 7)
-        let failed = harness.now
-        harness.now = failed + later
-        harness.journal.requestSpaceCheck()
-        #expect(harness.journal.deadline == failed + .seconds(2))
-        harness.wait(max(.zero, harness.journal.deadline - harness.now))
-        #expect(!harness.journal.isDiskLow && harness.journal.deadline == .never)
-        // With free space, there is nothing to check.
-        harness.journal.requestSpaceCheck()
-        #expect(harness.journal.deadline == .never)
-        #expect(harness.violations.isEmpty)
+    func testRefusedRequestHastensTheNextRetry() {
+        let cases: [Nanoseconds] = [.zero, .seconds(1), .seconds(3)]
+        forEachCase(cases) { later in
+            var (harness, _) = try outOfSpace(attempts: 7)
+            let failed = harness.now
+            harness.now = failed + later
+            harness.journal.requestSpaceCheck()
+            XCTAssertEqual(harness.journal.deadline, failed + .seconds(2))
+            harness.wait(max(.zero, harness.journal.deadline - harness.now))
+            XCTAssertFalse(harness.journal.isDiskLow)
+            XCTAssertEqual(harness.journal.deadline, .never)
+            // With free space, there is nothing to check.
+            harness.journal.requestSpaceCheck()
+            XCTAssertEqual(harness.journal.deadline, .never)
+            assertEmpty(harness.violations)
+        }
     }
 
-    @Test func renameIsRetriedOnAFullDisk() throws {
+    func testRenameIsRetriedOnAFullDisk() throws {
         var harness = try JournalHarness()
         harness.append(10, bytes: 100)
         harness.flush()
         harness.append(40, bytes: 100)
         harness.disk.script.failing = (.rename, .outOfSpace)
         harness.flush()
-        #expect(
-            harness.journal.failure == nil && harness.journal.isDiskLow && harness.journal.flushed == PersistNumber(1))
+        XCTAssertNil(harness.journal.failure)
+        XCTAssertTrue(harness.journal.isDiskLow)
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(1))
         harness.now = harness.now + .seconds(2)
         harness.journal.tick(now: harness.now, into: &harness.effects)
-        #expect(harness.journal.isDiskLow, "the retry has not succeeded yet")
+        XCTAssertTrue(harness.journal.isDiskLow, "the retry has not succeeded yet")
         harness.performAll()
-        #expect(harness.journal.flushed == PersistNumber(2) && !harness.journal.isDiskLow)
-        #expect(try recovered(from: harness.disk) == harness.last)
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(2))
+        XCTAssertFalse(harness.journal.isDiskLow)
+        XCTAssertEqual(try recovered(from: harness.disk), harness.last)
     }
 
-    @Test func diskIsLowWhenOnlyTheReserveIsLeft() throws {
+    func testDiskIsLowWhenOnlyTheReserveIsLeft() throws {
         var harness = try JournalHarness { ($0.budgetBytes, $0.reserveBytes) = (20_000, 5_000) }
         var wentLowAt: Int?
         for _ in 0..<200 {
@@ -155,45 +172,48 @@ struct FailureTests {
             harness.flush()
             if harness.journal.isDiskLow, wentLowAt == nil { wentLowAt = harness.journal.usedBytes }
         }
-        let low = try #require(wentLowAt)
-        #expect((15_000...16_000).contains(low), "\(low)")
-        #expect(harness.journal.flushed == PersistNumber(200), "the journal must continue")
+        let low = try XCTUnwrap(wentLowAt)
+        assertContains((15_000...16_000), low, "\(low)")
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(200), "the journal must continue")
     }
 
-    @Test(arguments: [.write, .sync, .rename, .syncDirectory] as [DiskCall])
-    func failedBatchOperationsStopTheJournal(call: DiskCall) throws {
-        var harness = try JournalHarness()
-        harness.append(10, bytes: 100)
-        harness.flush()
-        // Large enough for a new segment, so that all calls are made.
-        harness.append(40, bytes: 100)
-        harness.submit()
-        while harness.disk.script.recordedCalls.last != .fill, harness.performOne() {}
-        while case .fill = harness.effects.first?.operation { _ = harness.performOne() }
-        // Skip the syncs of the preallocated segment. Their failures are not fatal.
-        while case .sync = harness.effects.first?.operation, harness.effects.count == 1 {
-            _ = harness.performOne()
+    func testFailedBatchOperationsStopTheJournal() {
+        let cases: [DiskCall] = [.write, .sync, .rename, .syncDirectory]
+        forEachCase(cases) { call in
+            var harness = try JournalHarness()
+            harness.append(10, bytes: 100)
+            harness.flush()
+            // Large enough for a new segment, so that all calls are made.
+            harness.append(40, bytes: 100)
+            harness.submit()
+            while harness.disk.script.recordedCalls.last != .fill, harness.performOne() {}
             while case .fill = harness.effects.first?.operation { _ = harness.performOne() }
+            // Skip the syncs of the preallocated segment. Their failures are not fatal.
+            while case .sync = harness.effects.first?.operation, harness.effects.count == 1 {
+                _ = harness.performOne()
+                while case .fill = harness.effects.first?.operation { _ = harness.performOne() }
+            }
+            harness.disk.script.failing = (call, .failed(code: 5))
+            harness.performAll()
+            guard case .poisoned(let failure) = harness.progress.last else {
+                XCTFail("\(harness.progress)")
+                return
+            }
+            XCTAssertEqual(harness.journal.failure, failure)
+            XCTAssertEqual(failure.result, .failed(code: 5))
+            XCTAssertEqual(harness.journal.flushed, PersistNumber(1))
         }
-        harness.disk.script.failing = (call, .failed(code: 5))
-        harness.performAll()
-        guard case .poisoned(let failure) = harness.progress.last else {
-            Issue.record("\(harness.progress)")
-            return
-        }
-        #expect(harness.journal.failure == failure && failure.result == .failed(code: 5))
-        #expect(harness.journal.flushed == PersistNumber(1))
     }
 
-    @Test func directoryOfAnotherNodeIsRejected() throws {
+    func testDirectoryOfAnotherNodeIsRejected() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         var visitor = Recovered()
         var disk = harness.disk
         do throws(JournalError) {
             _ = try Journal.recover(
                 from: &disk, node: NodeID(4), configuration: JournalHarness.configuration(), seed: 1, visitor: &visitor)
-            Issue.record("no error was thrown")
-        } catch { #expect(error.code == "wrong_cluster") }
+            XCTFail("no error was thrown")
+        } catch { XCTAssertEqual(error.code, "wrong_cluster") }
 
         // A segment of another incarnation next to this identity file.
         var mixed = harness.disk
@@ -202,11 +222,11 @@ struct FailureTests {
         }
         do throws(JournalError) {
             _ = try recovered(from: mixed)
-            Issue.record("no error was thrown")
-        } catch { #expect(error.code == "wrong_cluster") }
+            XCTFail("no error was thrown")
+        } catch { XCTAssertEqual(error.code, "wrong_cluster") }
     }
 
-    @Test func clusterIDIsSetOnce() throws {
+    func testClusterIDIsSetOnce() throws {
         let cluster = ClusterID(high: 1, low: 2)
         var harness = try JournalHarness()
         harness.append(Request(term: Term(1), votedFor: NodeID(1)))
@@ -216,7 +236,7 @@ struct FailureTests {
         harness.flush()
         let disk = harness.disk
         try harness.reopen()
-        #expect(harness.journal.identity.cluster == cluster)
+        XCTAssertEqual(harness.journal.identity.cluster, cluster)
         for (cluster, isAccepted) in [(cluster, true), (ClusterID(high: 9, low: 9), false)] {
             var copy = disk
             var visitor = Recovered()
@@ -225,31 +245,32 @@ struct FailureTests {
                     from: &copy, node: JournalHarness.node, cluster: cluster,
                     configuration: JournalHarness.configuration(), seed: 1,
                     visitor: &visitor)
-                #expect(isAccepted)
+                XCTAssertTrue(isAccepted)
             } catch {
-                #expect(!isAccepted && error.code == "wrong_cluster")
+                XCTAssertFalse(isAccepted)
+                XCTAssertEqual(error.code, "wrong_cluster")
             }
         }
     }
 
-    @Test func initializedDirectoryIsNotInitializedAgain() throws {
+    func testInitializedDirectoryIsNotInitializedAgain() throws {
         var harness = try JournalHarness()
         do throws(JournalError) {
             try JournalDirectory.initialize(
                 on: &harness.disk,
                 identity: DirectoryIdentity(node: JournalHarness.node, incarnation: JournalHarness.incarnation),
                 configuration: JournalHarness.configuration(), seed: 1)
-            Issue.record("the directory was created twice")
-        } catch { #expect(error == .alreadyInitialized) }
+            XCTFail("the directory was created twice")
+        } catch { XCTAssertEqual(error, .alreadyInitialized) }
         var empty = SimulatedDisk()
-        #expect(try JournalDirectory.identity(on: &empty) == nil)
+        XCTAssertNil(try JournalDirectory.identity(on: &empty))
         do throws(JournalError) {
             _ = try recovered(from: empty)
-            Issue.record("no error was thrown")
-        } catch { #expect(error == .notInitialized) }
+            XCTFail("no error was thrown")
+        } catch { XCTAssertEqual(error, .notInitialized) }
     }
 
-    @Test func newerFormatIsNotReportedAsDamage() throws {
+    func testNewerFormatIsNotReportedAsDamage() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         let name = harness.journal.segments[0].name
         for (offset, length) in [(0, 128), (128, 96)] {
@@ -261,29 +282,34 @@ struct FailureTests {
             }
             do throws(JournalError) {
                 _ = try recovered(from: disk)
-                Issue.record("no error was thrown")
+                XCTFail("no error was thrown")
             } catch {
                 guard case .unsupported(name, offset, let reason) = error else {
-                    Issue.record("\(error)")
+                    XCTFail("\(error)")
                     continue
                 }
-                #expect(reason.contains("format 3, and this program reads formats 2 to 2: use a later version"))
-                #expect(error.code == "not_supported" && error.description.contains(name))
+                assertContains(reason, "format 3, and this program reads formats 2 to 2: use a later version")
+                XCTAssertEqual(error.code, "not_supported")
+                assertContains(error.description, name)
             }
         }
     }
 
-    @Test(arguments: [(1, "it was written before the first release"), (3, "use a later version of it")])
-    func otherIdentityFormatIsNotReportedAsDamage(format: Int, advice: String) throws {
-        var harness = try JournalHarness()
-        let name = "identity"
-        harness.disk.overwriteDurably(name) { bytes in
-            bytes[8] = UInt8(format)
-            bytes.overwrite(uint32: CRC32C.checksum(Array(bytes[8...])), at: 4)
+    func testOtherIdentityFormatIsNotReportedAsDamage() {
+        let cases: [(format: Int, advice: String)] = [
+            (1, "it was written before the first release"), (3, "use a later version of it"),
+        ]
+        forEachCase(cases) { format, advice in
+            var harness = try JournalHarness()
+            let name = "identity"
+            harness.disk.overwriteDurably(name) { bytes in
+                bytes[8] = UInt8(format)
+                bytes.overwrite(uint32: CRC32C.checksum(Array(bytes[8...])), at: 4)
+            }
+            let error = assertThrows(JournalError.self) { try JournalDirectory.identity(on: &harness.disk) }
+            XCTAssertEqual(error?.code, "not_supported")
+            let reason = "identity format \(format), and this program reads formats 2 to 2: \(advice)"
+            XCTAssertEqual(error?.description.contains(reason), true)
         }
-        let error = #expect(throws: JournalError.self) { try JournalDirectory.identity(on: &harness.disk) }
-        #expect(error?.code == "not_supported")
-        let reason = "identity format \(format), and this program reads formats 2 to 2: \(advice)"
-        #expect(error?.description.contains(reason) == true)
     }
 }

@@ -2,9 +2,10 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct InspectorTests {
+final class InspectorTests: XCTestCase {
     private func lines(_ disk: SimulatedDisk) throws -> (counts: [String: Int], damage: [JournalError]) {
         var disk = disk
         var counts: [String: Int] = [:]
@@ -16,9 +17,9 @@ struct InspectorTests {
             case .batch(let batch, _):
                 counts[batch.flags.contains(.syncMarker) ? "syncMarker" : "batch", default: 0] += 1
             case .record(.entry(let header, let position)):
-                #expect(
-                    inspector.payload(at: position)
-                        == [UInt8](repeating: UInt8(truncatingIfNeeded: header.index.rawValue), count: position.count))
+                XCTAssertEqual(
+                    inspector.payload(at: position),
+                    [UInt8](repeating: UInt8(truncatingIfNeeded: header.index.rawValue), count: position.count))
                 counts["entry", default: 0] += 1
             case .record: counts["record", default: 0] += 1
             case .segmentEnd(_, _, let isClear): counts[isClear ? "clear" : "torn", default: 0] += 1
@@ -28,39 +29,42 @@ struct InspectorTests {
         return (counts, damage)
     }
 
-    @Test func inspectorListsEverything() throws {
+    func testInspectorListsEverything() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         let (counts, damage) = try lines(harness.disk)
         let segments = harness.journal.segments.count
-        #expect(damage.isEmpty)
-        #expect(
-            counts == [
+        assertEmpty(damage)
+        XCTAssertEqual(
+            counts,
+            [
                 "segment": segments, "clear": segments, "batch": 15, "syncMarker": 1, "record": 1,
                 "entry": harness.last.entries.count,
             ])
     }
 
-    @Test func inspectorAndRecoveryReportTheSameDamage() throws {
+    func testInspectorAndRecoveryReportTheSameDamage() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         for segment in harness.journal.segments {
             for position in stride(from: 3, to: segment.end, by: 61) {
                 var disk = harness.disk
                 disk.overwriteDurably(segment.name) { $0[position] ^= 2 }
                 do throws(JournalError) { _ = try recovered(from: disk) } catch {
-                    #expect(try lines(disk).damage.first == error)
+                    XCTAssertEqual(try lines(disk).damage.first, error)
                 }
             }
         }
         let (_, damage) = try lines(harness.disk)
-        #expect(damage.isEmpty)
+        assertEmpty(damage)
     }
 
-    @Test func inspectorReportsATornEnd() throws {
+    func testInspectorReportsATornEnd() throws {
         let harness = try DamageTests.journal(hasSyncMarker: false)
         let last = harness.journal.segments[harness.journal.segments.count - 1]
         var disk = harness.disk
         disk.overwriteDurably(last.name) { $0.removeLast($0.count - last.end + 20) }
         let (counts, damage) = try lines(disk)
-        #expect(damage.isEmpty && counts["torn"] == 1 && counts["batch"] == 14)
+        assertEmpty(damage)
+        XCTAssertEqual(counts["torn"], 1)
+        XCTAssertEqual(counts["batch"], 14)
     }
 }

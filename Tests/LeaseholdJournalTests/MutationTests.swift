@@ -2,10 +2,10 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import XCTest
 
 /// Mutated input never causes a trap. Release builds test a million mutations.
-struct MutationTests {
+final class MutationTests: XCTestCase {
     #if DEBUG
     static let rounds = 5_000
     #else
@@ -30,7 +30,7 @@ struct MutationTests {
         bytes.overwrite(uint32: CRC32C.checksum(Array(bytes[8..<length])), at: 4)
     }
 
-    @Test func mutatedHeadersDoNotTrap() throws {
+    func testMutatedHeadersDoNotTrap() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         let bytes = harness.disk.contents(harness.journal.segments[0].name)
         let identity = harness.disk.contents("identity")
@@ -47,10 +47,12 @@ struct MutationTests {
             Self.mutate(&file, &random)
             if (try? DirectoryIdentity.decode(file.span.bytes)) != nil { identities += 1 }
         }
-        #expect(segments > 0 && batches > 0 && identities > 0)
+        XCTAssertGreaterThan(segments, 0)
+        XCTAssertGreaterThan(batches, 0)
+        XCTAssertGreaterThan(identities, 0)
     }
 
-    @Test func mutatedRecordsDoNotTrap() throws {
+    func testMutatedRecordsDoNotTrap() throws {
         let entry = Request.item(5, 2, [1, 2, 3, 4])
         var records: [UInt8] = []
         RecordCodec.encode(hardState: Term(2), votedFor: NodeID(1), into: &records)
@@ -66,10 +68,11 @@ struct MutationTests {
                 while try RecordCodec.next(&reader) != nil { read += 1 }
             } catch { refused += 1 }
         }
-        #expect(read > 0 && refused > 0)
+        XCTAssertGreaterThan(read, 0)
+        XCTAssertGreaterThan(refused, 0)
     }
 
-    @Test func mutatedDirectoriesDoNotTrap() throws {
+    func testMutatedDirectoriesDoNotTrap() throws {
         var harness = try DamageTests.journal(hasSyncMarker: true)
         harness.append(
             Request(
@@ -88,7 +91,8 @@ struct MutationTests {
             } catch { reported += 1 }
             Self.inspect(&disk)
         }
-        #expect(reported > 0 && intact > 0)
+        XCTAssertGreaterThan(reported, 0)
+        XCTAssertGreaterThan(intact, 0)
     }
 
     /// Damages a file. Half of the time, corrects the checksums of the damaged batch.

@@ -2,10 +2,11 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// Enumerates all states that a crash can leave at every step of a snapshot.
-struct SnapshotCrashTests {
+final class SnapshotCrashTests: XCTestCase {
     private static let segmentBytes = 1024
 
     private func recover(_ disk: inout SimulatedDisk) throws -> Recovered {
@@ -20,15 +21,16 @@ struct SnapshotCrashTests {
     private func check(_ image: SimulatedDisk, _ harness: JournalHarness, _ allowed: ClosedRange<Int>) throws {
         var disk = image
         let found = try recover(&disk)
-        try #require(
+        try require(
             harness.states[allowed].contains { found.isState(of: $0) },
             "base \(String(describing: found.base?.id.lastIndex)), \(found.entries.count) entries")
         // Only the installed snapshot is left.
-        try #require(disk.fileNames.filter { $0.hasSuffix(".snap") }.count == (found.base == nil ? 0 : 1))
+        try requireEqual(disk.fileNames.filter { $0.hasSuffix(".snap") }.count, (found.base == nil ? 0 : 1))
         let again = try recover(&disk)
         disk = disk.durableCopy()
         let afterCrash = try recover(&disk)
-        try #require(again == found && afterCrash == found)
+        try requireEqual(again, found)
+        try requireEqual(afterCrash, found)
     }
 
     private func performAllWithCrashes(_ harness: inout JournalHarness, every: Int = 1) throws -> Int {
@@ -47,7 +49,7 @@ struct SnapshotCrashTests {
         return images
     }
 
-    @Test func crashWhileTakingASnapshotLeavesTheOldOrTheNewOne() throws {
+    func testCrashWhileTakingASnapshotLeavesTheOldOrTheNewOne() throws {
         var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         var images = 0
         for round in 0..<3 {
@@ -65,12 +67,14 @@ struct SnapshotCrashTests {
             harness.append(1)
             harness.submit()
             images += try performAllWithCrashes(&harness)
-            #expect(harness.journal.snapshot != nil && harness.journal.segments.count <= 3, "round \(round)")
+            XCTAssertNotNil(harness.journal.snapshot, "round \(round)")
+            XCTAssertLessThanOrEqual(harness.journal.segments.count, 3, "round \(round)")
         }
-        #expect(harness.violations.isEmpty && images > 100, "\(images) images")
+        assertEmpty(harness.violations, "\(images) images")
+        XCTAssertGreaterThan(images, 100, "\(images) images")
     }
 
-    @Test func crashWhileInstallingASnapshotLeavesTheOldOrTheNewOne() throws {
+    func testCrashWhileInstallingASnapshotLeavesTheOldOrTheNewOne() throws {
         var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         var images = 0
         for index in [100, 300] as [UInt64] {
@@ -95,12 +99,14 @@ struct SnapshotCrashTests {
                 entries: [Request.item(index + 1, term.rawValue, [UInt8](repeating: 1, count: 40))])
             harness.submit()
             images += try performAllWithCrashes(&harness)
-            #expect(harness.journal.snapshot?.id == id && harness.journal.firstIndex == LogIndex(index + 1))
+            XCTAssertEqual(harness.journal.snapshot?.id, id)
+            XCTAssertEqual(harness.journal.firstIndex, LogIndex(index + 1))
         }
-        #expect(harness.violations.isEmpty && images > 60, "\(images) images")
+        assertEmpty(harness.violations, "\(images) images")
+        XCTAssertGreaterThan(images, 60, "\(images) images")
     }
 
-    @Test func tornInstallRecordIsIgnored() throws {
+    func testTornInstallRecordIsIgnored() throws {
         var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         harness.append(3, bytes: 60)
         harness.flush()
@@ -109,7 +115,7 @@ struct SnapshotCrashTests {
         harness.append(1)
         harness.submit()
         guard case .write = harness.effects.first?.operation else {
-            Issue.record("\(harness.effects)")
+            XCTFail("\(harness.effects)")
             return
         }
         _ = harness.performOne()
@@ -119,10 +125,11 @@ struct SnapshotCrashTests {
             var disk = image
             if try recover(&disk).base == nil { old += 1 } else { new += 1 }
         }
-        #expect(old > 10 && new > 0, "\(old) without, \(new) with")
+        XCTAssertGreaterThan(old, 10, "\(old) without, \(new) with")
+        XCTAssertGreaterThan(new, 0, "\(old) without, \(new) with")
     }
 
-    @Test func crashDuringRecoveryLeavesOneSnapshotAndItsLog() throws {
+    func testCrashDuringRecoveryLeavesOneSnapshotAndItsLog() throws {
         var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         for _ in 0..<10 {
             harness.append(2, bytes: 60)
@@ -146,7 +153,7 @@ struct SnapshotCrashTests {
 
     /// The install record of the new snapshot was written but not synced. Recovery must not remove the old snapshot
     /// yet.
-    @Test func trap37_crashDuringRecoveryKeepsTheInstalledSnapshot() throws {
+    func testTrap37_crashDuringRecoveryKeepsTheInstalledSnapshot() throws {
         var isMet = false
         // The position of the next batch depends on earlier ones, and not every batch is written at once.
         for count in 1...12 where !isMet {
@@ -164,7 +171,7 @@ struct SnapshotCrashTests {
             isMet = true
             try checkEveryStart(harness)
         }
-        #expect(isMet, "no crash lost the install record")
+        XCTAssertTrue(isMet, "no crash lost the install record")
     }
 
     /// Recovers from all states that a crash can have left, with another crash at every call.
@@ -183,23 +190,25 @@ struct SnapshotCrashTests {
                 interrupted.script = DiskCallScript()
                 try check(interrupted, harness, allowed)
                 if isWhole { break }
-                try #require(calls < 39, "recovery does not end")
+                try require(calls < 39, "recovery does not end")
             }
         }
     }
 
-    @Test func crashWhileRemovingSegmentsLeavesNoGap() throws {
+    func testCrashWhileRemovingSegmentsLeavesNoGap() throws {
         var harness = try JournalHarness.initialized(segmentBytes: Self.segmentBytes)
         for _ in 0..<60 {
             harness.append(1, bytes: 100)
             harness.flush()
         }
-        #expect(harness.journal.segments.count > 6)
+        XCTAssertGreaterThan(harness.journal.segments.count, 6)
         harness.takeSnapshot()
         harness.performAll()
         harness.append(1)
         harness.submit()
         let images = try performAllWithCrashes(&harness)
-        #expect(harness.journal.segments.count <= 2 && harness.violations.isEmpty && images > 20, "\(images) images")
+        XCTAssertLessThanOrEqual(harness.journal.segments.count, 2, "\(images) images")
+        assertEmpty(harness.violations, "\(images) images")
+        XCTAssertGreaterThan(images, 20, "\(images) images")
     }
 }

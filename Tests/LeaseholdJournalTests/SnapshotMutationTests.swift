@@ -2,17 +2,17 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import XCTest
 
 /// Damaged snapshots never cause a trap, whether they are read, received, or found by recovery.
-struct SnapshotMutationTests {
+final class SnapshotMutationTests: XCTestCase {
     #if DEBUG
     private static let rounds = 5_000
     #else
     private static let rounds = 300_000
     #endif
 
-    @Test func mutatedSnapshotFilesDoNotTrap() {
+    func testMutatedSnapshotFilesDoNotTrap() {
         let (bytes, id) = JournalHarness.file(LogIndex(9), Term(2), count: 70_000)
         let small = JournalHarness.file(LogIndex(3), Term(2)).bytes
         var random = RandomSource(seed: 7)
@@ -36,7 +36,10 @@ struct SnapshotMutationTests {
                 if isEnded { intact += 1 } else { incomplete += 1 }
             } catch { reported += 1 }
         }
-        #expect(intact > 0 && reported > 0 && incomplete > 0 && id.byteCount == bytes.count)
+        XCTAssertGreaterThan(intact, 0)
+        XCTAssertGreaterThan(reported, 0)
+        XCTAssertGreaterThan(incomplete, 0)
+        XCTAssertEqual(id.byteCount, bytes.count)
     }
 
     /// Changes bytes, mostly in one part, and often corrects the checksum of its header.
@@ -54,7 +57,7 @@ struct SnapshotMutationTests {
         bytes.overwrite(uint32: CRC32C.checksum(Array(bytes[part + 8..<part + length])), at: part + 4)
     }
 
-    @Test func mutatedInstallRecordsAndHeadersDoNotTrap() throws {
+    func testMutatedInstallRecordsAndHeadersDoNotTrap() throws {
         var harness = try JournalHarness.initialized()
         for _ in 0..<60 {
             harness.append(1, bytes: 100)
@@ -80,6 +83,7 @@ struct SnapshotMutationTests {
             guard var inspector = try? JournalInspector(on: &disk) else { continue }
             while inspector.next(on: &disk) != nil {}
         }
-        #expect(reported > 0 && intact > 0)
+        XCTAssertGreaterThan(reported, 0)
+        XCTAssertGreaterThan(intact, 0)
     }
 }

@@ -2,17 +2,18 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
 /// Random operations on local and received snapshots, with power failures at any point.
-struct SnapshotRandomTests {
+final class SnapshotRandomTests: XCTestCase {
     #if DEBUG
     private static let seeds: UInt64 = 30
     #else
     private static let seeds: UInt64 = 1_500
     #endif
 
-    @Test func acknowledgedStateSurvivesRandomOperations() throws {
+    func testAcknowledgedStateSurvivesRandomOperations() throws {
         var (taken, installed, starts) = (0, 0, 0)
         for seed in 0..<Self.seeds {
             var random = RandomSource(seed: seed)
@@ -29,14 +30,16 @@ struct SnapshotRandomTests {
                 default: harness.submit()
                 }
                 for _ in 0..<random.integer(in: 0...12) { _ = harness.performOne() }
-                try #require(harness.violations == [], "seed \(seed)")
+                try requireEqual(harness.violations, [], "seed \(seed)")
                 guard random.chance(1, in: 12) else { continue }
                 try losePower(&harness, &random, seed)
                 starts += 1
                 if harness.journal.snapshot != nil { taken += 1 }
             }
         }
-        #expect(taken > 20 && installed > 20 && starts > 100, "\(taken) \(installed) \(starts)")
+        XCTAssertGreaterThan(taken, 20, "\(taken) \(installed) \(starts)")
+        XCTAssertGreaterThan(installed, 20, "\(taken) \(installed) \(starts)")
+        XCTAssertGreaterThan(starts, 100, "\(taken) \(installed) \(starts)")
     }
 
     /// Truncates entries that no snapshot covers, in a new term.
@@ -65,9 +68,9 @@ struct SnapshotRandomTests {
         if !images.isEmpty, random.chance(4, in: 5) { harness.disk = images[random.integer(in: 0...images.count - 1)] }
         try harness.reopen(seed: random.next())
         harness.journal.setCluster(JournalHarness.cluster)
-        try #require(
+        try require(
             allowed.contains { harness.last.isState(of: $0) },
             "seed \(seed): base \(String(describing: harness.last.base?.id)), \(harness.last.entries.count) entries")
-        try #require(harness.journal.violations() == [])
+        try requireEqual(harness.journal.violations(), [])
     }
 }

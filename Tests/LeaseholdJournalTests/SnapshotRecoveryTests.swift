@@ -2,9 +2,10 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct SnapshotRecoveryTests {
+final class SnapshotRecoveryTests: XCTestCase {
     /// Creates a log with an installed snapshot of entry 60. The earlier entries are still there.
     private func withInstalledSnapshot(tail: Int = .max) throws -> JournalHarness {
         var harness = try JournalHarness.initialized(tail: tail)
@@ -30,25 +31,30 @@ struct SnapshotRecoveryTests {
         try disk.syncDirectory("journal")
     }
 
-    @Test func recoveryFallsBackToAnOlderSnapshot() throws {
+    func testRecoveryFallsBackToAnOlderSnapshot() throws {
         var harness = try withInstalledSnapshot()
         let older = JournalHarness.file(LogIndex(40), Term(1))
         try put(older.bytes, as: name(40), on: &harness.disk)
         harness.disk.overwriteDurably(name(60)) { $0[200] ^= 1 }
         try harness.reopen()
-        #expect(harness.journal.snapshot?.id == older.id && harness.last.base?.id == older.id)
-        #expect(harness.last.entries.count == 51 && harness.journal.snapshotWarning?.code == "corrupt")
-        #expect(harness.journal.violations().isEmpty && harness.snapshotFiles.count == 2)
+        XCTAssertEqual(harness.journal.snapshot?.id, older.id)
+        XCTAssertEqual(harness.last.base?.id, older.id)
+        XCTAssertEqual(harness.last.entries.count, 51)
+        XCTAssertEqual(harness.journal.snapshotWarning?.code, "corrupt")
+        assertEmpty(harness.journal.violations())
+        XCTAssertEqual(harness.snapshotFiles.count, 2)
         // The log continues until there is an intact snapshot again.
         harness.append(30, bytes: 100)
         harness.flush()
         harness.takeAndInstallSnapshot()
-        #expect(harness.journal.snapshot?.id.lastIndex == LogIndex(121) && harness.violations.isEmpty)
+        XCTAssertEqual(harness.journal.snapshot?.id.lastIndex, LogIndex(121))
+        assertEmpty(harness.violations)
         try harness.reopen()
-        #expect(harness.journal.snapshotWarning == nil && harness.snapshotFiles.count == 1)
+        XCTAssertNil(harness.journal.snapshotWarning)
+        XCTAssertEqual(harness.snapshotFiles.count, 1)
     }
 
-    @Test func recoveryFailsWithoutAUsableSnapshot() throws {
+    func testRecoveryFailsWithoutAUsableSnapshot() throws {
         for (tail, older, damage) in [
             (Int.max, nil, 200), (0, 10, 200), (0, 40, -1), (.max, 40, -1),
         ] as [(Int, UInt64?, Int)] {
@@ -67,39 +73,41 @@ struct SnapshotRecoveryTests {
             let before = harness.disk.fileNames
             do throws(JournalError) {
                 _ = try recovered(from: harness.disk)
-                Issue.record("tail \(tail), older \(String(describing: older))")
+                XCTFail("tail \(tail), older \(String(describing: older))")
             } catch {
-                #expect(error.code == "corrupt", "\(error)")
+                XCTAssertEqual(error.code, "corrupt", "\(error)")
                 guard case .snapshotCorrupt(name(60), _, _) = error else {
-                    Issue.record("\(error)")
+                    XCTFail("\(error)")
                     continue
                 }
             }
-            #expect(harness.disk.fileNames == before)
+            XCTAssertEqual(harness.disk.fileNames, before)
         }
     }
 
-    @Test func snapshotsWithoutInstallRecordAreRemoved() throws {
+    func testSnapshotsWithoutInstallRecordAreRemoved() throws {
         var harness = try withInstalledSnapshot()
         try put(JournalHarness.file(LogIndex(80), Term(1)).bytes, as: name(80), on: &harness.disk)
         try put([1, 2, 3], as: "journal/received.tmp", on: &harness.disk)
         try put([1, 2, 3], as: "journal/snapshot.tmp", on: &harness.disk)
         let expected = harness.last
         try harness.reopen()
-        #expect(harness.snapshotFiles == [name(60)] && harness.last.isState(of: expected))
-        #expect(!harness.disk.fileNames.contains { $0.hasSuffix(".tmp") && !$0.hasSuffix("spare.tmp") })
+        XCTAssertEqual(harness.snapshotFiles, [name(60)])
+        XCTAssertTrue(harness.last.isState(of: expected))
+        assertNone(harness.disk.fileNames) { $0.hasSuffix(".tmp") && !$0.hasSuffix("spare.tmp") }
         // Without an install record, every snapshot is obsolete.
         var fresh = try JournalHarness.initialized()
         fresh.append(3)
         fresh.flush()
         fresh.takeSnapshot()
         fresh.performAll()
-        #expect(fresh.snapshotFiles.count == 1)
+        XCTAssertEqual(fresh.snapshotFiles.count, 1)
         try fresh.reopen()
-        #expect(fresh.snapshotFiles.isEmpty && fresh.last.entries.count == 3)
+        assertEmpty(fresh.snapshotFiles)
+        XCTAssertEqual(fresh.last.entries.count, 3)
     }
 
-    @Test func snapshotOfAnotherLogIsRejected() throws {
+    func testSnapshotOfAnotherLogIsRejected() throws {
         // The file is intact but contains a wrong last term.
         var harness = try JournalHarness.initialized()
         harness.append(5)
@@ -110,17 +118,17 @@ struct SnapshotRecoveryTests {
         var records: [UInt8] = []
         RecordCodec.encode(SnapshotInstall(id: wrong.id, resetsLog: false), into: &records)
         var reader = ByteReader(records.span.bytes)
-        #expect(try RecordCodec.next(&reader) == .snapshotInstall(SnapshotInstall(id: wrong.id, resetsLog: false)))
+        XCTAssertEqual(try RecordCodec.next(&reader), .snapshotInstall(SnapshotInstall(id: wrong.id, resetsLog: false)))
         // An intact file with the right name, but different contents than the installed snapshot.
         var other = try withInstalledSnapshot()
         try put(JournalHarness.file(LogIndex(60), Term(1), count: 5).bytes, as: name(60), on: &other.disk)
         do throws(JournalError) {
             _ = try recovered(from: other.disk)
-            Issue.record("a different file with the same name was accepted")
-        } catch { #expect(error.code == "corrupt") }
+            XCTFail("a different file with the same name was accepted")
+        } catch { XCTAssertEqual(error.code, "corrupt") }
     }
 
-    @Test func visitorCanRejectTheSnapshot() throws {
+    func testVisitorCanRejectTheSnapshot() throws {
         struct SnapshotRejectingVisitor: JournalVisitor {
             mutating func visitHardState(term: Term, votedFor: NodeID?) {}
             mutating func visitEntry(_ header: EntryHeader, payload: RawSpan) -> Bool { true }
@@ -133,18 +141,18 @@ struct SnapshotRecoveryTests {
             _ = try Journal.recover(
                 from: &harness.disk, node: JournalHarness.node, configuration: JournalHarness.configuration(), seed: 1,
                 visitor: &visitor)
-            Issue.record("entries were accepted without their snapshot")
-        } catch { #expect(error.code == "internal") }
+            XCTFail("entries were accepted without their snapshot")
+        } catch { XCTAssertEqual(error.code, "internal") }
     }
 
-    @Test func truncationBelowTheFirstSegmentIsRecovered() throws {
+    func testTruncationBelowTheFirstSegmentIsRecovered() throws {
         var harness = try JournalHarness.initialized()
         while harness.journal.segments.count < 3 {
             harness.append(1, bytes: 100)
             harness.flush()
         }
         // A truncation leads below the first index of the current segment, and the log grows over it again.
-        let first = try #require(harness.journal.segments.last).header.firstIndex
+        let first = try XCTUnwrap(harness.journal.segments.last).header.firstIndex
         let lastKept = first.previous.previous.previous
         harness.append(
             Request(
@@ -155,9 +163,11 @@ struct SnapshotRecoveryTests {
         harness.performAll()
         harness.append(1, term: 2)
         harness.flush()
-        #expect(harness.journal.segments[0].header.firstIndex == first && harness.violations.isEmpty)
+        XCTAssertEqual(harness.journal.segments[0].header.firstIndex, first)
+        assertEmpty(harness.violations)
         let found = try recovered(from: harness.disk.durableCopy())
-        #expect(found.isState(of: harness.last) && found.entries.count == 1)
+        XCTAssertTrue(found.isState(of: harness.last))
+        XCTAssertEqual(found.entries.count, 1)
     }
 
     /// Returns whether the directory contains an interrupted restore.
@@ -168,7 +178,7 @@ struct SnapshotRecoveryTests {
         } catch { return error == .restoreIncomplete }
     }
 
-    @Test func directoryCanBeInitializedFromASnapshot() throws {
+    func testDirectoryCanBeInitializedFromASnapshot() throws {
         let (identity, index) = (
             DirectoryIdentity(node: JournalHarness.node, incarnation: JournalHarness.incarnation), LogIndex(1 << 50)
         )
@@ -191,20 +201,23 @@ struct SnapshotRecoveryTests {
             for var image in disk.crashImages(.coarse).sampled(from: calls) {
                 image.script = DiskCallScript()
                 if isInterruptedRestore(&image) {
-                    #expect(!isWhole, "a completed operation was lost")
+                    XCTAssertFalse(isWhole, "a completed operation was lost")
                     // Only another restore can continue.
-                    #expect(throws: JournalError.restoreIncomplete) {
+                    assertThrows(JournalError.restoreIncomplete) {
                         try JournalDirectory.initialize(
                             on: &image, identity: identity, configuration: JournalHarness.configuration(), seed: 4)
                     }
                     try make(on: &image)
                 } else if try JournalDirectory.identity(on: &image) == nil {
-                    #expect(!isWhole && image.fileNames.isEmpty, "a completed operation was lost")
+                    XCTAssertFalse(isWhole, "a completed operation was lost")
+                    assertEmpty(image.fileNames, "a completed operation was lost")
                     continue
                 }
                 let found = try recovered(from: image)
-                #expect(found.base?.header == JournalHarness.header(index, Term(9)) && found.isWhole)
-                #expect(found.content == content && found.entries.isEmpty)
+                XCTAssertEqual(found.base?.header, JournalHarness.header(index, Term(9)))
+                XCTAssertTrue(found.isWhole)
+                XCTAssertEqual(found.content, content)
+                assertEmpty(found.entries)
             }
             guard isWhole else { continue }
             var visitor = Recovered()
@@ -215,22 +228,24 @@ struct SnapshotRecoveryTests {
                 configuration: JournalHarness.configuration(), seed: 5,
                 visitor: &visitor)
             (harness.disk, harness.states, harness.effects) = (disk, [visitor], [])
-            #expect(
-                harness.journal.identity.cluster == JournalHarness.cluster && harness.journal.firstIndex == index.next)
+            XCTAssertEqual(harness.journal.identity.cluster, JournalHarness.cluster)
+            XCTAssertEqual(harness.journal.firstIndex, index.next)
             harness.append(3, term: 9)
             harness.flush()
-            #expect(try recovered(from: harness.disk.durableCopy()) == harness.last && harness.violations.isEmpty)
+            XCTAssertEqual(try recovered(from: harness.disk.durableCopy()), harness.last)
+            assertEmpty(harness.violations)
             harness.takeSnapshot()
             harness.performAll()
             harness.append(1, term: 9)
             harness.flush()
-            #expect(harness.journal.snapshot?.id.lastIndex == index + 3 && harness.snapshotFiles.count == 1)
+            XCTAssertEqual(harness.journal.snapshot?.id.lastIndex, index + 3)
+            XCTAssertEqual(harness.snapshotFiles.count, 1)
             return
         }
-        Issue.record("the call count never reached the end")
+        XCTFail("the call count never reached the end")
     }
 
-    @Test func inspectorListsAJournalWithASnapshot() throws {
+    func testInspectorListsAJournalWithASnapshot() throws {
         let harness = try withInstalledSnapshot(tail: 0)
         var disk = harness.disk
         var inspector = try JournalInspector(on: &disk)
@@ -238,10 +253,10 @@ struct SnapshotRecoveryTests {
         while let item = inspector.next(on: &disk) {
             switch item {
             case .record(.snapshotInstall(let install)): installs.append(install)
-            case .damage(let error): Issue.record("\(error)")
+            case .damage(let error): XCTFail("\(error)")
             default: break
             }
         }
-        #expect(installs == [SnapshotInstall(id: JournalHarness.file(LogIndex(60), Term(1)).id, resetsLog: false)])
+        XCTAssertEqual(installs, [SnapshotInstall(id: JournalHarness.file(LogIndex(60), Term(1)).id, resetsLog: false)])
     }
 }

@@ -2,9 +2,10 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct SnapshotTrapTests {
+final class SnapshotTrapTests: XCTestCase {
     private func longLog() throws -> JournalHarness {
         var harness = try JournalHarness.initialized()
         for _ in 0..<100 {
@@ -14,7 +15,7 @@ struct SnapshotTrapTests {
         return harness
     }
 
-    @Test func trap37_logIsRemovedOnlyAfterTheSnapshotInstallIsDurable() throws {
+    func testTrap37_logIsRemovedOnlyAfterTheSnapshotInstallIsDurable() throws {
         var harness = try longLog()
         let segments = harness.journal.segments.map { $0.name }
         harness.takeSnapshot()
@@ -32,22 +33,23 @@ struct SnapshotTrapTests {
                 var disk = harness.disk.durableCopy()
                 disk.hide(name)
                 let found = try recovered(from: disk)
-                #expect(found.isState(of: harness.last) && found.base?.id.lastIndex == LogIndex(100))
+                XCTAssertTrue(found.isState(of: harness.last))
+                XCTAssertEqual(found.base?.id.lastIndex, LogIndex(100))
             default: break
             }
             let flushed = harness.journal.flushed
             _ = harness.performOne()
             if harness.journal.flushed != flushed, harness.journal.snapshot != nil { order.append("installed") }
         }
-        #expect(order.prefix(4) == ["renamed", "directory", "installed", "removed"], "\(order)")
-        #expect(harness.violations.isEmpty)
+        XCTAssertEqual(order.prefix(4), ["renamed", "directory", "installed", "removed"], "\(order)")
+        assertEmpty(harness.violations)
     }
 
-    @Test func trap37_voteSurvivesRemovalOfItsSegment() throws {
+    func testTrap37_voteSurvivesRemovalOfItsSegment() throws {
         var harness = try JournalHarness.initialized()
         harness.append(Request(term: Term(5), votedFor: NodeID(2)))
         harness.flush()
-        let voted = try #require(harness.journal.segments.first)
+        let voted = try XCTUnwrap(harness.journal.segments.first)
         for _ in 0..<100 {
             harness.append(1, bytes: 100, term: 5)
             harness.flush()
@@ -56,32 +58,36 @@ struct SnapshotTrapTests {
         harness.performAll()
         harness.append(1, term: 5)
         harness.flush()
-        #expect(!harness.journal.segments.contains { $0.header.segmentID == voted.header.segmentID })
+        assertNone(harness.journal.segments) { $0.header.segmentID == voted.header.segmentID }
         for image in harness.disk.crashImages(.fine) {
             let found = try recovered(from: image)
-            #expect(found.term == Term(5) && found.votedFor == NodeID(2))
+            XCTAssertEqual(found.term, Term(5))
+            XCTAssertEqual(found.votedFor, NodeID(2))
         }
         try harness.reopen()
-        #expect(harness.last.term == Term(5) && harness.last.votedFor == NodeID(2))
+        XCTAssertEqual(harness.last.term, Term(5))
+        XCTAssertEqual(harness.last.votedFor, NodeID(2))
     }
 
-    @Test func trap38_noNewSnapshotBeforeThePreviousIsInstalled() throws {
+    func testTrap38_noNewSnapshotBeforeThePreviousIsInstalled() throws {
         var harness = try longLog()
         harness.takeSnapshot(at: LogIndex(50))
         var begun = 0
         while harness.performOne() { if harness.takeSnapshot(at: LogIndex(60)) { begun += 1 } }
-        #expect(begun == 0 && harness.snapshotFiles.count == 1, "a second snapshot was started too early")
+        XCTAssertEqual(begun, 0, "a second snapshot was started too early")
+        XCTAssertEqual(harness.snapshotFiles.count, 1, "a second snapshot was started too early")
         harness.append(1)
         harness.submit()
         while harness.performOne() { if harness.takeSnapshot(at: LogIndex(60)) { begun += 1 } }
-        #expect(begun == 1)
+        XCTAssertEqual(begun, 1)
         harness.append(1)
         harness.flush()
-        #expect(harness.journal.snapshot?.id.lastIndex == LogIndex(60) && harness.violations.isEmpty)
-        #expect(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
+        XCTAssertEqual(harness.journal.snapshot?.id.lastIndex, LogIndex(60))
+        assertEmpty(harness.violations)
+        XCTAssertTrue(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
     }
 
-    @Test func trap38_snapshotInstallIsOrderedWithTheEntries() throws {
+    func testTrap38_snapshotInstallIsOrderedWithTheEntries() throws {
         // Records that are pending or in flight precede the install record, and are void.
         var harness = try longLog()
         harness.receive(LogIndex(150), Term(3))
@@ -94,15 +100,18 @@ struct SnapshotTrapTests {
         harness.append(2, term: 3)
         let old = harness.journal.readEntries(for: NodeID(1), from: LogIndex(103), maxBytes: 9, into: &harness.effects)
         let new = harness.journal.readEntries(for: NodeID(1), from: LogIndex(151), maxBytes: 9, into: &harness.effects)
-        #expect(!old && !new, "only durable entries of the current log can be read")
+        XCTAssertFalse(old, "only durable entries of the current log can be read")
+        XCTAssertFalse(new, "only durable entries of the current log can be read")
         harness.performAll()
         harness.flush()
-        #expect(harness.journal.lastIndex == LogIndex(153) && harness.violations.isEmpty)
+        XCTAssertEqual(harness.journal.lastIndex, LogIndex(153))
+        assertEmpty(harness.violations)
         let found = try recovered(from: harness.disk.durableCopy())
-        #expect(found.isState(of: harness.last) && found.entries.map { $0.header.index.rawValue } == [151, 152, 153])
+        XCTAssertTrue(found.isState(of: harness.last))
+        XCTAssertEqual(found.entries.map { $0.header.index.rawValue }, [151, 152, 153])
     }
 
-    @Test func trap39_snapshotFileHoldsStateAndIndex() throws {
+    func testTrap39_snapshotFileHoldsStateAndIndex() throws {
         var harness = try longLog()
         harness.takeAndInstallSnapshot()
         // The install record identifies the exact contents: another state with the same name is not accepted.
@@ -110,11 +119,11 @@ struct SnapshotTrapTests {
         harness.disk.overwriteDurably(name) { $0 = JournalHarness.file(LogIndex(100), Term(1), count: 9).bytes }
         do throws(JournalError) {
             _ = try recovered(from: harness.disk)
-            Issue.record("a wrong snapshot of entry 100 was accepted")
-        } catch { #expect(error.code == "corrupt") }
+            XCTFail("a wrong snapshot of entry 100 was accepted")
+        } catch { XCTAssertEqual(error.code, "corrupt") }
     }
 
-    @Test func trap41_everyFlippedSnapshotByteIsDetected() throws {
+    func testTrap41_everyFlippedSnapshotByteIsDetected() throws {
         var harness = try longLog()
         harness.takeAndInstallSnapshot()
         let name = harness.snapshotFiles[0]
@@ -125,14 +134,14 @@ struct SnapshotTrapTests {
             do throws(JournalError) {
                 _ = try recovered(from: disk)
                 // The checksum also covers the padding of each part.
-                Issue.record("a flipped bit at \(position) was not detected")
+                XCTFail("a flipped bit at \(position) was not detected")
             } catch {
-                #expect(error.code == "corrupt" || error.code == "not_supported", "\(position): \(error)")
+                XCTAssertTrue(error.code == "corrupt" || error.code == "not_supported", "\(position): \(error)")
             }
         }
     }
 
-    @Test func trap42_snapshotWithAFailedSyncIsNotUsed() throws {
+    func testTrap42_snapshotWithAFailedSyncIsNotUsed() throws {
         for call in [DiskCall.write, .sync, .rename] {
             var harness = try longLog()
             harness.takeSnapshot(count: 600)
@@ -140,14 +149,16 @@ struct SnapshotTrapTests {
             harness.disk.script.failing = (call, .failed(code: 5))
             harness.performAll()
             guard case .snapshotFailed = harness.progress.last else {
-                Issue.record("\(call): \(harness.progress.suffix(1))")
+                XCTFail("\(call): \(harness.progress.suffix(1))")
                 continue
             }
-            #expect(
-                harness.journal.failure == nil && harness.snapshotFiles.isEmpty && !harness.journal.isWritingSnapshot)
+            XCTAssertNil(harness.journal.failure)
+            assertEmpty(harness.snapshotFiles)
+            XCTAssertFalse(harness.journal.isWritingSnapshot)
             harness.takeAndInstallSnapshot()
-            #expect(harness.journal.snapshot?.id.lastIndex == LogIndex(100) && harness.violations.isEmpty)
-            #expect(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
+            XCTAssertEqual(harness.journal.snapshot?.id.lastIndex, LogIndex(100))
+            assertEmpty(harness.violations)
+            XCTAssertTrue(try recovered(from: harness.disk.durableCopy()).isState(of: harness.last))
         }
         // The failed sync of the directory may also have affected other names.
         var harness = try longLog()
@@ -155,29 +166,31 @@ struct SnapshotTrapTests {
         harness.disk.script.failing = (.syncDirectory, .failed(code: 5))
         harness.performAll()
         guard case .poisoned = harness.progress.last else {
-            Issue.record("\(harness.progress.suffix(1))")
+            XCTFail("\(harness.progress.suffix(1))")
             return
         }
     }
 
-    @Test func trap43_fullDiskAbortsOnlyTheSnapshot() throws {
+    func testTrap43_fullDiskAbortsOnlyTheSnapshot() throws {
         var harness = try longLog()
         harness.takeSnapshot(count: 600)
         harness.disk.script.failing = (.write, .outOfSpace)
         harness.performAll()
         guard case .snapshotFailed(let failure) = harness.progress.last else {
-            Issue.record("\(harness.progress.suffix(1))")
+            XCTFail("\(harness.progress.suffix(1))")
             return
         }
-        #expect(failure.result == .outOfSpace && harness.journal.failure == nil)
+        XCTAssertEqual(failure.result, .outOfSpace)
+        XCTAssertNil(harness.journal.failure)
         harness.append(1)
         harness.flush()
-        #expect(harness.journal.flushed == harness.journal.accepted)
+        XCTAssertEqual(harness.journal.flushed, harness.journal.accepted)
         harness.takeAndInstallSnapshot()
-        #expect(harness.journal.snapshot?.id.lastIndex == LogIndex(101) && harness.violations.isEmpty)
+        XCTAssertEqual(harness.journal.snapshot?.id.lastIndex, LogIndex(101))
+        assertEmpty(harness.violations)
     }
 
-    @Test func trap44_snapshotLengthsNeedAValidChecksum() throws {
+    func testTrap44_snapshotLengthsNeedAValidChecksum() throws {
         let (bytes, _) = JournalHarness.file(LogIndex(9), Term(1))
         let chunk = 88 + 4
         for (position, what) in [(72, "membership"), (chunk + 16, "chunk")] {
@@ -189,7 +202,7 @@ struct SnapshotTrapTests {
                 reader.feed(damaged.span.bytes.extracting(0..<chunk + 24))
                 var failure: JournalError?
                 do throws(JournalError) { while try reader.next() != nil {} } catch { failure = error }
-                #expect(failure?.code == "corrupt", "\(what) of \(length)")
+                XCTAssertEqual(failure?.code, "corrupt", "\(what) of \(length)")
             }
         }
     }

@@ -2,10 +2,11 @@ import DiskSimulator
 import LeaseholdBase
 import LeaseholdJournal
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct TrapTests {
-    @Test func trap06_termVoteAndEntriesShareOneBatch() throws {
+final class TrapTests: XCTestCase {
+    func testTrap06_termVoteAndEntriesShareOneBatch() throws {
         var harness = try JournalHarness()
         harness.append(Request(term: Term(1), votedFor: NodeID(1), entries: [Request.item(1, 1, [1])]))
         harness.flush()
@@ -15,18 +16,19 @@ struct TrapTests {
                 entries: [Request.item(1, 2, [2]), Request.item(2, 2, [3])]))
         harness.submit()
         let writes = harness.effects.filter { if case .write = $0.operation { true } else { false } }
-        #expect(writes.count == 1)
+        XCTAssertEqual(writes.count, 1)
         _ = harness.performOne()
         var (old, new) = (0, 0)
         for image in harness.disk.crashImages(.fine) {
             let found = try recovered(from: image)
             if found == harness.states[1] { old += 1 } else if found == harness.states[2] { new += 1 }
-            try #require(found == harness.states[1] || found == harness.states[2])
+            try require(found == harness.states[1] || found == harness.states[2])
         }
-        #expect(old > 10 && new > 0)
+        XCTAssertGreaterThan(old, 10)
+        XCTAssertGreaterThan(new, 0)
     }
 
-    @Test func trap37_segmentHeadersRepeatTermVoteAndSnapshot() throws {
+    func testTrap37_segmentHeadersRepeatTermVoteAndSnapshot() throws {
         var harness = try JournalHarness()
         harness.append(Request(term: Term(4), votedFor: NodeID(2)))
         for _ in 0..<80 {
@@ -34,7 +36,8 @@ struct TrapTests {
             harness.flush()
         }
         let headers = harness.journal.segments.dropFirst().map { $0.header }
-        #expect(headers.count >= 2 && headers.allSatisfy { $0.term == Term(4) && $0.votedFor == NodeID(2) })
+        XCTAssertGreaterThanOrEqual(headers.count, 2)
+        assertAll(headers) { $0.term == Term(4) && $0.votedFor == NodeID(2) }
         // An unreadable install record is an error. Unknown kinds that may be skipped are skipped.
         for (kind, expected) in [(4, .truncated), (200, nil), (100, .unsupported)] as [(UInt32, ByteDecodingError?)] {
             var bytes: [UInt8] = []
@@ -44,11 +47,11 @@ struct TrapTests {
             var reader = ByteReader(bytes.span.bytes)
             var failure: ByteDecodingError?
             do throws(ByteDecodingError) { _ = try RecordCodec.next(&reader) } catch { failure = error }
-            #expect(failure == expected)
+            XCTAssertEqual(failure, expected)
         }
     }
 
-    @Test func trap40_truncationIsDurableAndExact() throws {
+    func testTrap40_truncationIsDurableAndExact() throws {
         for kept in 0...5 as ClosedRange<UInt64> {
             for follows in [false, true] {
                 var harness = try JournalHarness()
@@ -59,9 +62,9 @@ struct TrapTests {
                 harness.append(request)
                 harness.flush()
                 let found = try recovered(from: harness.disk.durableCopy())
-                #expect(found == harness.last)
-                #expect(found.entries.count == Int(kept) + (follows ? 1 : 0))
-                #expect(harness.journal.lastIndex == LogIndex(UInt64(found.entries.count)))
+                XCTAssertEqual(found, harness.last)
+                XCTAssertEqual(found.entries.count, Int(kept) + (follows ? 1 : 0))
+                XCTAssertEqual(harness.journal.lastIndex, LogIndex(UInt64(found.entries.count)))
             }
         }
         // The truncation also covers entries that are pending or in flight.
@@ -73,11 +76,11 @@ struct TrapTests {
         harness.append(Request(truncateAfter: LogIndex(2), entries: [Request.item(3, 2, [1])]))
         harness.performAll()
         harness.flush()
-        #expect(try recovered(from: harness.disk.durableCopy()) == harness.last)
-        #expect(harness.last.entries.count == 3)
+        XCTAssertEqual(try recovered(from: harness.disk.durableCopy()), harness.last)
+        XCTAssertEqual(harness.last.entries.count, 3)
     }
 
-    @Test func trap41_damageInTheMiddleIsNeverTruncated() throws {
+    func testTrap41_damageInTheMiddleIsNeverTruncated() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         for segment in harness.journal.segments {
             // All batches except the last one with records and its sync marker.
@@ -91,21 +94,21 @@ struct TrapTests {
                         _ = try Journal.recover(
                             from: &disk, node: JournalHarness.node, configuration: JournalHarness.configuration(),
                             seed: 1, visitor: &visitor)
-                        Issue.record("a damaged batch at \(position) was accepted")
+                        XCTFail("a damaged batch at \(position) was accepted")
                     } catch {
                         guard case .corrupt(segment.name, batch.lowerBound, _) = error else {
-                            Issue.record("\(error)")
+                            XCTFail("\(error)")
                             continue
                         }
-                        #expect(error.code == "corrupt")
+                        XCTAssertEqual(error.code, "corrupt")
                     }
-                    #expect(disk.contents(segment.name) == before)
+                    XCTAssertEqual(disk.contents(segment.name), before)
                 }
             }
         }
     }
 
-    @Test func trap42_failedSyncIsNeverRetried() throws {
+    func testTrap42_failedSyncIsNeverRetried() throws {
         var harness = try JournalHarness()
         harness.append(1)
         harness.flush()
@@ -113,7 +116,7 @@ struct TrapTests {
         harness.disk.script.failing = (.sync, .failed(code: 5))
         harness.flush()
         guard case .poisoned = harness.progress.last else {
-            Issue.record("\(harness.progress)")
+            XCTFail("\(harness.progress)")
             return
         }
         let syncs = harness.disk.script.recordedCalls.filter { $0 == .sync }.count
@@ -121,12 +124,13 @@ struct TrapTests {
         harness.flush()
         harness.wait(.seconds(100))
         harness.stop()
-        #expect(harness.effects.isEmpty && harness.journal.deadline == .never)
-        #expect(harness.disk.script.recordedCalls.filter { $0 == .sync }.count == syncs)
-        #expect(harness.journal.flushed == PersistNumber(1))
+        assertEmpty(harness.effects)
+        XCTAssertEqual(harness.journal.deadline, .never)
+        XCTAssertEqual(harness.disk.script.recordedCalls.filter { $0 == .sync }.count, syncs)
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(1))
     }
 
-    @Test func trap42_preallocatedSegmentWithAFailedSyncIsNotUsed() throws {
+    func testTrap42_preallocatedSegmentWithAFailedSyncIsNotUsed() throws {
         var harness = try JournalHarness()
         harness.append(10, bytes: 100)
         harness.submit()
@@ -135,20 +139,20 @@ struct TrapTests {
         harness.disk.script.failing = (.sync, .failed(code: 5))
         let file = harness.disk.nextFileNumber
         harness.performAll()
-        #expect(harness.journal.failure == nil)
+        XCTAssertNil(harness.journal.failure)
         for _ in 0..<100 {
             harness.append(1, bytes: 100)
             harness.flush()
             harness.wait(.milliseconds(300))
         }
-        #expect(harness.journal.segments.count > 2)
-        #expect(
-            !harness.disk.fileNames.contains { harness.disk.fileNumber($0) == file },
-            "the file whose sync failed is still in use")
-        #expect(try recovered(from: harness.disk.durableCopy()) == harness.last)
+        XCTAssertGreaterThan(harness.journal.segments.count, 2)
+        assertNone(harness.disk.fileNames, "the file whose sync failed is still in use") {
+            harness.disk.fileNumber($0) == file
+        }
+        XCTAssertEqual(try recovered(from: harness.disk.durableCopy()), harness.last)
     }
 
-    @Test func trap42_recoveryRewritesTheLastSegment() throws {
+    func testTrap42_recoveryRewritesTheLastSegment() throws {
         var harness = try JournalHarness()
         harness.append(1)
         harness.flush()
@@ -164,12 +168,13 @@ struct TrapTests {
         _ = try Journal.recover(
             from: &disk, node: JournalHarness.node, configuration: JournalHarness.configuration(), seed: 3,
             visitor: &visitor)
-        #expect(visitor == harness.last && visitor.entries.count == 2)
-        #expect(disk.fileNumber(harness.journal.segments[0].name) != inode)
-        #expect(try recovered(from: disk.durableCopy()) == visitor)
+        XCTAssertEqual(visitor, harness.last)
+        XCTAssertEqual(visitor.entries.count, 2)
+        XCTAssertNotEqual(disk.fileNumber(harness.journal.segments[0].name), inode)
+        XCTAssertEqual(try recovered(from: disk.durableCopy()), visitor)
     }
 
-    @Test func trap42_recoveryRewritesTheCleanShutdownMarker() throws {
+    func testTrap42_recoveryRewritesTheCleanShutdownMarker() throws {
         var harness = try JournalHarness()
         harness.append(2)
         harness.flush()
@@ -177,17 +182,18 @@ struct TrapTests {
         _ = harness.performOne()
         // The sync of the shutdown marker failed, its page was marked as clean, and the process ended.
         let name = harness.journal.segments[0].name
-        let inode = try #require(harness.disk.fileNumber(name))
+        let inode = try XCTUnwrap(harness.disk.fileNumber(name))
         harness.disk.discardPendingWrites(of: name)
         let expected = harness.last
         try harness.reopen()
-        #expect(harness.disk.fileNumber(name) == inode && harness.last == expected)
+        XCTAssertEqual(harness.disk.fileNumber(name), inode)
+        XCTAssertEqual(harness.last, expected)
         harness.append(1)
         harness.flush()
-        #expect(try recovered(from: harness.disk.durableCopy()) == harness.last)
+        XCTAssertEqual(try recovered(from: harness.disk.durableCopy()), harness.last)
     }
 
-    @Test func trap42_recoverySyncsDirectoryEntries() throws {
+    func testTrap42_recoverySyncsDirectoryEntries() throws {
         var harness = try JournalHarness()
         harness.append(2)
         harness.stop()
@@ -206,16 +212,16 @@ struct TrapTests {
             _ = try Journal.recover(
                 from: &harness.disk, node: JournalHarness.node, configuration: JournalHarness.configuration(), seed: 3,
                 visitor: &visitor)
-            Issue.record("the directory was not synced")
-        } catch { #expect(error.code == "io_error") }
+            XCTFail("the directory was not synced")
+        } catch { XCTAssertEqual(error.code, "io_error") }
         // The journal ends cleanly but is not durable.
         try harness.reopen()
         harness.append(1)
         harness.flush()
-        #expect(try recovered(from: harness.disk.durableCopy()) == harness.last)
+        XCTAssertEqual(try recovered(from: harness.disk.durableCopy()), harness.last)
     }
 
-    @Test func trap43_failedJournalStaysFailedWhenSpaceReturns() throws {
+    func testTrap43_failedJournalStaysFailedWhenSpaceReturns() throws {
         var harness = try JournalHarness()
         harness.append(1)
         harness.flush()
@@ -223,17 +229,18 @@ struct TrapTests {
         harness.disk.script.failing = (.write, .outOfSpace)
         harness.flush()
         guard case .poisoned(let failure) = harness.progress.last else {
-            Issue.record("\(harness.progress)")
+            XCTFail("\(harness.progress)")
             return
         }
-        #expect(failure.result == .outOfSpace)
+        XCTAssertEqual(failure.result, .outOfSpace)
         harness.append(1)
         harness.flush()
         harness.wait(.seconds(100))
-        #expect(harness.effects.isEmpty && harness.journal.flushed == PersistNumber(1))
+        assertEmpty(harness.effects)
+        XCTAssertEqual(harness.journal.flushed, PersistNumber(1))
     }
 
-    @Test func trap44_batchLengthNeedsAValidHeaderChecksum() throws {
+    func testTrap44_batchLengthNeedsAValidHeaderChecksum() throws {
         let harness = try DamageTests.journal(hasSyncMarker: true)
         let segment = harness.journal.segments[0]
         let batches = DamageTests.batches(harness.disk, segment.name)
@@ -243,10 +250,10 @@ struct TrapTests {
             disk.overwriteDurably(segment.name) { $0.overwrite(uint32: length, at: batches[1].lowerBound + 88) }
             do throws(JournalError) {
                 _ = try recovered(from: disk)
-                Issue.record("a length of \(length) was accepted")
+                XCTFail("a length of \(length) was accepted")
             } catch {
                 guard case .corrupt(segment.name, batches[1].lowerBound, _) = error else {
-                    Issue.record("\(error)")
+                    XCTFail("\(error)")
                     continue
                 }
             }

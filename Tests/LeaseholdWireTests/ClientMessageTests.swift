@@ -2,9 +2,10 @@ import LeaseModel
 import LeaseholdBase
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct ClientMessageTests {
+final class ClientMessageTests: XCTestCase {
     static let header = ResponseHeader(
         correlation: CorrelationID(0x0102_0304_0506_0708), logTime: LogTime(99),
         minRenewalInterval: .milliseconds(1_500),
@@ -25,7 +26,7 @@ struct ClientMessageTests {
                 clientAddress: "127.0.0.1:740\($0)")
         })
 
-    @Test func commandRequestRoundTrips() throws {
+    func testCommandRequestRoundTrips() throws {
         let command: [UInt8] = [5, 4, 3, 2, 1]
         let header = ClientRequestHeader(
             correlation: CorrelationID(.max), timeout: Nanoseconds(1_000_001), operation: .command)
@@ -35,11 +36,14 @@ struct ClientMessageTests {
         let view = try ClientRequestView(decoding: body.span.bytes)
         let (correlation, remaining, operation) = (view.correlation, view.timeout, view.operation)
         let received = view.body.withUnsafeBytes { Array($0) }
-        #expect(fits && received == command)
-        #expect(correlation == header.correlation && remaining == .milliseconds(2) && operation == .command)
+        XCTAssertTrue(fits)
+        XCTAssertEqual(received, command)
+        XCTAssertEqual(correlation, header.correlation)
+        XCTAssertEqual(remaining, .milliseconds(2))
+        XCTAssertEqual(operation, .command)
     }
 
-    @Test func requestOfAnUnknownKindKeepsItsCorrelationID() throws {
+    func testRequestOfAnUnknownKindKeepsItsCorrelationID() throws {
         var frame: [UInt8] = []
         let header = ClientRequestHeader(correlation: CorrelationID(7), timeout: .seconds(1), operation: .status)
         let none: [UInt8] = []
@@ -48,47 +52,56 @@ struct ClientMessageTests {
         body[12] = 99
         let view = try ClientRequestView(decoding: body.span.bytes)
         let (correlation, operation) = (view.correlation, view.operation)
-        #expect(correlation == CorrelationID(7) && operation == nil)
+        XCTAssertEqual(correlation, CorrelationID(7))
+        XCTAssertNil(operation)
     }
 
-    @Test func readRequestsRoundTrip() throws {
+    func testReadRequestsRoundTrip() throws {
         var get: [UInt8] = []
         GetRequest.encode(name: "jobs/nächtlich", stale: true, into: &get)
         let request = try GetRequest(decoding: get.span.bytes)
         let (stale, name) = (request.stale, request.name.withUnsafeBytes { Array($0) })
-        #expect(stale && name == Array("jobs/nächtlich".utf8))
+        XCTAssertTrue(stale)
+        XCTAssertEqual(name, Array("jobs/nächtlich".utf8))
         var list: [UInt8] = []
         ListRequest.encode(prefix: "jobs/", after: "jobs/a", limit: 10_000, stale: false, into: &list)
         let page = try ListRequest(decoding: list.span.bytes)
         let (prefix, after) = (page.prefix.withUnsafeBytes { Array($0) }, page.after.withUnsafeBytes { Array($0) })
         let (limit, listStale) = (page.limit, page.stale)
-        #expect(prefix == Array("jobs/".utf8) && after == Array("jobs/a".utf8) && limit == 1_000 && !listStale)
+        XCTAssertEqual(prefix, Array("jobs/".utf8))
+        XCTAssertEqual(after, Array("jobs/a".utf8))
+        XCTAssertEqual(limit, 1_000)
+        XCTAssertFalse(listStale)
     }
 
-    @Test func responsesRoundTrip() throws {
+    func testResponsesRoundTrip() throws {
         let outcome: [UInt8] = [1, 2, 3]
         var frame: [UInt8] = []
         Self.header.encodeFrame(body: outcome.span.bytes, into: &frame)
         let body = try body(of: frame, .response)
         let view = try ClientResponseView(decoding: body.span.bytes)
         let (header, received) = (view.header, view.body.withUnsafeBytes { Array($0) })
-        #expect(header == Self.header && received == outcome)
+        XCTAssertEqual(header, Self.header)
+        XCTAssertEqual(received, outcome)
     }
 
-    @Test(arguments: Refusal.Scope.allCases) func refusalsRoundTrip(scope: Refusal.Scope) throws {
-        for code in ErrorCode.allCases {
-            let refusal = Refusal(code, scope: scope, retryAfter: .milliseconds(250), message: "busy")
-            var frame: [UInt8] = []
-            refusal.encodeFrame(Self.header, into: &frame)
-            let body = try body(of: frame, .response)
-            let view = try ClientResponseView(decoding: body.span.bytes)
-            let kind = view.header.kind
-            let decoded = try Refusal(decoding: view.body)
-            #expect(kind == .refused && decoded == refusal)
+    func testRefusalsRoundTrip() {
+        forEachCase(Refusal.Scope.allCases) { scope in
+            for code in ErrorCode.allCases {
+                let refusal = Refusal(code, scope: scope, retryAfter: .milliseconds(250), message: "busy")
+                var frame: [UInt8] = []
+                refusal.encodeFrame(Self.header, into: &frame)
+                let body = try body(of: frame, .response)
+                let view = try ClientResponseView(decoding: body.span.bytes)
+                let kind = view.header.kind
+                let decoded = try Refusal(decoding: view.body)
+                XCTAssertEqual(kind, .refused)
+                XCTAssertEqual(decoded, refusal)
+            }
         }
     }
 
-    @Test func notLeaderResponseNamesTheLeader() throws {
+    func testNotLeaderResponseNamesTheLeader() throws {
         for hint in [
             LeaderHint.none, LeaderHint(.noCluster), LeaderHint(.noQuorum(reached: 1, voters: 3)),
             LeaderHint(node: NodeID(3), clientAddress: "[::1]:7403", term: Term(9)),
@@ -99,11 +112,12 @@ struct ClientMessageTests {
             let view = try ClientResponseView(decoding: body.span.bytes)
             let kind = view.header.kind
             let decoded = try LeaderHint(decoding: view.body)
-            #expect(kind == .notLeader && decoded == hint)
+            XCTAssertEqual(kind, .notLeader)
+            XCTAssertEqual(decoded, hint)
         }
     }
 
-    @Test func pingsPongsAndLeaderNoticesRoundTrip() throws {
+    func testPingsPongsAndLeaderNoticesRoundTrip() throws {
         let leader = LeaderHint(node: NodeID(2), clientAddress: "host:1")
         let pong = Pong(correlation: CorrelationID(5), logTime: LogTime(6), leader: leader)
         var frames: ([UInt8], [UInt8], [UInt8]) = ([], [], [])
@@ -117,56 +131,56 @@ struct ClientMessageTests {
             try Ping(decoding: bodies.0.span.bytes), try Pong(decoding: bodies.1.span.bytes),
             try LeaderNotice(decoding: bodies.2.span.bytes)
         )
-        #expect(decoded.0 == Ping(correlation: CorrelationID(5)))
-        #expect(decoded.1 == pong)
-        #expect(decoded.2 == LeaderNotice(leader: leader))
+        XCTAssertEqual(decoded.0, Ping(correlation: CorrelationID(5)))
+        XCTAssertEqual(decoded.1, pong)
+        XCTAssertEqual(decoded.2, LeaderNotice(leader: leader))
     }
 
-    @Test func statusRoundTrips() throws {
+    func testStatusRoundTrips() throws {
         var bytes: [UInt8] = []
         Self.status.encode(into: &bytes)
         let decoded = try NodeStatus(decoding: bytes.span.bytes)
-        #expect(decoded == Self.status)
-        #expect(decoded.digest == "00000000000000010000000000000002")
+        XCTAssertEqual(decoded, Self.status)
+        XCTAssertEqual(decoded.digest, "00000000000000010000000000000002")
         var withoutProtection = Self.status
         withoutProtection.protection = .unknown
         bytes.removeAll()
         withoutProtection.encode(into: &bytes)
         let other = try NodeStatus(decoding: bytes.span.bytes)
-        #expect(other == withoutProtection)
+        XCTAssertEqual(other, withoutProtection)
         var rejecting = Self.status
         rejecting.protection.certificateExpiresSoon = true
         rejecting.protection.certificateRejection = "tls.crt is empty"
         bytes.removeAll()
         rejecting.encode(into: &bytes)
         let third = try NodeStatus(decoding: bytes.span.bytes)
-        #expect(third == rejecting)
+        XCTAssertEqual(third, rejecting)
     }
 
     /// Optional fields are at the end, after their total size.
-    @Test func statusOfALaterVersionIsDecoded() throws {
+    func testStatusOfALaterVersionIsDecoded() throws {
         var bytes: [UInt8] = []
         Self.status.encode(into: &bytes)
         bytes.replaceSubrange((bytes.count - 2)..., with: [2, 0, 7, 7])
         let later = try NodeStatus(decoding: bytes.span.bytes)
-        #expect(later == Self.status)
+        XCTAssertEqual(later, Self.status)
         // The status of the clock is followed by 59 bytes of known fields.
         bytes[bytes.count - 4 - 59 - 1] = 200
         let strange = try NodeStatus(decoding: bytes.span.bytes)
-        #expect(strange.clock == .unknown)
+        XCTAssertEqual(strange.clock, .unknown)
     }
 
-    @Test func connectionErrorRoundTripsAndUnknownCodesAreNil() throws {
+    func testConnectionErrorRoundTripsAndUnknownCodesAreNil() throws {
         let error = ConnectionErrorMessage(code: .wrongCluster, message: String(repeating: "ü", count: 600))
         var frame: [UInt8] = []
         error.encodeFrame(into: &frame)
         var body = try body(of: frame, .connectionError)
         let decoded = try ConnectionErrorMessage(decoding: body.span.bytes)
-        #expect(decoded.code == .wrongCluster)
-        #expect(decoded.message == String(repeating: "ü", count: 512))
+        XCTAssertEqual(decoded.code, .wrongCluster)
+        XCTAssertEqual(decoded.message, String(repeating: "ü", count: 512))
         body[0] = 250
         let later = try ConnectionErrorMessage(decoding: body.span.bytes)
-        #expect(later.code == nil)
+        XCTAssertNil(later.code)
     }
 
     static let view = LeaseView(
@@ -177,22 +191,22 @@ struct ClientMessageTests {
                 remaining: .seconds(9))
         ], waiterCount: 0)
 
-    @Test func readResponsesRoundTrip() throws {
+    func testReadResponsesRoundTrip() throws {
         let metadata = ReadMetadata(index: LogIndex(40), staleness: .milliseconds(3))
         var lease: [UInt8] = []
         metadata.encode(into: &lease)
         Self.view.encode(into: &lease)
         let leaseAnswer = try LeaseResponse(decoding: lease.span.bytes)
-        #expect(leaseAnswer == LeaseResponse(metadata: metadata, lease: Self.view))
+        XCTAssertEqual(leaseAnswer, LeaseResponse(metadata: metadata, lease: Self.view))
         var page: [UInt8] = []
         metadata.encode(into: &page)
         let leases = LeaseViewPage(leases: [Self.view, Self.view], hasMore: true, index: LogIndex(40))
         leases.encode(into: &page)
         let pageAnswer = try LeasePageResponse(decoding: page.span.bytes)
-        #expect(pageAnswer == LeasePageResponse(metadata: metadata, page: leases))
+        XCTAssertEqual(pageAnswer, LeasePageResponse(metadata: metadata, page: leases))
     }
 
-    @Test func settingsRoundTripAndUnknownOnesAreSeparate() throws {
+    func testSettingsRoundTripAndUnknownOnesAreSeparate() throws {
         var settings = Settings.initial
         settings.pulse = .milliseconds(250)
         var bytes: [UInt8] = []
@@ -202,14 +216,16 @@ struct ClientMessageTests {
         ]
         SettingsResponse.encode(settings, quotas: quotas, into: &bytes)
         let decoded = try SettingsResponse(decoding: bytes.span.bytes)
-        #expect(decoded.settings == settings && decoded.unknownSettings.isEmpty && decoded.quotas == quotas)
+        XCTAssertEqual(decoded.settings, settings)
+        assertEmpty(decoded.unknownSettings)
+        XCTAssertEqual(decoded.quotas, quotas)
         bytes[2] = 0xEE
         bytes[3] = 0xEE
         let later = try SettingsResponse(decoding: bytes.span.bytes)
-        #expect(later.unknownSettings.map(\.key) == [0xEEEE])
+        XCTAssertEqual(later.unknownSettings.map(\.key), [0xEEEE])
     }
 
-    @Test func invalidRequestResponseNamesTheError() throws {
+    func testInvalidRequestResponseNamesTheError() throws {
         let error = LeaseError.ttlOutOfRange(minimum: .milliseconds(500), maximum: .seconds(86_400))
         var frame: [UInt8] = []
         Self.header.encodeFrame(invalidRequest: error, into: &frame)
@@ -218,10 +234,11 @@ struct ClientMessageTests {
         let kind = view.header.kind
         var reader = ByteReader(view.body)
         let decoded = try LeaseError(decoding: &reader)
-        #expect(kind == .invalidRequest && decoded == error)
+        XCTAssertEqual(kind, .invalidRequest)
+        XCTAssertEqual(decoded, error)
     }
 
-    @Test func mutatedReadResponsesNeverTrap() {
+    func testMutatedReadResponsesNeverTrap() {
         var lease: [UInt8] = []
         ReadMetadata(index: LogIndex(40)).encode(into: &lease)
         var page = lease
@@ -235,29 +252,36 @@ struct ClientMessageTests {
             Mutation.run(seed: 15, corpus: [page]) { _ = try LeasePageResponse(decoding: $0) },
             Mutation.run(seed: 16, corpus: [settings]) { _ = try SettingsResponse(decoding: $0) },
         ]
-        for tally in tallies { #expect(tally.refused > 0 && tally.accepted > 0) }
-        #expect(Mutation.everyTruncationIsRefused([lease]) { _ = try LeaseResponse(decoding: $0) })
-        #expect(Mutation.everyTruncationIsRefused([page]) { _ = try LeasePageResponse(decoding: $0) })
-        #expect(Mutation.everyTruncationIsRefused([settings]) { _ = try SettingsResponse(decoding: $0) })
+        for tally in tallies {
+            XCTAssertGreaterThan(tally.refused, 0)
+            XCTAssertGreaterThan(tally.accepted, 0)
+        }
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([lease]) { _ = try LeaseResponse(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([page]) { _ = try LeasePageResponse(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([settings]) { _ = try SettingsResponse(decoding: $0) })
     }
 
-    @Test(arguments: [nil, NodeID(3)]) func transferRequestRoundTrips(target: NodeID?) throws {
-        var bytes: [UInt8] = []
-        TransferRequest(target: target).encode(into: &bytes)
-        #expect(try TransferRequest(decoding: bytes.span.bytes).target == target)
-        #expect(Mutation.everyTruncationIsRefused([bytes]) { _ = try TransferRequest(decoding: $0) })
-        let tally = Mutation.run(seed: 17, corpus: [bytes]) { _ = try TransferRequest(decoding: $0) }
-        #expect(tally.refused > 0 && tally.accepted > 0)
-        var frame: [UInt8] = []
-        let leader = LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403", term: Term(9))
-        leader.encodeTransferredFrame(Self.header, into: &frame)
-        let body = try body(of: frame, .response)
-        let view = try ClientResponseView(decoding: body.span.bytes)
-        let (kind, decoded) = (view.header.kind, try LeaderHint(decoding: view.body))
-        #expect(kind == .transferred && decoded == leader)
+    func testTransferRequestRoundTrips() {
+        forEachCase([nil, NodeID(3)]) { (target: NodeID?) in
+            var bytes: [UInt8] = []
+            TransferRequest(target: target).encode(into: &bytes)
+            XCTAssertEqual(try TransferRequest(decoding: bytes.span.bytes).target, target)
+            XCTAssertTrue(Mutation.everyTruncationIsRefused([bytes]) { _ = try TransferRequest(decoding: $0) })
+            let tally = Mutation.run(seed: 17, corpus: [bytes]) { _ = try TransferRequest(decoding: $0) }
+            XCTAssertGreaterThan(tally.refused, 0)
+            XCTAssertGreaterThan(tally.accepted, 0)
+            var frame: [UInt8] = []
+            let leader = LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403", term: Term(9))
+            leader.encodeTransferredFrame(Self.header, into: &frame)
+            let body = try body(of: frame, .response)
+            let view = try ClientResponseView(decoding: body.span.bytes)
+            let (kind, decoded) = (view.header.kind, try LeaderHint(decoding: view.body))
+            XCTAssertEqual(kind, .transferred)
+            XCTAssertEqual(decoded, leader)
+        }
     }
 
-    @Test func mutatedRequestsNeverTrap() {
+    func testMutatedRequestsNeverTrap() {
         var get: [UInt8] = []
         GetRequest.encode(name: "jobs/nightly", stale: true, into: &get)
         var list: [UInt8] = []
@@ -272,12 +296,15 @@ struct ClientMessageTests {
             Mutation.run(seed: 6, corpus: [list]) { _ = try ListRequest(decoding: $0) },
             Mutation.run(seed: 7, corpus: [request]) { _ = try ClientRequestView(decoding: $0) },
         ]
-        for tally in tallies { #expect(tally.refused > 0 && tally.accepted > 0) }
-        #expect(Mutation.everyTruncationIsRefused([get]) { _ = try GetRequest(decoding: $0) })
-        #expect(Mutation.everyTruncationIsRefused([list]) { _ = try ListRequest(decoding: $0) })
+        for tally in tallies {
+            XCTAssertGreaterThan(tally.refused, 0)
+            XCTAssertGreaterThan(tally.accepted, 0)
+        }
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([get]) { _ = try GetRequest(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([list]) { _ = try ListRequest(decoding: $0) })
     }
 
-    @Test func mutatedResponsesNeverTrap() throws {
+    func testMutatedResponsesNeverTrap() throws {
         var status: [UInt8] = []
         Self.status.encode(into: &status)
         var frames = [[UInt8]](repeating: [], count: 4)
@@ -304,8 +331,11 @@ struct ClientMessageTests {
             Mutation.run(seed: 12, corpus: [notice]) { _ = try LeaderNotice(decoding: $0) },
             Mutation.run(seed: 13, corpus: [error]) { _ = try ConnectionErrorMessage(decoding: $0) },
         ]
-        for tally in tallies { #expect(tally.refused > 0 && tally.accepted > 0) }
-        #expect(Mutation.everyTruncationIsRefused([status]) { _ = try NodeStatus(decoding: $0) })
-        #expect(Mutation.everyTruncationIsRefused([error]) { _ = try ConnectionErrorMessage(decoding: $0) })
+        for tally in tallies {
+            XCTAssertGreaterThan(tally.refused, 0)
+            XCTAssertGreaterThan(tally.accepted, 0)
+        }
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([status]) { _ = try NodeStatus(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused([error]) { _ = try ConnectionErrorMessage(decoding: $0) })
     }
 }

@@ -1,8 +1,9 @@
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct DiagnosisTests {
+final class DiagnosisTests: XCTestCase {
     /// Healthy voters with the IDs 0, 1 and so on.
     private struct Scene {
         let members: [MemberStatus]
@@ -30,81 +31,93 @@ struct DiagnosisTests {
         var found: [String] { diagnosis.problems.map { "\($0.node?.description ?? "all") \($0.code.rawValue)" } }
     }
 
-    @Test(arguments: [(1, 0), (3, 1), (4, 1), (5, 2)] as [(UInt64, Int)])
-    func healthyClusterHasNoProblem(voters: UInt64, tolerated: Int) {
-        #expect(Scene(voters: voters).found == [] && Scene(voters: voters).diagnosis.failuresTolerated == tolerated)
+    func testHealthyClusterHasNoProblem() {
+        let cases: [(voters: UInt64, tolerated: Int)] = [(1, 0), (3, 1), (4, 1), (5, 2)]
+        forEachCase(cases) { voters, tolerated in
+            XCTAssertEqual(Scene(voters: voters).found, [])
+            XCTAssertEqual(Scene(voters: voters).diagnosis.failuresTolerated, tolerated)
+        }
     }
 
-    @Test func missingNodeIsOneProblemWithTheMostSpecificError() {
+    func testMissingNodeIsOneProblemWithTheMostSpecificError() {
         var scene = Scene()
         scene.conditions.removeLast()
-        #expect(scene.found == [] && scene.diagnosis.isUnknown(NodeID(2)))
+        XCTAssertEqual(scene.found, [])
+        XCTAssertTrue(scene.diagnosis.isUnknown(NodeID(2)))
         scene.cut(0, 2, isOutage: false)
         scene.cut(1, 2, LinkError(.certificate, "wrong CA"))
-        #expect(
-            scene.diagnosis.problems.map(\.description) == [
+        XCTAssertEqual(
+            scene.diagnosis.problems.map(\.description),
+            [
                 "node 2: nodes 0, 1 cannot reach p2: wrong CA; use valid certificates of one CA (node_unreachable)"
             ])
     }
 
-    @Test func nodeThatIsCutOffDoesNotBlameTheOthers() {
+    func testNodeThatIsCutOffDoesNotBlameTheOthers() {
         var scene = Scene()
         for other in 0...1 { scene.cut(2, other) }
         scene.conditions[2].isUpToDate = false
-        #expect(scene.found == ["2 node_cut_off"])
+        XCTAssertEqual(scene.found, ["2 node_cut_off"])
         scene.conditions.removeFirst(2)
-        #expect(scene.found == ["all no_quorum", "0 node_unreachable", "1 node_unreachable"])
+        XCTAssertEqual(scene.found, ["all no_quorum", "0 node_unreachable", "1 node_unreachable"])
     }
 
-    @Test func nodeThatHasLeftConsensusIsNoNetworkProblem() {
+    func testNodeThatHasLeftConsensusIsNoNetworkProblem() {
         var scene = Scene()
         scene.cut(0, 2)
         (scene.conditions[2].links, scene.conditions[2].problems) = (
             [], [Problem(.diskRolledBack, "left", next: "wait")]
         )
-        #expect(scene.found == ["2 disk_rolled_back"])
+        XCTAssertEqual(scene.found, ["2 disk_rolled_back"])
     }
 
-    @Test(arguments: [VoterHealth.Defect.silent, .behind, .diskLow, .notReady])
-    func voterThatDoesNotCountIsAProblemWhateverItSaysItself(defect: VoterHealth.Defect) {
-        var scene = Scene()
-        scene.conditions[0].verdict?.nodes[2].defect = defect
-        scene.conditions[2].problems = [Problem(.certificateExpires, "soon", next: "renew")]
-        #expect(
-            scene.diagnosis.problems.map(\.node) == [NodeID(2), NodeID(2)] && scene.diagnosis.failuresTolerated == 0)
+    func testVoterThatDoesNotCountIsAProblemWhateverItSaysItself() {
+        let cases: [VoterHealth.Defect] = [VoterHealth.Defect.silent, .behind, .diskLow, .notReady]
+        forEachCase(cases) { defect in
+            var scene = Scene()
+            scene.conditions[0].verdict?.nodes[2].defect = defect
+            scene.conditions[2].problems = [Problem(.certificateExpires, "soon", next: "renew")]
+            XCTAssertEqual(scene.diagnosis.problems.map(\.node), [NodeID(2), NodeID(2)])
+            XCTAssertEqual(scene.diagnosis.failuresTolerated, 0)
+        }
     }
 
-    @Test func statusWithoutTheLeadersVerdictIsAProblem() {
+    func testStatusWithoutTheLeadersVerdictIsAProblem() {
         var scene = Scene()
         scene.conditions[0].verdict = nil
-        #expect(scene.found == ["all node_unreachable"] && scene.diagnosis.failuresTolerated == 0)
+        XCTAssertEqual(scene.found, ["all node_unreachable"])
+        XCTAssertEqual(scene.diagnosis.failuresTolerated, 0)
     }
 
-    @Test func votersWithoutALinkAreNoWorkingMajority() throws {
+    func testVotersWithoutALinkAreNoWorkingMajority() throws {
         var scene = Scene()
         scene.cut(1, 2)
-        let (health, ids) = (try #require(scene.diagnosis.health), scene.members.map(\.node))
-        #expect(ids.allSatisfy { health.counts($0, among: ids) } && health.objection(to: [ids[0], ids[1]]) == nil)
-        #expect(health.objection(to: [ids[1], ids[2]])?.contains("node 1: it has no connection with node 2") == true)
+        let (health, ids) = (try XCTUnwrap(scene.diagnosis.health), scene.members.map(\.node))
+        assertAll(ids) { health.counts($0, among: ids) }
+        XCTAssertNil(health.objection(to: [ids[0], ids[1]]))
+        XCTAssertEqual(
+            health.objection(to: [ids[1], ids[2]])?.contains("node 1: it has no connection with node 2"), true)
     }
 
-    @Test func linkThatKeepsReconnectingIsAProblem() {
+    func testLinkThatKeepsReconnectingIsAProblem() {
         var scene = Scene()
         scene.cut(1, 2, isOutage: false)
-        #expect(scene.found == ["1 link_down"] && scene.diagnosis.failuresTolerated == 0)
+        XCTAssertEqual(scene.found, ["1 link_down"])
+        XCTAssertEqual(scene.diagnosis.failuresTolerated, 0)
         scene.cut(1, 2)
-        #expect(scene.found == ["2 link_down"])
+        XCTAssertEqual(scene.found, ["2 link_down"])
     }
 
-    @Test func nodeThatOnlyPeersReachIsAProblemIfTheCallerNeedsIt() {
+    func testNodeThatOnlyPeersReachIsAProblemIfTheCallerNeedsIt() {
         let scene = Scene()
         let diagnosis = Diagnosis(
             members: scene.members, conditions: scene.conditions, silent: [(NodeID(1), .noAnswer)])
-        #expect(diagnosis.problems.map(\.cause) == ["no status from c1: no answer"] && diagnosis.failuresTolerated == 0)
+        XCTAssertEqual(diagnosis.problems.map(\.cause), ["no status from c1: no answer"])
+        XCTAssertEqual(diagnosis.failuresTolerated, 0)
     }
 
     /// For each set of broken links between five voters, a leader with a majority remains after the promised failures.
-    @Test func toleranceIsNeverTooHigh() {
+    func testToleranceIsNeverTooHigh() {
         let pairs = (0..<5).flatMap { one in (0..<one).map { (one, $0) } }
         for broken in 0..<(1 << pairs.count) {
             var scene = Scene(voters: 5)
@@ -113,24 +126,25 @@ struct DiagnosisTests {
             for failed in 1..<32 where failed.nonzeroBitCount == tolerated {
                 let left = scene.conditions.filter { (failed >> Int($0.node.rawValue)).isMultiple(of: 2) }
                 let followers = left.map { leader in left.count { $0.reaches(leader.node) && leader.reaches($0.node) } }
-                #expect(followers.max() ?? 0 >= 2, "links \(broken), nodes \(failed)")
+                XCTAssertGreaterThanOrEqual(followers.max() ?? 0, 2, "links \(broken), nodes \(failed)")
             }
         }
     }
 
-    @Test func conditionsRoundTripAndMutationsDoNotTrap() throws {
+    func testConditionsRoundTripAndMutationsDoNotTrap() throws {
         var (scene, status, bytes) = (Scene(), ClientMessageTests.status, [UInt8]())
         scene.cut(1, 2, LinkError(.unresolvable, "no name"))
         scene.conditions[1].problems = [Problem(.diskLow, "full", next: "free")]
         status.conditions = scene.conditions
         status.encode(into: &bytes)
         let decoded = try NodeStatus(decoding: bytes.span.bytes)
-        #expect(decoded == status)
+        XCTAssertEqual(decoded, status)
         let tally = Mutation.run(seed: 1, corpus: [bytes]) { input in
             let status = try NodeStatus(decoding: input)
             let diagnosis = Diagnosis(members: status.members, conditions: status.conditions)
             _ = (diagnosis.problems, diagnosis.failuresTolerated)
         }
-        #expect(tally.refused > 0 && tally.accepted > 0)
+        XCTAssertGreaterThan(tally.refused, 0)
+        XCTAssertGreaterThan(tally.accepted, 0)
     }
 }

@@ -1,8 +1,9 @@
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct FrameTests {
+final class FrameTests: XCTestCase {
     private func frame(_ kind: FrameKind, group: UInt32 = 0, _ body: [UInt8]) -> [UInt8] {
         var bytes: [UInt8] = []
         let start = FrameWriter.begin(kind, group: group, in: &bytes)
@@ -11,7 +12,7 @@ struct FrameTests {
         return bytes
     }
 
-    @Test func consecutiveFramesAreParsedInOrder() {
+    func testConsecutiveFramesAreParsedInOrder() {
         let stream =
             frame(.ping, [1, 2, 3]) + frame(.response, group: 7, [])
             + frame(.raftMessage, [UInt8](repeating: 9, count: 500))
@@ -21,81 +22,86 @@ struct FrameTests {
             seen.append(.frame(header, body: body, consumed: consumed))
             rest.removeFirst(consumed)
         }
-        #expect(
-            seen == [
+        XCTAssertEqual(
+            seen,
+            [
                 .frame(FrameHeader(kind: .ping), body: 16..<19, consumed: 19),
                 .frame(FrameHeader(kind: .response, group: 7), body: 16..<16, consumed: 16),
                 .frame(FrameHeader(kind: .raftMessage), body: 16..<516, consumed: 516),
             ])
-        #expect(rest.isEmpty)
+        assertEmpty(rest)
     }
 
-    @Test func partialFrameIsIncomplete() {
+    func testPartialFrameIsIncomplete() {
         let whole = frame(.request, [UInt8](0..<100))
         for count in 0..<whole.count {
             let part = Array(whole.prefix(count))
-            #expect(FrameParser.next(in: part.span.bytes) == .incomplete(total: count < 4 ? 16 : whole.count))
+            XCTAssertEqual(FrameParser.next(in: part.span.bytes), .incomplete(total: count < 4 ? 16 : whole.count))
         }
     }
 
-    @Test func everyFlippedBitIsDetected() {
+    func testEveryFlippedBitIsDetected() {
         let whole = frame(.request, [UInt8](0..<100))
         for bit in 0..<whole.count * 8 {
             var damaged = whole
             damaged[bit / 8] ^= 1 << UInt8(bit % 8)
             if case .frame = FrameParser.next(in: damaged.span.bytes) {
-                Issue.record("a frame with bit \(bit) flipped was taken for good")
+                XCTFail("a frame with bit \(bit) flipped was taken for good")
             }
         }
     }
 
-    @Test func trap44_damagedLengthIsNotAccepted() {
+    func testTrap44_damagedLengthIsNotAccepted() {
         // With another length, the bytes could look like a different frame. Only the checksum detects that.
         let stream =
             frame(.request, [UInt8](repeating: 0, count: 64)) + frame(.request, [UInt8](repeating: 0, count: 64))
         for length in UInt32(16)...UInt32(stream.count) where length != 80 {
             var damaged = stream
             damaged.overwrite(uint32: length, at: 0)
-            #expect(FrameParser.next(in: damaged.span.bytes) == .invalid(.checksum))
+            XCTAssertEqual(FrameParser.next(in: damaged.span.bytes), .invalid(.checksum))
         }
     }
 
-    @Test func lengthOutsideTheLimitsIsInvalid() {
+    func testLengthOutsideTheLimitsIsInvalid() {
         for length: UInt32 in [0, 1, 15, UInt32(WireLimits.frameBytes) + 1, .max] {
             var bytes: [UInt8] = []
             bytes.append(uint32: length)
-            #expect(FrameParser.next(in: bytes.span.bytes) == .invalid(.frameLength))
+            XCTAssertEqual(FrameParser.next(in: bytes.span.bytes), .invalid(.frameLength))
         }
         var longest: [UInt8] = []
         longest.append(uint32: UInt32(WireLimits.frameBytes))
-        #expect(FrameParser.next(in: longest.span.bytes) == .incomplete(total: WireLimits.frameBytes))
+        XCTAssertEqual(FrameParser.next(in: longest.span.bytes), .incomplete(total: WireLimits.frameBytes))
     }
 
-    @Test func frameAboveTheLimitIsNotWritten() {
+    func testFrameAboveTheLimitIsNotWritten() {
         let longest = frame(.raftAppendEntries, [UInt8](repeating: 1, count: WireLimits.bodyBytes))
-        #expect(longest.count == WireLimits.frameBytes)
-        #expect(
-            FrameParser.next(in: longest.span.bytes)
-                == .frame(FrameHeader(kind: .raftAppendEntries), body: 16..<longest.count, consumed: longest.count))
+        XCTAssertEqual(longest.count, WireLimits.frameBytes)
+        XCTAssertEqual(
+            FrameParser.next(in: longest.span.bytes),
+            .frame(FrameHeader(kind: .raftAppendEntries), body: 16..<longest.count, consumed: longest.count))
         var bytes: [UInt8] = [1, 2, 3]
         let start = FrameWriter.begin(.raftAppendEntries, in: &bytes)
         bytes += [UInt8](repeating: 1, count: WireLimits.bodyBytes + 1)
         let finished = FrameWriter.finish(at: start, in: &bytes)
-        #expect(!finished)
-        #expect(bytes == [1, 2, 3])
+        XCTAssertFalse(finished)
+        XCTAssertEqual(bytes, [1, 2, 3])
     }
 
-    @Test(arguments: [(8, UInt8(2), ConnectionErrorCode.format), (9, 200, .kind), (9, 0, .kind), (10, 1, .format)])
-    func unknownFormatOrKindIsReported(offset: Int, value: UInt8, code: ConnectionErrorCode) {
-        var bytes = frame(.ping, [1, 2, 3, 4])
-        bytes[offset] = value
-        let length = Array(bytes[0..<4])
-        let rest = Array(bytes[8...])
-        bytes.overwrite(uint32: CRC32C.checksum(rest.span.bytes, from: CRC32C.checksum(length)), at: 4)
-        #expect(FrameParser.next(in: bytes.span.bytes) == .invalid(code))
+    func testUnknownFormatOrKindIsReported() {
+        let cases: [(offset: Int, value: UInt8, code: ConnectionErrorCode)] = [
+            (8, UInt8(2), ConnectionErrorCode.format), (9, 200, .kind), (9, 0, .kind), (10, 1, .format),
+        ]
+        forEachCase(cases) { offset, value, code in
+            var bytes = frame(.ping, [1, 2, 3, 4])
+            bytes[offset] = value
+            let length = Array(bytes[0..<4])
+            let rest = Array(bytes[8...])
+            bytes.overwrite(uint32: CRC32C.checksum(rest.span.bytes, from: CRC32C.checksum(length)), at: 4)
+            XCTAssertEqual(FrameParser.next(in: bytes.span.bytes), .invalid(code))
+        }
     }
 
-    @Test func mutatedFramesNeverTrapOrPassAltered() {
+    func testMutatedFramesNeverTrapOrPassAltered() {
         let corpus = [
             frame(.ping, [1, 2, 3, 4, 5, 6, 7, 8]), frame(.request, [UInt8](0..<64)), frame(.response, []),
         ]
@@ -106,14 +112,14 @@ struct FrameTests {
             let found = input.extracting(body).withUnsafeBytes { Array($0) }
             if !bodies.contains(found) { altered += 1 }
         }
-        #expect(altered == 0)
-        #expect(tally.refused > Mutation.rounds / 2)
+        XCTAssertEqual(altered, 0)
+        XCTAssertGreaterThan(tally.refused, Mutation.rounds / 2)
     }
 
-    @Test func stableNumbersAreNotReused() {
-        #expect(ConnectionErrorCode.allCases.map(\.rawValue) == Array(1...21))
-        #expect(Set(ConnectionErrorCode.allCases.map(\.name)).count == ConnectionErrorCode.allCases.count)
-        #expect(ResponseKind.allCases.map(\.rawValue) == Array(1...26))
-        #expect(RequestOperation.allCases.map(\.rawValue) == Array(1...23))
+    func testStableNumbersAreNotReused() {
+        XCTAssertEqual(ConnectionErrorCode.allCases.map(\.rawValue), Array(1...21))
+        XCTAssertEqual(Set(ConnectionErrorCode.allCases.map(\.name)).count, ConnectionErrorCode.allCases.count)
+        XCTAssertEqual(ResponseKind.allCases.map(\.rawValue), Array(1...26))
+        XCTAssertEqual(RequestOperation.allCases.map(\.rawValue), Array(1...23))
     }
 }

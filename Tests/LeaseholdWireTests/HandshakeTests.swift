@@ -1,9 +1,10 @@
 import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct HandshakeTests {
+final class HandshakeTests: XCTestCase {
     static let cluster = ClusterID(high: 0x1122_3344_5566_7788, low: 0x99AA_BBCC_DDEE_FF00)
 
     static let peerHellos = [
@@ -31,50 +32,50 @@ struct HandshakeTests {
             leader: LeaderHint(node: NodeID(3), clientAddress: "127.0.0.1:7403"), identity: "client/ü"),
     ]
 
-    @Test func peerHelloRoundTrips() throws {
+    func testPeerHelloRoundTrips() throws {
         for hello in Self.peerHellos {
             for answering in [false, true] {
                 var frame: [UInt8] = []
                 hello.encodeFrame(isResponse: answering, into: &frame)
                 let body = try body(of: frame, answering ? .peerHelloResponse : .peerHello)
                 let decoded = try PeerHello(decoding: body.span.bytes)
-                #expect(decoded == hello)
+                XCTAssertEqual(decoded, hello)
             }
         }
     }
 
     /// Optional fields are at the end, after their total size.
-    @Test func peerHelloOfALaterVersionIsDecoded() throws {
+    func testPeerHelloOfALaterVersionIsDecoded() throws {
         var frame: [UInt8] = []
         Self.peerHellos[1].encodeFrame(isResponse: false, into: &frame)
         let bytes = try body(of: frame, .peerHello).dropLast(2) + [3, 0, 7, 7, 7] as [UInt8]
         let later = try PeerHello(decoding: bytes.span.bytes)
-        #expect(later == Self.peerHellos[1])
+        XCTAssertEqual(later, Self.peerHellos[1])
     }
 
-    @Test func incompatibleVersionsAreExplained() {
+    func testIncompatibleVersionsAreExplained() {
         let (own, other) = (ProtocolRange.current, ProtocolRange(oldest: 3, newest: 4))
-        #expect(own.newestCommonVersion(with: other) == nil)
+        XCTAssertNil(own.newestCommonVersion(with: other))
         let words = own.incompatibilityMessage(for: other, protocolName: "peer")
-        #expect(words.contains("versions 3 to 4 of the peer protocol") && words.contains("this node 2 to 2"))
-        #expect(words.contains("use a later version of the node's program"))
-        #expect(
-            other.incompatibilityMessage(for: own, protocolName: "peer").contains(
-                "use a later version of the other program"))
+        assertContains(words, "versions 3 to 4 of the peer protocol")
+        assertContains(words, "this node 2 to 2")
+        assertContains(words, "use a later version of the node's program")
+        assertContains(
+            other.incompatibilityMessage(for: own, protocolName: "peer"), "use a later version of the other program")
     }
 
     /// A node of version 1 decodes the whole hello before it compares the versions.
-    @Test func errorOfAnIncompatibleNodeNamesTheVersions() throws {
+    func testErrorOfAnIncompatibleNodeNamesTheVersions() throws {
         var frame: [UInt8] = []
         ConnectionErrorMessage(code: .malformed, message: "", protocols: ProtocolRange(oldest: 1, newest: 1))
             .encodeFrame(into: &frame)
         let body = try body(of: frame, .connectionError)
         let error = try ConnectionErrorMessage(decoding: body.span.bytes)
-        #expect(error.code == .protocolUnsupported)
-        #expect(error.message.hasSuffix("this node 1 to 1: use a later version of the node's program"))
+        XCTAssertEqual(error.code, .protocolUnsupported)
+        assertHasSuffix(error.message, "this node 1 to 1: use a later version of the node's program")
     }
 
-    @Test func serverHelloRoundTrips() throws {
+    func testServerHelloRoundTrips() throws {
         for welcome in Self.welcomes {
             var frame: [UInt8] = []
             var welcome = welcome
@@ -82,30 +83,30 @@ struct HandshakeTests {
             welcome.encodeFrame(into: &frame)
             let body = try body(of: frame, .serverHello)
             let decoded = try ServerHello(decoding: body.span.bytes)
-            #expect(decoded == welcome)
+            XCTAssertEqual(decoded, welcome)
         }
     }
 
-    @Test func clientHelloRoundTrips() throws {
+    func testClientHelloRoundTrips() throws {
         let hello = ClientHello(
             cluster: Self.cluster, instance: ClientInstance(42), proof: .credential([7, 8, 9]))
         var frame: [UInt8] = []
         hello.encodeFrame(into: &frame)
         let body = try body(of: frame, .clientHello)
         let decoded = try ClientHello(decoding: body.span.bytes)
-        #expect(decoded == hello)
+        XCTAssertEqual(decoded, hello)
     }
 
-    @Test func unknownAuthenticationMethodIsNil() throws {
+    func testUnknownAuthenticationMethodIsNil() throws {
         var frame: [UInt8] = []
         ClientHello(instance: ClientInstance(42)).encodeFrame(into: &frame)
         var body = try body(of: frame, .clientHello)
         body[body.count - 5] = 9
         let decoded = try ClientHello(decoding: body.span.bytes)
-        #expect(decoded.authentication == nil)
+        XCTAssertNil(decoded.authentication)
     }
 
-    @Test func unknownFieldsAreSkipped() throws {
+    func testUnknownFieldsAreSkipped() throws {
         var frame: [UInt8] = []
         ClientHello(cluster: Self.cluster, instance: ClientInstance(42)).encodeFrame(into: &frame)
         var body = try body(of: frame, .clientHello)
@@ -113,18 +114,18 @@ struct HandshakeTests {
         body.append(uint16: 3)
         body += [1, 2, 3]
         let decoded = try ClientHello(decoding: body.span.bytes)
-        #expect(decoded == ClientHello(cluster: Self.cluster, instance: ClientInstance(42)))
+        XCTAssertEqual(decoded, ClientHello(cluster: Self.cluster, instance: ClientInstance(42)))
     }
 
-    @Test func commonVersionIsTheNewestThatBothSupport() {
+    func testCommonVersionIsTheNewestThatBothSupport() {
         let range = ProtocolRange(oldest: 2, newest: 5)
-        #expect(range.newestCommonVersion(with: ProtocolRange(oldest: 1, newest: 3)) == 3)
-        #expect(range.newestCommonVersion(with: ProtocolRange(oldest: 5, newest: 9)) == 5)
-        #expect(range.newestCommonVersion(with: ProtocolRange(oldest: 6, newest: 9)) == nil)
-        #expect(range.newestCommonVersion(with: ProtocolRange(oldest: 0, newest: 1)) == nil)
+        XCTAssertEqual(range.newestCommonVersion(with: ProtocolRange(oldest: 1, newest: 3)), 3)
+        XCTAssertEqual(range.newestCommonVersion(with: ProtocolRange(oldest: 5, newest: 9)), 5)
+        XCTAssertNil(range.newestCommonVersion(with: ProtocolRange(oldest: 6, newest: 9)))
+        XCTAssertNil(range.newestCommonVersion(with: ProtocolRange(oldest: 0, newest: 1)))
     }
 
-    @Test func mutatedHandshakesNeverTrap() throws {
+    func testMutatedHandshakesNeverTrap() throws {
         let peers = try Self.peerHellos.map { hello in
             var frame: [UInt8] = []
             hello.encodeFrame(isResponse: false, into: &frame)
@@ -143,9 +144,12 @@ struct HandshakeTests {
             Mutation.run(seed: 3, corpus: welcomes) { _ = try ServerHello(decoding: $0) },
             Mutation.run(seed: 4, corpus: hellos) { _ = try ClientHello(decoding: $0) },
         ]
-        for tally in tallies { #expect(tally.refused > 0 && tally.accepted > 0) }
-        #expect(Mutation.everyTruncationIsRefused(peers) { _ = try PeerHello(decoding: $0) })
-        #expect(Mutation.everyTruncationIsRefused(welcomes) { _ = try ServerHello(decoding: $0) })
-        #expect(Mutation.everyTruncationIsRefused(hellos) { _ = try ClientHello(decoding: $0) })
+        for tally in tallies {
+            XCTAssertGreaterThan(tally.refused, 0)
+            XCTAssertGreaterThan(tally.accepted, 0)
+        }
+        XCTAssertTrue(Mutation.everyTruncationIsRefused(peers) { _ = try PeerHello(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused(welcomes) { _ = try ServerHello(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused(hellos) { _ = try ClientHello(decoding: $0) })
     }
 }

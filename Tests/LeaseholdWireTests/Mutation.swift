@@ -1,6 +1,6 @@
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
 /// Feeds damaged input to decoders: 20,000 inputs each, and a million in a release build.
 enum Mutation {

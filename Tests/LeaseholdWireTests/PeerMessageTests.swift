@@ -2,9 +2,10 @@ import LeaseholdBase
 import LeaseholdPeerWire
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct PeerMessageTests {
+final class PeerMessageTests: XCTestCase {
     static let envelope = PeerEnvelope(
         sender: NodeIdentity(node: NodeID(1), incarnation: Incarnation(0xAAAA)),
         receiver: NodeIdentity(node: NodeID(2), incarnation: Incarnation(0xBBBB)))
@@ -42,20 +43,23 @@ struct PeerMessageTests {
         return Array(bytes.dropFirst(FrameHeader.byteCount))
     }
 
-    @Test(arguments: bodies.indices)
-    func messagesWithoutEntriesRoundTrip(position: Int) throws {
-        let message = RaftMessage(term: Term(.max - 1), body: Self.bodies[position])
-        var frame: [UInt8] = []
-        RaftMessageCodec.encodeFrame(message, Self.envelope, into: &frame)
-        var kind = FrameKind.raftMessage
-        if case .appendEntries = message.body { kind = .raftAppendEntries }
-        let body = try body(of: frame, kind)
-        var batch = EntryBatch()
-        let decoded = try RaftMessageCodec.decode(body.span.bytes, into: &batch)
-        #expect(decoded.message == message && decoded.envelope == Self.envelope && batch.isEmpty)
+    func testMessagesWithoutEntriesRoundTrip() {
+        forEachCase(Self.bodies.indices) { position in
+            let message = RaftMessage(term: Term(.max - 1), body: Self.bodies[position])
+            var frame: [UInt8] = []
+            RaftMessageCodec.encodeFrame(message, Self.envelope, into: &frame)
+            var kind = FrameKind.raftMessage
+            if case .appendEntries = message.body { kind = .raftAppendEntries }
+            let body = try body(of: frame, kind)
+            var batch = EntryBatch()
+            let decoded = try RaftMessageCodec.decode(body.span.bytes, into: &batch)
+            XCTAssertEqual(decoded.message, message)
+            XCTAssertEqual(decoded.envelope, Self.envelope)
+            XCTAssertTrue(batch.isEmpty)
+        }
     }
 
-    @Test func appendEntriesRoundTripsIntoAReusedBatch() throws {
+    func testAppendEntriesRoundTripsIntoAReusedBatch() throws {
         let entries: [(UInt64, UInt64, [UInt8])] = [(10, 2, [1, 2, 3]), (11, 2, []), (12, 4, [9])]
         let body = Self.append(entries, behind: (9, 1))
         var batch = EntryBatch()
@@ -63,47 +67,46 @@ struct PeerMessageTests {
         batch.append(Self.header(1, 1, left), payload: left.span.bytes)
         let decoded = try RaftMessageCodec.decode(body.span.bytes, into: &batch)
         guard case .appendEntries(LogIndex(9), Term(1), LogIndex(1), 2, 3) = decoded.message.body else {
-            Issue.record("another message: \(decoded.message)")
+            XCTFail("another message: \(decoded.message)")
             return
         }
-        #expect(batch.headers == entries.map { Self.header($0.0, $0.1, $0.2) })
+        XCTAssertEqual(batch.headers, entries.map { Self.header($0.0, $0.1, $0.2) })
         for position in entries.indices {
             let payload = batch.payload(at: position).withUnsafeBytes { Array($0) }
-            #expect(payload == entries[position].2)
+            XCTAssertEqual(payload, entries[position].2)
         }
     }
 
-    @Test(
-        arguments: [
+    func testNonConsecutiveEntriesAreRejected() {
+        let cases: [(what: String, entries: [(UInt64, UInt64)], previous: (UInt64, UInt64))] = [
             ("a gap", [(11, 2)], (9, 1)), ("a repetition", [(10, 2), (10, 2)], (9, 1)),
             ("a falling term", [(10, 1)], (9, 2)),
             ("a term above the leader's", [(10, 5)], (9, 1)), ("an index past the end", [(0, 1)], (.max, 1)),
-        ] as [(String, [(UInt64, UInt64)], (UInt64, UInt64))])
-    func nonConsecutiveEntriesAreRejected(
-        what: String, entries: [(UInt64, UInt64)], previous: (UInt64, UInt64)
-    ) {
-        let body = Self.append(entries.map { ($0.0, $0.1, []) }, behind: previous)
-        var batch = EntryBatch()
-        #expect(throws: ByteDecodingError.invalid, "\(what)") {
-            _ = try RaftMessageCodec.decode(body.span.bytes, into: &batch)
+        ]
+        forEachCase(cases) { what, entries, previous in
+            let body = Self.append(entries.map { ($0.0, $0.1, []) }, behind: previous)
+            var batch = EntryBatch()
+            assertThrows(ByteDecodingError.invalid, "\(what)") {
+                _ = try RaftMessageCodec.decode(body.span.bytes, into: &batch)
+            }
         }
     }
 
-    @Test func impossibleEntryCountIsRejectedEarly() {
+    func testImpossibleEntryCountIsRejectedEarly() {
         var body = Self.append([(10, 2, [1])], behind: (9, 1))
         let offset = PeerEnvelope.byteCount + 9 + 32
         body.overwrite(uint32: .max, at: offset)
         var batch = EntryBatch()
-        #expect(throws: ByteDecodingError.truncated) { _ = try RaftMessageCodec.decode(body.span.bytes, into: &batch) }
+        assertThrows(ByteDecodingError.truncated) { _ = try RaftMessageCodec.decode(body.span.bytes, into: &batch) }
     }
 
-    @Test func appendOverheadMatchesItsConstant() {
+    func testAppendOverheadMatchesItsConstant() {
         let body = Self.append([], behind: (9, 1))
-        #expect(body.count + FrameHeader.byteCount == RaftMessageCodec.appendOverheadBytes)
-        #expect(WireLimits.appendBytes + RaftMessageCodec.appendOverheadBytes <= WireLimits.frameBytes)
+        XCTAssertEqual(body.count + FrameHeader.byteCount, RaftMessageCodec.appendOverheadBytes)
+        XCTAssertLessThanOrEqual(WireLimits.appendBytes + RaftMessageCodec.appendOverheadBytes, WireLimits.frameBytes)
     }
 
-    @Test func mutatedPeerMessagesNeverTrap() {
+    func testMutatedPeerMessagesNeverTrap() {
         var raft: [[UInt8]] = Self.bodies.map { body in
             var frame: [UInt8] = []
             RaftMessageCodec.encodeFrame(RaftMessage(term: Term(5), body: body), Self.envelope, into: &frame)
@@ -118,12 +121,13 @@ struct PeerMessageTests {
                 unsound += 1
             }
         }
-        #expect(tally.refused > 0 && tally.accepted > 0)
-        #expect(unsound == 0)
-        #expect(Mutation.everyTruncationIsRefused(raft) { _ = try RaftMessageCodec.decode($0, into: &batch) })
+        XCTAssertGreaterThan(tally.refused, 0)
+        XCTAssertGreaterThan(tally.accepted, 0)
+        XCTAssertEqual(unsound, 0)
+        XCTAssertTrue(Mutation.everyTruncationIsRefused(raft) { _ = try RaftMessageCodec.decode($0, into: &batch) })
     }
 
-    @Test func pingsRoundTripWithAndWithoutAReport() throws {
+    func testPingsRoundTripWithAndWithoutAReport() throws {
         let reports = [0, 123_456_789, .max].map {
             PeerPing.Report(clock: MonotonicTime($0), applied: LogIndex($0 / 2))
         }
@@ -133,35 +137,38 @@ struct PeerMessageTests {
             ping.encodeFrame(into: &frame)
             let body = try body(of: frame, .ping)
             let decoded = try PeerPing(decoding: body.span.bytes)
-            #expect(decoded == ping)
+            XCTAssertEqual(decoded, ping)
         }
     }
 
-    @Test(arguments: [true, false]) func pingReportsADiskThatIsLow(isDiskLow: Bool) throws {
-        let report = PeerPing.Report(clock: MonotonicTime(5), applied: LogIndex(6), isDiskLow: isDiskLow)
-        for ping in [
-            PeerPing(correlation: CorrelationID(7), report: report),
-            PeerPing(correlation: CorrelationID(7), requestsDiskSpace: isDiskLow),
-        ] {
-            var frame: [UInt8] = []
-            ping.encodeFrame(into: &frame)
-            let body = try body(of: frame, .ping)
-            let decoded = try PeerPing(decoding: body.span.bytes)
-            #expect(decoded == ping)
+    func testPingReportsADiskThatIsLow() {
+        forEachCase([true, false]) { isDiskLow in
+            let report = PeerPing.Report(clock: MonotonicTime(5), applied: LogIndex(6), isDiskLow: isDiskLow)
+            for ping in [
+                PeerPing(correlation: CorrelationID(7), report: report),
+                PeerPing(correlation: CorrelationID(7), requestsDiskSpace: isDiskLow),
+            ] {
+                var frame: [UInt8] = []
+                ping.encodeFrame(into: &frame)
+                let body = try body(of: frame, .ping)
+                let decoded = try PeerPing(decoding: body.span.bytes)
+                XCTAssertEqual(decoded, ping)
+            }
         }
     }
 
-    @Test func mutatedPingsNeverTrap() {
+    func testMutatedPingsNeverTrap() {
         let corpus: [[UInt8]] = [nil, PeerPing.Report(clock: MonotonicTime(99), applied: LogIndex(5))].map { report in
             var frame: [UInt8] = []
             PeerPing(correlation: CorrelationID(7), report: report).encodeFrame(into: &frame)
             return Array(frame.dropFirst(FrameHeader.byteCount))
         }
         let tally = Mutation.run(seed: 23, corpus: corpus) { _ = try PeerPing(decoding: $0) }
-        #expect(tally.refused > 0 && tally.accepted > 0)
+        XCTAssertGreaterThan(tally.refused, 0)
+        XCTAssertGreaterThan(tally.accepted, 0)
     }
 
-    @Test func mutatedEntriesNeverTrap() {
+    func testMutatedEntriesNeverTrap() {
         let payload: [UInt8] = [1, 2, 3]
         var entry: [UInt8] = []
         EntryCodec.encode(Self.header(10, 2, payload), payload: payload.span.bytes, into: &entry)
@@ -171,6 +178,7 @@ struct PeerMessageTests {
             var reader = ByteReader(copy input)
             try EntryCodec.decode(&reader, into: &batch)
         }
-        #expect(tally.refused > 0 && tally.accepted > 0)
+        XCTAssertGreaterThan(tally.refused, 0)
+        XCTAssertGreaterThan(tally.accepted, 0)
     }
 }

@@ -1,9 +1,10 @@
 import LeaseholdBase
 import LeaseholdWire
 import Raft
-import Testing
+import TestSupport
+import XCTest
 
-struct SnapshotRequestTests {
+final class SnapshotRequestTests: XCTestCase {
     private static let reference = SnapshotReference(
         position: LogPosition(index: LogIndex(700), term: Term(4)), byteCount: 1_000_000, checksum: 0xABCD_EF01)
     private static let requests: [SnapshotRequest] = [
@@ -30,7 +31,7 @@ struct SnapshotRequestTests {
         let body = try body(of: frame, .response)
         let view = try ClientResponseView(decoding: body.span.bytes)
         let kind = view.header.kind
-        #expect(kind == .snapshot)
+        XCTAssertEqual(kind, .snapshot)
         return view.body.withUnsafeBytes { Array($0) }
     }
 
@@ -38,50 +39,53 @@ struct SnapshotRequestTests {
         .chunk(SnapshotChunk(reference: Self.reference, offset: offset, bytes: bytes))
     }
 
-    @Test func requestsRoundTrip() throws {
+    func testRequestsRoundTrip() throws {
         for request in Self.requests {
             let bytes = encoded(request)
             let decoded = try SnapshotRequest(decoding: bytes.span.bytes)
-            #expect(decoded == request)
+            XCTAssertEqual(decoded, request)
         }
     }
 
-    @Test func responsesRoundTrip() throws {
+    func testResponsesRoundTrip() throws {
         let most = [UInt8](repeating: 7, count: WireLimits.snapshotChunkBytes)
         for answer in [.begun(Self.reference), chunk([1, 2, 3], at: 0), chunk([9], at: 999_999), chunk(most, at: 5)] {
             let bytes = try encoded(answer)
             let decoded = try SnapshotResponse(decoding: bytes.span.bytes)
-            #expect(decoded == answer)
+            XCTAssertEqual(decoded, answer)
         }
     }
 
-    @Test func chunkOutsideItsFileIsRejected() throws {
+    func testChunkOutsideItsFileIsRejected() throws {
         let behind = encoded(.chunk(Self.reference, offset: 1_000_000, count: 1))
-        #expect(throws: ByteDecodingError.invalid) { try SnapshotRequest(decoding: behind.span.bytes) }
+        assertThrows(ByteDecodingError.invalid) { try SnapshotRequest(decoding: behind.span.bytes) }
         let none = encoded(.chunk(Self.reference, offset: 0, count: 0))
-        #expect(throws: ByteDecodingError.invalid) { try SnapshotRequest(decoding: none.span.bytes) }
+        assertThrows(ByteDecodingError.invalid) { try SnapshotRequest(decoding: none.span.bytes) }
         for answer in [chunk([1, 2], at: 999_999), chunk([1], at: 1_000_000)] {
             let bytes = try encoded(answer)
-            #expect(throws: ByteDecodingError.invalid) { try SnapshotResponse(decoding: bytes.span.bytes) }
+            assertThrows(ByteDecodingError.invalid) { try SnapshotResponse(decoding: bytes.span.bytes) }
         }
         // A download with empty chunks would never end.
         let empty = Array(try encoded(chunk([1], at: 3)).dropLast())
-        #expect(throws: ByteDecodingError.invalid) { try SnapshotResponse(decoding: empty.span.bytes) }
+        assertThrows(ByteDecodingError.invalid) { try SnapshotResponse(decoding: empty.span.bytes) }
     }
 
-    @Test func unknownStepIsReported() {
+    func testUnknownStepIsReported() {
         var bytes = encoded(.begin(atLeast: LogIndex(3)))
         bytes[0] = 9
-        #expect(throws: ByteDecodingError.unsupported) { try SnapshotRequest(decoding: bytes.span.bytes) }
+        assertThrows(ByteDecodingError.unsupported) { try SnapshotRequest(decoding: bytes.span.bytes) }
     }
 
-    @Test func damagedRequestsAndResponsesNeverTrap() throws {
+    func testDamagedRequestsAndResponsesNeverTrap() throws {
         let requests = Self.requests.map(encoded)
         let areRefused = Mutation.everyTruncationIsRefused(requests) { _ = try SnapshotRequest(decoding: $0) }
         let asked = Mutation.run(seed: 21, corpus: requests) { _ = try SnapshotRequest(decoding: $0) }
-        #expect(areRefused && asked.refused > 0 && asked.accepted > 0)
+        XCTAssertTrue(areRefused)
+        XCTAssertGreaterThan(asked.refused, 0)
+        XCTAssertGreaterThan(asked.accepted, 0)
         let answers = try [SnapshotResponse.begun(Self.reference), chunk([1, 2, 3, 4], at: 10)].map(encoded)
         let tally = Mutation.run(seed: 22, corpus: answers) { _ = try SnapshotResponse(decoding: $0) }
-        #expect(tally.refused > 0 && tally.accepted > 0)
+        XCTAssertGreaterThan(tally.refused, 0)
+        XCTAssertGreaterThan(tally.accepted, 0)
     }
 }

@@ -1,22 +1,21 @@
 import LeaseholdBase
 import LeaseholdWire
-import Testing
+import XCTest
 
-struct ValidityRuleTests {
-    @Test func deadlineCountsFromTheSendTimeAndRoundsDown() {
+final class ValidityRuleTests: XCTestCase {
+    func testDeadlineCountsFromTheSendTimeAndRoundsDown() {
         let rule = ValidityRule()
         // 15 s · 0.99 / 1.01 − 10 ms
-        #expect(
-            rule.deadline(sentAt: MonotonicTime(1_000), validFor: .seconds(15)) == MonotonicTime(1_000 + 14_692_970_297)
-        )
-        #expect(rule.deadline(sentAt: MonotonicTime(7), validFor: .milliseconds(10)) == MonotonicTime(7))
-        #expect(rule.deadline(sentAt: MonotonicTime(7), validFor: .zero) == MonotonicTime(7))
-        #expect(rule.deadline(sentAt: MonotonicTime(7), validFor: Nanoseconds(-5)) == MonotonicTime(7))
-        #expect(rule.deadline(sentAt: MonotonicTime(7), validFor: .max) > MonotonicTime(7))
+        XCTAssertEqual(
+            rule.deadline(sentAt: MonotonicTime(1_000), validFor: .seconds(15)), MonotonicTime(1_000 + 14_692_970_297))
+        XCTAssertEqual(rule.deadline(sentAt: MonotonicTime(7), validFor: .milliseconds(10)), MonotonicTime(7))
+        XCTAssertEqual(rule.deadline(sentAt: MonotonicTime(7), validFor: .zero), MonotonicTime(7))
+        XCTAssertEqual(rule.deadline(sentAt: MonotonicTime(7), validFor: Nanoseconds(-5)), MonotonicTime(7))
+        XCTAssertGreaterThan(rule.deadline(sentAt: MonotonicTime(7), validFor: .max), MonotonicTime(7))
     }
 
     /// However the two clocks drift within ρ, the client stops relying on the lease before it expires in the cluster.
-    @Test func clientDeadlineIsNeverAfterTheClustersWithinTheDrift() {
+    func testClientDeadlineIsNeverAfterTheClustersWithinTheDrift() {
         var random = RandomSource(seed: 11)
         for _ in 0..<2_000 {
             let drift = UInt32(random.below(50_000))
@@ -27,13 +26,14 @@ struct ValidityRuleTests {
             // at 1 + ρ, so the lease expires after validFor / (1 + ρ).
             let client = Double(held) / (1 - Double(drift) / 1e6)
             let cluster = Double(validFor.rawValue) / (1 + Double(drift) / 1e6)
-            #expect(client <= cluster * (1 + 1e-12))
+            XCTAssertLessThanOrEqual(client, cluster * (1 + 1e-12))
         }
     }
 
-    @Test func clientCanOnlyBeStricter() {
+    func testClientCanOnlyBeStricter() {
         let reported = ValidityRule(driftPartsPerMillion: 10_000, margin: .milliseconds(10))
         let own = ValidityRule(driftPartsPerMillion: 20_000, margin: .milliseconds(1))
-        #expect(reported.strictest(with: own) == ValidityRule(driftPartsPerMillion: 20_000, margin: .milliseconds(10)))
+        XCTAssertEqual(
+            reported.strictest(with: own), ValidityRule(driftPartsPerMillion: 20_000, margin: .milliseconds(10)))
     }
 }

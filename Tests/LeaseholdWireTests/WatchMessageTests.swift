@@ -3,9 +3,10 @@ import LeaseStateMachine
 import LeaseholdBase
 import LeaseholdReplica
 import LeaseholdWire
-import Testing
+import TestSupport
+import XCTest
 
-struct WatchMessageTests {
+final class WatchMessageTests: XCTestCase {
     /// The events of a few commands.
     private static func events() throws -> [(event: WatchedEvent, bytes: [UInt8])] {
         var machine = StateMachine()
@@ -62,96 +63,108 @@ struct WatchMessageTests {
         return try frames.map { try body(of: $0, .push) }
     }
 
-    @Test func eventsRoundTripInOrder() throws {
+    func testEventsRoundTripInOrder() throws {
         let events = try Self.events().map(\.event)
-        #expect(events.map(\.kind) == [.granted, .updated, .ended(.released)])
-        #expect(events.map(\.value) == [[1, 2, 0xFF], [], []])
-        #expect(events.allSatisfy { $0.name == "jobs/a" && $0.holder == "host:1" && $0.wallTime == WallTime(77) })
-        #expect(events.allSatisfy { $0.claim == ClaimID(1) && $0.token == FencingToken(1) && $0.note == nil })
-        #expect(events.map(\.position.index.rawValue) == [1, 2, 3])
+        XCTAssertEqual(events.map(\.kind), [.granted, .updated, .ended(.released)])
+        XCTAssertEqual(events.map(\.value), [[1, 2, 0xFF], [], []])
+        assertAll(events) { $0.name == "jobs/a" && $0.holder == "host:1" && $0.wallTime == WallTime(77) }
+        assertAll(events) { $0.claim == ClaimID(1) && $0.token == FencingToken(1) && $0.note == nil }
+        XCTAssertEqual(events.map(\.position.index.rawValue), [1, 2, 3])
     }
 
-    @Test func frameReturnsTheEventsAfterAPosition() throws {
+    func testFrameReturnsTheEventsAfterAPosition() throws {
         let frame = try pushes()[0]
         guard case .events(let events) = try ServerPush(decoding: frame.span.bytes) else {
-            Issue.record("the frame has no events")
+            XCTFail("the frame has no events")
             return
         }
         let (topic, from, through) = (events.topic, events.from, events.through)
-        #expect(topic == 9 && from == .end(of: .zero) && through == .end(of: LogIndex(3)))
+        XCTAssertEqual(topic, 9)
+        XCTAssertEqual(from, .end(of: .zero))
+        XCTAssertEqual(through, .end(of: LogIndex(3)))
         var found: [WatchedEvent] = []
         try events.forEach(after: EventPosition(index: LogIndex(1), ordinal: 0)) { found.append($0) }
         let expected = try Self.events().map(\.event).suffix(2)
-        #expect(found == Array(expected))
+        XCTAssertEqual(found, Array(expected))
     }
 
-    @Test func pushesRoundTrip() throws {
+    func testPushesRoundTrip() throws {
         for frame in try pushes().dropFirst() {
             switch try ServerPush(decoding: frame.span.bytes) {
-            case .events: Issue.record("a push is taken for another")
+            case .events: XCTFail("a push is taken for another")
             case .progress(let mark):
                 let expected = WatchProgress(
                     through: .end(of: LogIndex(4)), applied: LogIndex(5), staleness: .seconds(1))
-                #expect(mark == expected)
+                XCTAssertEqual(mark, expected)
             case .compacted(let watch, let floor):
-                #expect(watch == CorrelationID(6) && floor == .end(of: LogIndex(7)))
-            case .warning: Issue.record("no warning was sent")
-            case .granted(let notice): #expect(notice.token == FencingToken(9) && notice.claim == ClaimID(8))
+                XCTAssertEqual(watch, CorrelationID(6))
+                XCTAssertEqual(floor, .end(of: LogIndex(7)))
+            case .warning: XCTFail("no warning was sent")
+            case .granted(let notice):
+                XCTAssertEqual(notice.token, FencingToken(9))
+                XCTAssertEqual(notice.claim, ClaimID(8))
             }
         }
         let later: [UInt8] = [99, 0, 0]
-        #expect(throws: ByteDecodingError.unsupported) { _ = try ServerPush(decoding: later.span.bytes) }
+        assertThrows(ByteDecodingError.unsupported) { _ = try ServerPush(decoding: later.span.bytes) }
     }
 
-    @Test func requestsRoundTrip() throws {
+    func testRequestsRoundTrip() throws {
         let position = EventPosition(index: LogIndex(5), ordinal: 3)
         var asked: [UInt8] = []
         WatchRequest.encode(.prefix("jobs/"), after: position, into: &asked)
         let request = try WatchRequest(decoding: asked.span.bytes)
         let (isPrefix, text, behind) = (request.isPrefix, request.text.withUnsafeBytes { Array($0) }, request.position)
-        #expect(isPrefix && text == Array("jobs/".utf8) && behind == position)
+        XCTAssertTrue(isPrefix)
+        XCTAssertEqual(text, Array("jobs/".utf8))
+        XCTAssertEqual(behind, position)
         var askedFromNow: [UInt8] = []
         WatchRequest.encode(.name("a"), after: nil, into: &askedFromNow)
         let fromNow = try WatchRequest(decoding: askedFromNow.span.bytes)
         let (isAlsoPrefix, start) = (fromNow.isPrefix, fromNow.position)
-        #expect(!isAlsoPrefix && start == nil)
+        XCTAssertFalse(isAlsoPrefix)
+        XCTAssertNil(start)
         var ended: [UInt8] = []
         CancelWatchRequest(watch: CorrelationID(4)).encode(into: &ended)
         let end = try CancelWatchRequest(decoding: ended.span.bytes)
-        #expect(end.watch == CorrelationID(4))
+        XCTAssertEqual(end.watch, CorrelationID(4))
         var answered: [UInt8] = []
         WatchStartedResponse(topic: 3, position: position).encodeFrame(ClientMessageTests.header, into: &answered)
         let frame = try body(of: answered, .response)
         let view = try ClientResponseView(decoding: frame.span.bytes)
         let kind = view.header.kind
         let answer = try WatchStartedResponse(decoding: view.body)
-        #expect(kind == .watchStarted && answer == WatchStartedResponse(topic: 3, position: position))
+        XCTAssertEqual(kind, .watchStarted)
+        XCTAssertEqual(answer, WatchStartedResponse(topic: 3, position: position))
     }
 
-    @Test func positionRoundTripsAsText() {
+    func testPositionRoundTripsAsText() {
         for position in [EventPosition(index: LogIndex(12), ordinal: 3), .end(of: LogIndex(7)), .zero] {
-            #expect(EventPosition(position.description) == position)
+            XCTAssertEqual(EventPosition(position.description), position)
         }
-        #expect(EventPosition.end(of: LogIndex(7)).description == "7")
-        for text in ["", ".", "1.", "1.2.3", "-1", "1.x", "x", "1.4294967296"] { #expect(EventPosition(text) == nil) }
+        XCTAssertEqual(EventPosition.end(of: LogIndex(7)).description, "7")
+        for text in ["", ".", "1.", "1.2.3", "-1", "1.x", "x", "1.4294967296"] { XCTAssertNil(EventPosition(text)) }
         let order = [EventPosition.zero, EventPosition(index: LogIndex(1), ordinal: 2), .end(of: LogIndex(1))]
-        #expect(order == order.shuffled().sorted())
+        XCTAssertEqual(order, order.shuffled().sorted())
     }
 
-    @Test func damagedMessagesNeverTrap() throws {
+    func testDamagedMessagesNeverTrap() throws {
         var tally = Mutation.run(seed: 61, corpus: try pushes()) { bytes in
             if case .events(let events) = try ServerPush(decoding: bytes) { try events.forEach(after: .zero) { _ in } }
         }
-        #expect(tally.accepted > 0 && tally.refused > 0)
+        XCTAssertGreaterThan(tally.accepted, 0)
+        XCTAssertGreaterThan(tally.refused, 0)
         tally = Mutation.run(seed: 62, corpus: try Self.events().map(\.bytes)) { _ = try WatchedEvent(decoding: $0) }
-        #expect(tally.accepted > 0 && tally.refused > 0)
+        XCTAssertGreaterThan(tally.accepted, 0)
+        XCTAssertGreaterThan(tally.refused, 0)
         var requests: [[UInt8]] = [[], []]
         WatchRequest.encode(.prefix("jobs/"), after: .zero, into: &requests[0])
         WatchRequest.encode(.name("jobs/a"), after: nil, into: &requests[1])
         tally = Mutation.run(seed: 63, corpus: requests) { _ = try WatchRequest(decoding: $0) }
-        #expect(tally.accepted > 0 && tally.refused > 0)
-        #expect(Mutation.everyTruncationIsRefused(requests) { _ = try WatchRequest(decoding: $0) })
+        XCTAssertGreaterThan(tally.accepted, 0)
+        XCTAssertGreaterThan(tally.refused, 0)
+        XCTAssertTrue(Mutation.everyTruncationIsRefused(requests) { _ = try WatchRequest(decoding: $0) })
         let events = try Self.events().map(\.bytes)
-        #expect(Mutation.everyTruncationIsRefused(events) { _ = try WatchedEvent(decoding: $0) })
+        XCTAssertTrue(Mutation.everyTruncationIsRefused(events) { _ = try WatchedEvent(decoding: $0) })
     }
 }
